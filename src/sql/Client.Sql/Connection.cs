@@ -25,13 +25,18 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     private volatile bool _needsHttp2;
     private long _lastCommand = -1;
 
-    /// <summary>The number of the last statement that changed something. Later ones wait for it, on whatever node they arrive.</summary>
+    /// <summary>
+    /// The number of the last statement that changed something. Later ones wait for it, on whatever node they arrive.
+    /// </summary>
     public long LastCommand => Interlocked.Read(ref _lastCommand);
 
     /// <summary>The columns of streams and tables that rows were written into.</summary>
     public ConcurrentDictionary<string, JsonElement> Fields { get; } = new();
 
-    /// <summary>The timeout for closing a query. It can be short, because the server also ends the query when the connection closes.</summary>
+    /// <summary>
+    /// The timeout for closing a query. It can be short, because the server also ends the query when the connection
+    /// closes.
+    /// </summary>
     public TimeSpan CloseTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <returns>The address without user name and password.</returns>
@@ -44,7 +49,8 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
             throw new ArgumentException($"'{server}' is no address such as http://localhost:8088.", nameof(server));
         }
 
-        var withoutLogin = address.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
+        var withoutLogin = address.GetComponents(
+            UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
         return new Uri($"{withoutLogin.TrimEnd('/')}/");
     }
 
@@ -86,14 +92,18 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     /// <returns>The response, as soon as its headers have arrived.</returns>
     /// <exception cref="SqlClientException">The server refuses the request.</exception>
     /// <exception cref="HttpRequestException">The server cannot be reached.</exception>
-    public async Task<HttpResponseMessage> PostAsync(string path, ReadOnlyMemory<byte> body, string accept, CancellationToken cancellation)
+    public async Task<HttpResponseMessage> PostAsync(
+        string path, ReadOnlyMemory<byte> body, string accept, CancellationToken cancellation)
     {
         while (true)
         {
             var http2 = _needsHttp2;
             using var request = new HttpRequestMessage(HttpMethod.Post, path)
             {
-                Content = new ReadOnlyMemoryContent(body) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } },
+                Content = new ReadOnlyMemoryContent(body)
+                {
+                    Headers = { ContentType = new MediaTypeHeaderValue("application/json") },
+                },
                 // Without TLS, HTTP/2 cannot be negotiated; the client must start with it.
                 Version = HttpVersion.Version20,
                 VersionPolicy = http2 ? HttpVersionPolicy.RequestVersionExact : HttpVersionPolicy.RequestVersionOrLower,
@@ -141,7 +151,8 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     {
         try
         {
-            using var document = await JsonDocument.ParseAsync(await response.Content.ReadAsStreamAsync(cancellation), default, cancellation);
+            using var document = await JsonDocument.ParseAsync(
+                await response.Content.ReadAsStreamAsync(cancellation), default, cancellation);
             return document.RootElement.Clone();
         }
         catch (JsonException)
@@ -159,13 +170,16 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     /// <param name="error">An object with ksqlDB's <c>error_code</c> and <c>message</c>.</param>
     public static SqlClientException ErrorOf(JsonElement error, string? before = null)
     {
-        var errorCode = error.TryGetProperty("error_code", out var code) && code.TryGetInt32(out var number) ? number : 0;
+        var errorCode = error.TryGetProperty("error_code", out var code) && code.TryGetInt32(out var number)
+            ? number
+            : 0;
         var messageText = error.TryGetProperty("message", out var message) ? message.GetString() : error.GetRawText();
         var statementText = error.TryGetProperty("statementText", out var statement) ? statement.GetString() : null;
         return new SqlClientException(errorCode, before + messageText, statementText);
     }
 
-    private static async Task<SqlClientException> ReadErrorAsync(HttpResponseMessage response, CancellationToken cancellation)
+    private static async Task<SqlClientException> ReadErrorAsync(
+        HttpResponseMessage response, CancellationToken cancellation)
     {
         await response.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
         try

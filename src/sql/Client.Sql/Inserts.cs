@@ -7,7 +7,8 @@ namespace Milena.Client.Sql;
 internal sealed class Inserts(SqlClient client, Connection connection, string source)
 {
     /// <summary>
-    /// The limits of one request. Its acknowledgements fit into the buffers of any connection, so that neither side blocks the other.
+    /// The limits of one request. Its acknowledgements fit into the buffers of any connection, so that neither side
+    /// blocks the other.
     /// </summary>
     private const int MaxRows = 1000;
 
@@ -84,7 +85,8 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
     {
         try
         {
-            using var response = await connection.PostAsync("inserts-stream", _batch.WrittenMemory, Connection.Delimited, cancellation);
+            using var response =
+                await connection.PostAsync("inserts-stream", _batch.WrittenMemory, Connection.Delimited, cancellation);
             await using var lines = new LineReader(await response.Content.ReadAsStreamAsync(cancellation));
             var acknowledged = 0;
             while (await lines.ReadAsync(cancellation) is { } line)

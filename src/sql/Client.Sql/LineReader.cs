@@ -6,7 +6,10 @@ namespace Milena.Client.Sql;
 /// <summary>Reads a response line by line, as it comes.</summary>
 internal sealed class LineReader(Stream response) : IAsyncDisposable
 {
-    /// <summary>The maximum size of a row. It is far above the size of any record, and keeps a faulty response from filling the memory.</summary>
+    /// <summary>
+    /// The maximum size of a row. It is far above the size of any record, and keeps a faulty response from filling the
+    /// memory.
+    /// </summary>
     private const int MaxBytes = 128 << 20;
 
     private readonly PipeReader _reader = PipeReader.Create(response);

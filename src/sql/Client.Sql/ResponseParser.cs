@@ -11,7 +11,12 @@ internal static class ResponseParser
         var statement = GetText(response, "statementText");
         if (!response.TryGetProperty("commandStatus", out var status))
         {
-            return new SqlResult(GetText(response, "@type"), statement, GetTextOrNull(response, "message"), GetTextOrNull(response, "queryId"), response);
+            return new SqlResult(
+                GetText(response, "@type"),
+                statement,
+                GetTextOrNull(response, "message"),
+                GetTextOrNull(response, "queryId"),
+                response);
         }
 
         if (GetText(status, "status") == "ERROR")
@@ -24,15 +29,21 @@ internal static class ResponseParser
             connection.Executed(command);
         }
 
-        return new SqlResult(GetText(response, "@type"), statement, GetText(status, "message"), GetTextOrNull(status, "queryId"), response);
+        return new SqlResult(
+            GetText(response, "@type"),
+            statement,
+            GetText(status, "message"),
+            GetTextOrNull(status, "queryId"),
+            response);
     }
 
-    public static IReadOnlyList<SqlSource> ParseSources(JsonElement sources) => ParseList(sources, source => new SqlSource(
-        GetText(source, "name"),
-        GetText(source, "topic"),
-        GetText(source, "keyFormat"),
-        GetText(source, "valueFormat"),
-        source.TryGetProperty("isWindowed", out var isWindowed) && isWindowed.ValueKind == JsonValueKind.True));
+    public static IReadOnlyList<SqlSource> ParseSources(JsonElement sources) =>
+        ParseList(sources, source => new SqlSource(
+            GetText(source, "name"),
+            GetText(source, "topic"),
+            GetText(source, "keyFormat"),
+            GetText(source, "valueFormat"),
+            source.TryGetProperty("isWindowed", out var isWindowed) && isWindowed.ValueKind == JsonValueKind.True));
 
     public static IReadOnlyList<SqlTopic> ParseTopics(JsonElement topics) => ParseList(topics, topic =>
     {
@@ -40,9 +51,10 @@ internal static class ResponseParser
         return new SqlTopic(GetText(topic, "name"), replicas.Count, replicas.DefaultIfEmpty().Min());
     });
 
-    public static IReadOnlyList<SqlRunningQuery> ParseQueries(JsonElement queries) => ParseList(queries, query => new SqlRunningQuery(
-        GetText(query, "id"), GetText(query, "queryString"), GetText(query, "queryType"), ParseQueryState(query),
-        ParseList(GetPropertyOrDefault(query, "sinks"), sink => sink.ToString())));
+    public static IReadOnlyList<SqlRunningQuery> ParseQueries(JsonElement queries) =>
+        ParseList(queries, query => new SqlRunningQuery(
+            GetText(query, "id"), GetText(query, "queryString"), GetText(query, "queryType"), ParseQueryState(query),
+            ParseList(GetPropertyOrDefault(query, "sinks"), sink => sink.ToString())));
 
     /// <summary>Like ksqlDB, servers report a paused query as RUNNING. Only its status counts show the pause.</summary>
     private static string ParseQueryState(JsonElement query)
@@ -64,7 +76,12 @@ internal static class ResponseParser
         ParseList(GetPropertyOrDefault(source, "writeQueries"), query => GetText(query, "id")));
 
     public static IReadOnlyList<SqlColumn> ParseColumns(JsonElement fields) =>
-        ParseList(fields, field => new SqlColumn(GetText(field, "name"), FormatType(GetPropertyOrDefault(field, "schema")), GetText(field, "type") == "KEY"));
+        ParseList(
+            fields,
+            field => new SqlColumn(
+                GetText(field, "name"),
+                FormatType(GetPropertyOrDefault(field, "schema")),
+                GetText(field, "type") == "KEY"));
 
     public static SqlServerInfo ParseServerInfo(JsonElement response)
     {
@@ -74,7 +91,10 @@ internal static class ResponseParser
         }
 
         return new SqlServerInfo(
-            GetText(info, "version"), GetText(info, "kafkaClusterId"), GetText(info, "ksqlServiceId"), GetText(info, "serverStatus"));
+            GetText(info, "version"),
+            GetText(info, "kafkaClusterId"),
+            GetText(info, "ksqlServiceId"),
+            GetText(info, "serverStatus"));
     }
 
     /// <summary>A type as SQL writes it.</summary>
@@ -82,7 +102,8 @@ internal static class ResponseParser
     {
         "ARRAY" => $"ARRAY<{FormatType(GetPropertyOrDefault(schema, "memberSchema"))}>",
         "MAP" => $"MAP<STRING, {FormatType(GetPropertyOrDefault(schema, "memberSchema"))}>",
-        "STRUCT" => $"STRUCT<{string.Join(", ", ParseList(GetPropertyOrDefault(schema, "fields"), FormatStructField))}>",
+        "STRUCT" =>
+            $"STRUCT<{string.Join(", ", ParseList(GetPropertyOrDefault(schema, "fields"), FormatStructField))}>",
         "DECIMAL" when schema.TryGetProperty("parameters", out var parameters) =>
             $"DECIMAL({GetPropertyOrDefault(parameters, "precision")}, {GetPropertyOrDefault(parameters, "scale")})",
         var type => type,

@@ -7,9 +7,9 @@ namespace Milena.Client.Sql;
 
 /// <summary>SQL over streams: queries, statements and inserts, on a server of Milena or ksqlDB.</summary>
 /// <remarks>
-/// One client can serve a whole application, from any number of threads. Wherever it takes SQL, an interpolated string inserts values safely: see
-/// <see cref="SqlStatement"/>. Calls fail with <see cref="SqlClientException"/> if the server refuses them, and with
-/// <see cref="HttpRequestException"/> if it cannot be reached.
+/// One client can serve a whole application, from any number of threads. Wherever it takes SQL, an interpolated string
+/// inserts values safely: see <see cref="SqlStatement"/>. Calls fail with <see cref="SqlClientException"/> if the
+/// server refuses them, and with <see cref="HttpRequestException"/> if it cannot be reached.
 /// </remarks>
 public sealed class SqlClient : IDisposable
 {
@@ -17,7 +17,9 @@ public sealed class SqlClient : IDisposable
     private readonly ImmutableDictionary<string, string> _properties;
 
     /// <summary>A client with a connection of its own.</summary>
-    /// <param name="server">For example <c>http://localhost:8088</c>. It may contain a user name and a password.</param>
+    /// <param name="server">
+    /// For example <c>http://localhost:8088</c>. It may contain a user name and a password.
+    /// </param>
     /// <exception cref="ArgumentException">The string is not an HTTP address.</exception>
     public SqlClient(string server)
         : this(new Connection(Connection.Open(server), isOwned: true), ImmutableDictionary<string, string>.Empty)
@@ -25,8 +27,8 @@ public sealed class SqlClient : IDisposable
     }
 
     /// <summary>
-    /// A client that uses the application's HTTP client, for authentication, certificates, or with <c>AddHttpClient</c>. The HTTP
-    /// client is not disposed.
+    /// A client that uses the application's HTTP client, for authentication, certificates, or with
+    /// <c>AddHttpClient</c>. The HTTP client is not disposed.
     /// </summary>
     /// <param name="http">Has the server as its <see cref="HttpClient.BaseAddress"/>.</param>
     public SqlClient(HttpClient http)
@@ -48,15 +50,17 @@ public sealed class SqlClient : IDisposable
     }
 
     /// <summary>
-    /// A client that sends a setting, such as <c>auto.offset.reset</c>, with every request. It shares this client's connection and lifetime.
+    /// A client that sends a setting, such as <c>auto.offset.reset</c>, with every request. It shares this client's
+    /// connection and lifetime.
     /// </summary>
     public SqlClient With(string property, string value) => new(_connection, _properties.SetItem(property, value));
 
     /// <summary>
-    /// The rows of a <c>SELECT</c>. With <c>EMIT CHANGES</c> they continue until the loop is left or <paramref name="cancellation"/> is canceled,
-    /// which ends the query on the server.
+    /// The rows of a <c>SELECT</c>. With <c>EMIT CHANGES</c> they continue until the loop is left or
+    /// <paramref name="cancellation"/> is canceled, which ends the query on the server.
     /// </summary>
-    public async IAsyncEnumerable<SqlRow> QueryAsync(SqlStatement sql, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public async IAsyncEnumerable<SqlRow> QueryAsync(
+        SqlStatement sql, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         await using var query = await OpenQueryAsync(sql, cancellation);
         await foreach (var row in query.WithCancellation(cancellation))
@@ -65,8 +69,11 @@ public sealed class SqlClient : IDisposable
         }
     }
 
-    /// <summary>The rows of a <c>SELECT</c> as objects, or as values if it has one column: see <see cref="SqlRow.To{T}"/>.</summary>
-    public async IAsyncEnumerable<T> QueryAsync<T>(SqlStatement sql, [EnumeratorCancellation] CancellationToken cancellation = default)
+    /// <summary>
+    /// The rows of a <c>SELECT</c> as objects, or as values if it has one column: see <see cref="SqlRow.To{T}"/>.
+    /// </summary>
+    public async IAsyncEnumerable<T> QueryAsync<T>(
+        SqlStatement sql, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         await foreach (var row in QueryAsync(sql, cancellation))
         {
@@ -80,12 +87,15 @@ public sealed class SqlClient : IDisposable
 
     /// <summary>Ends a query that this or another client has begun.</summary>
     /// <param name="id">
-    /// See <see cref="SqlQuery.Id"/>. To end a persistent query (<c>CREATE … AS SELECT</c>), use the statement <c>TERMINATE</c>.
+    /// See <see cref="SqlQuery.Id"/>. To end a persistent query (<c>CREATE … AS SELECT</c>), use the statement
+    /// <c>TERMINATE</c>.
     /// </param>
-    public Task CloseQueryAsync(string id, CancellationToken cancellation = default) => _connection.CloseQueryAsync(id, cancellation);
+    public Task CloseQueryAsync(string id, CancellationToken cancellation = default) =>
+        _connection.CloseQueryAsync(id, cancellation);
 
     /// <summary>The lines of <c>PRINT 'topic'</c>. They continue like the rows of a push query.</summary>
-    public async IAsyncEnumerable<string> PrintAsync(SqlStatement sql, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public async IAsyncEnumerable<string> PrintAsync(
+        SqlStatement sql, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         // Use the older query path, because not every server supports PRINT at /query-stream.
         var request = Json.Write(writer =>
@@ -101,8 +111,13 @@ public sealed class SqlClient : IDisposable
         }
     }
 
-    /// <summary>Runs statements other than queries, such as <c>CREATE</c>, <c>DROP</c>, <c>INSERT</c>, <c>SHOW</c> and <c>DESCRIBE</c>.</summary>
-    /// <returns>One response per statement, except for statements that have none, such as <c>INSERT INTO … VALUES</c>.</returns>
+    /// <summary>
+    /// Runs statements other than queries, such as <c>CREATE</c>, <c>DROP</c>, <c>INSERT</c>, <c>SHOW</c> and
+    /// <c>DESCRIBE</c>.
+    /// </summary>
+    /// <returns>
+    /// One response per statement, except for statements that have none, such as <c>INSERT INTO … VALUES</c>.
+    /// </returns>
     public async Task<IReadOnlyList<SqlResult>> ExecuteAsync(SqlStatement sql, CancellationToken cancellation = default)
     {
         var request = Json.Write(writer =>
@@ -121,18 +136,25 @@ public sealed class SqlClient : IDisposable
 
     /// <summary>Writes a row into a stream or table, and returns when it is in the topic.</summary>
     /// <param name="source">The name of the stream or table. It is case-insensitive unless it is in backticks.</param>
-    /// <param name="row">A dictionary, or an object with a property for each column. Names are matched ignoring case and underscores.</param>
-    public Task InsertAsync<T>(string source, T row, CancellationToken cancellation = default) => InsertAllAsync(source, [row], cancellation);
+    /// <param name="row">
+    /// A dictionary, or an object with a property for each column. Names are matched ignoring case and underscores.
+    /// </param>
+    public Task InsertAsync<T>(string source, T row, CancellationToken cancellation = default) =>
+        InsertAllAsync(source, [row], cancellation);
 
     /// <summary>Writes many rows, in their order.</summary>
     /// <inheritdoc cref="InsertAllAsync{T}(string, IAsyncEnumerable{T}, CancellationToken)"/>
     public Task<long> InsertAllAsync<T>(string source, IEnumerable<T> rows, CancellationToken cancellation = default) =>
         InsertAllAsync(source, rows.ToAsyncEnumerable(), cancellation);
 
-    /// <summary>Writes rows in order as they arrive, until the sequence ends. Rows that are available at the same time are sent together.</summary>
+    /// <summary>
+    /// Writes rows in order as they arrive, until the sequence ends. Rows that are available at the same time are sent
+    /// together.
+    /// </summary>
     /// <returns>How many were written.</returns>
     /// <exception cref="SqlClientException">A row was refused. Those before it are written.</exception>
-    public Task<long> InsertAllAsync<T>(string source, IAsyncEnumerable<T> rows, CancellationToken cancellation = default) =>
+    public Task<long> InsertAllAsync<T>(
+        string source, IAsyncEnumerable<T> rows, CancellationToken cancellation = default) =>
         new Inserts(this, _connection, source).WriteAsync(rows, cancellation);
 
     /// <summary>All streams.</summary>
@@ -167,7 +189,8 @@ public sealed class SqlClient : IDisposable
     /// <exception cref="SqlClientException">The server has no such setting, or does not let it be changed.</exception>
     internal async Task<string?> CheckPropertyAsync(string property, CancellationToken cancellation)
     {
-        var response = await _connection.GetAsync($"is_valid_property/{Uri.EscapeDataString(property)}?warning=true", cancellation);
+        var response = await _connection.GetAsync(
+            $"is_valid_property/{Uri.EscapeDataString(property)}?warning=true", cancellation);
         if (response.ValueKind == JsonValueKind.Object && response.TryGetProperty("warning", out var warning))
         {
             return warning.GetString();
@@ -177,9 +200,11 @@ public sealed class SqlClient : IDisposable
     }
 
     internal Task<JsonElement> DescribeAsJsonAsync(string source, CancellationToken cancellation) =>
-        ExecuteAndGetPropertyAsync($"DESCRIBE {SqlNames.QuoteForStatement(source)};", "sourceDescription", cancellation);
+        ExecuteAndGetPropertyAsync(
+            $"DESCRIBE {SqlNames.QuoteForStatement(source)};", "sourceDescription", cancellation);
 
-    private async Task<JsonElement> ExecuteAndGetPropertyAsync(string sql, string property, CancellationToken cancellation)
+    private async Task<JsonElement> ExecuteAndGetPropertyAsync(
+        string sql, string property, CancellationToken cancellation)
     {
         var results = await ExecuteAsync(sql, cancellation);
         if (results is not [var result] || !result.Json.TryGetProperty(property, out var response))

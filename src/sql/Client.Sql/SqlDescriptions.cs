@@ -8,7 +8,9 @@ namespace Milena.Client.Sql;
 public sealed record SqlColumn(string Name, string Type, bool IsKey = false);
 
 /// <summary>The server's response to one statement.</summary>
-/// <param name="Type">The kind of response, ksqlDB's <c>@type</c>, such as <c>currentStatus</c> or <c>streams</c>.</param>
+/// <param name="Type">
+/// The kind of response, ksqlDB's <c>@type</c>, such as <c>currentStatus</c> or <c>streams</c>.
+/// </param>
 /// <param name="Statement">The statement, as the server understood it.</param>
 /// <param name="Message">A sentence for the user, where there is one.</param>
 /// <param name="QueryId">The query that the statement has started.</param>
@@ -42,7 +44,8 @@ public sealed record SqlTopic(string Name, int Partitions, int Replicas);
 /// <param name="Type"><c>PERSISTENT</c> or <c>PUSH</c>.</param>
 /// <param name="State">Such as <c>RUNNING</c>, <c>PAUSED</c> or <c>ERROR</c>.</param>
 /// <param name="Sinks">The streams and tables that it writes.</param>
-public sealed record SqlRunningQuery(string Id, string Statement, string Type, string State, IReadOnlyList<string> Sinks);
+public sealed record SqlRunningQuery(
+    string Id, string Statement, string Type, string State, IReadOnlyList<string> Sinks);
 
 /// <summary>What a server says about itself.</summary>
 public sealed record SqlServerInfo(string Version, string ClusterId, string ServiceId, string Status);

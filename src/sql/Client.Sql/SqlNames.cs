@@ -1,9 +1,13 @@
 namespace Milena.Client.Sql;
 
-/// <summary>Quotes the names of streams, tables and columns. The server converts unquoted names to upper case.</summary>
+/// <summary>
+/// Quotes the names of streams, tables and columns. The server converts unquoted names to upper case.
+/// </summary>
 internal static class SqlNames
 {
-    /// <summary>Quotes a name as a user typed it, so that it can be used in any statement, even if it is a keyword.</summary>
+    /// <summary>
+    /// Quotes a name as a user typed it, so that it can be used in any statement, even if it is a keyword.
+    /// </summary>
     public static string QuoteForStatement(string typed)
     {
         if (typed is ['`', .., '`'] or ['"', .., '"'])
@@ -25,5 +29,7 @@ internal static class SqlNames
     private static string EncloseInBackticks(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
     private static bool IsSimpleIdentifier(string name) =>
-        name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_');
+        name.Length > 0
+        && !char.IsAsciiDigit(name[0])
+        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_');
 }

@@ -25,8 +25,8 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
     public event Action<string>? Warned;
 
     /// <summary>
-    /// How many records the query has dropped because of an error, and the last cause; null for none. It is final when all rows are read.
-    /// ksqlDB sends no warnings.
+    /// How many records the query has dropped because of an error, and the last cause; null for none. It is final when
+    /// all rows are read. ksqlDB sends no warnings.
     /// </summary>
     public string? Warning { get; private set; }
 
@@ -85,7 +85,8 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
         await _lines.DisposeAsync();
     }
 
-    internal static async Task<SqlQuery> OpenAsync(Connection connection, ReadOnlyMemory<byte> request, CancellationToken cancellation)
+    internal static async Task<SqlQuery> OpenAsync(
+        Connection connection, ReadOnlyMemory<byte> request, CancellationToken cancellation)
     {
         var response = await connection.PostAsync("query-stream", request, Connection.Delimited, cancellation);
         var lines = new LineReader(await response.Content.ReadAsStreamAsync(cancellation));

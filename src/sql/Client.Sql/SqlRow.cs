@@ -21,8 +21,8 @@ public sealed class SqlRow
 
     /// <summary>The value of a column. The name is case-insensitive.</summary>
     /// <typeparam name="T">
-    /// Any type that the value fits: <c>long</c>, <c>string</c>, <c>decimal</c>, <c>DateTimeOffset</c> and so on; lists for ARRAY, dictionaries for
-    /// MAP, and your own type for STRUCT. A value that may be null needs a nullable type.
+    /// Any type that the value fits: <c>long</c>, <c>string</c>, <c>decimal</c>, <c>DateTimeOffset</c> and so on; lists
+    /// for ARRAY, dictionaries for MAP, and your own type for STRUCT. A value that may be null needs a nullable type.
     /// </typeparam>
     /// <exception cref="ArgumentException">There is no such column.</exception>
     /// <exception cref="InvalidCastException">The value is of another type.</exception>
@@ -36,7 +36,8 @@ public sealed class SqlRow
             }
         }
 
-        throw new ArgumentException($"There is no column {column} among {string.Join(", ", Columns.Select(sqlColumn => sqlColumn.Name))}.",
+        throw new ArgumentException(
+            $"There is no column {column} among {string.Join(", ", Columns.Select(sqlColumn => sqlColumn.Name))}.",
             nameof(column));
     }
 
@@ -45,12 +46,13 @@ public sealed class SqlRow
     public T Get<T>(int index) => SqlValues.ReadColumn<T>(_values[index], Columns[index]);
 
     /// <summary>
-    /// The row as an object: each column sets the property with its name, ignoring case and underscores. A row with one column can also be
-    /// read as a single value.
+    /// The row as an object: each column sets the property with its name, ignoring case and underscores. A row with one
+    /// column can also be read as a single value.
     /// </summary>
     /// <exception cref="InvalidCastException">The columns do not fit the type.</exception>
     public T To<T>() => SqlValues.ReadRow<T>(Columns, _values);
 
     /// <summary>For logs and debuggers.</summary>
-    public override string ToString() => string.Join(", ", Columns.Zip(_values, (column, value) => $"{column.Name}={value.GetRawText()}"));
+    public override string ToString() =>
+        string.Join(", ", Columns.Zip(_values, (column, value) => $"{column.Name}={value.GetRawText()}"));
 }

@@ -1,6 +1,8 @@
 namespace Milena.Client.Sql;
 
-/// <summary>Reads SQL character by character, and tracks whether it is inside a string, a quoted name or a comment.</summary>
+/// <summary>
+/// Reads SQL character by character, and tracks whether it is inside a string, a quoted name or a comment.
+/// </summary>
 internal sealed class SqlScanner
 {
     private char _previous;
@@ -23,7 +25,8 @@ internal sealed class SqlScanner
             (SqlRegion.Code, _, '\'') => SqlRegion.Text,
             (SqlRegion.Code, _, '`') => SqlRegion.Name,
             (SqlRegion.Code, _, '"') => SqlRegion.DoubleQuotedName,
-            (SqlRegion.Text, _, '\'') or (SqlRegion.Name, _, '`') or (SqlRegion.DoubleQuotedName, _, '"') => SqlRegion.Code,
+            (SqlRegion.Text, _, '\'') or (SqlRegion.Name, _, '`') or (SqlRegion.DoubleQuotedName, _, '"') =>
+                SqlRegion.Code,
             (SqlRegion.LineComment, _, '\n') or (SqlRegion.BlockComment, '*', '/') => SqlRegion.Code,
             _ => previousRegion,
         };
@@ -37,7 +40,8 @@ internal sealed class SqlScanner
 
         if (IsComment(Place))
         {
-            // The comment's first character was counted as code, so restore Last. Its second character must not count as the start of "*/".
+            // The comment's first character was counted as code, so restore Last. Its second character must not count
+            // as the start of "*/".
             _previous = '\0';
             Last = _beforeLast;
             return false;

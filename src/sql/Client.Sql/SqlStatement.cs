@@ -7,13 +7,15 @@ using System.Text;
 namespace Milena.Client.Sql;
 
 /// <summary>
-/// SQL that is sent to the server. Write it as an interpolated string: what stands in braces is put in as a value, and cannot become SQL.
+/// SQL that is sent to the server. Write it as an interpolated string: what stands in braces is put in as a value, and
+/// cannot become SQL.
 /// <code>sql.QueryAsync($"SELECT * FROM widgets WHERE colour = {colour}")</code>
 /// </summary>
 /// <remarks>
-/// Braces can hold strings, numbers, booleans, dates and times, bytes, null, and lists for <c>IN ({ids})</c>. Inside quotes, <c>'{topic}'</c>, a
-/// value becomes part of the string. Inside backticks, <c>`{stream}`</c>, it becomes part of the name, which is case-sensitive. Another
-/// <see cref="SqlStatement"/> is inserted as SQL. A string that was built earlier is sent unchanged.
+/// Braces can hold strings, numbers, booleans, dates and times, bytes, null, and lists for <c>IN ({ids})</c>. Inside
+/// quotes, <c>'{topic}'</c>, a value becomes part of the string. Inside backticks, <c>`{stream}`</c>, it becomes part
+/// of the name, which is case-sensitive. Another <see cref="SqlStatement"/> is inserted as SQL. A string that was built
+/// earlier is sent unchanged.
 /// </remarks>
 [InterpolatedStringHandler]
 public sealed class SqlStatement
@@ -22,7 +24,8 @@ public sealed class SqlStatement
     private readonly SqlScanner _scanner = new();
 
     /// <summary>Called by the compiler.</summary>
-    public SqlStatement(int literalLength, int formattedCount) => _text = new StringBuilder(literalLength + (formattedCount * 16));
+    public SqlStatement(int literalLength, int formattedCount) =>
+        _text = new StringBuilder(literalLength + (formattedCount * 16));
 
     /// <summary>Uses a string as SQL, unchanged.</summary>
     public static implicit operator SqlStatement(string sql)
@@ -50,7 +53,8 @@ public sealed class SqlStatement
         if (_scanner.Place == SqlRegion.Code)
         {
             var sql = value is SqlStatement statement ? statement._text.ToString() : FormatLiteral(value);
-            // Insert a space if needed: two minus signs would start a comment, and two adjacent strings would merge into one.
+            // Insert a space if needed: two minus signs would start a comment, and two adjacent strings would merge
+            // into one.
             var needsSpace = sql is ['-' or '\'', ..] && _scanner.Last == sql[0];
             AppendLiteral(needsSpace ? $" {sql}" : sql);
             return;
@@ -63,7 +67,8 @@ public sealed class SqlStatement
             SqlRegion.DoubleQuotedName => "\"",
             _ => throw new ArgumentException("A value stands within a comment."),
         };
-        var text = FormatUnquoted(value) ?? throw new ArgumentException($"A value within quotes is null or a list: {_text}…");
+        var text = FormatUnquoted(value)
+            ?? throw new ArgumentException($"A value within quotes is null or a list: {_text}…");
         AppendLiteral(text.Replace(quote, quote + quote, StringComparison.Ordinal));
     }
 
@@ -86,7 +91,8 @@ public sealed class SqlStatement
         true => "TRUE",
         false => "FALSE",
         double or float => FormatDoubleLiteral(value),
-        decimal or sbyte or byte or short or ushort or int or uint or long or ulong or BigInteger => FormatUnquoted(value)!,
+        decimal or sbyte or byte or short or ushort or int or uint or long or ulong or BigInteger =>
+            FormatUnquoted(value)!,
         byte[] bytes => $"TO_BYTES('{Convert.ToBase64String(bytes)}', 'base64')",
         IEnumerable list and not string => FormatListLiteral(list),
         _ => $"'{FormatUnquoted(value)!.Replace("'", "''", StringComparison.Ordinal)}'",
@@ -118,16 +124,19 @@ public sealed class SqlStatement
         string text => text,
         IEnumerable => null,
         double number when !double.IsFinite(number) =>
-            throw new ArgumentException($"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
+            throw new ArgumentException(
+                $"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
         float number when !float.IsFinite(number) =>
-            throw new ArgumentException($"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
+            throw new ArgumentException(
+                $"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
         DateTimeOffset time => SqlValues.FormatTime(time),
         DateTime time => SqlValues.TextOf(time),
         TimeOnly time => SqlValues.TextOf(time),
         DateOnly date => date.ToString("O", CultureInfo.InvariantCulture),
         char or Guid or Enum or bool or Uri => value.ToString(),
         IFormattable number
-            when number is double or float or decimal or sbyte or byte or short or ushort or int or uint or long or ulong or BigInteger =>
+            when number is double or float or decimal or sbyte or byte or short or ushort or int or uint or long
+                or ulong or BigInteger =>
             number.ToString(null, CultureInfo.InvariantCulture),
         _ => throw new ArgumentException($"A value of type {value.GetType()} cannot be put into SQL."),
     };

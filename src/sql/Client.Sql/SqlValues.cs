@@ -12,7 +12,8 @@ internal static class SqlValues
 
     private static readonly JsonSerializerOptions Options = CreateOptions();
 
-    public static string FormatTime(DateTimeOffset time) => time.UtcDateTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);
+    public static string FormatTime(DateTimeOffset time) =>
+        time.UtcDateTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);
 
     /// <summary>A time of unspecified kind is treated as UTC, like the server's times.</summary>
     public static string TextOf(DateTime time)
@@ -23,12 +24,15 @@ internal static class SqlValues
 
     public static string TextOf(TimeOnly time) => time.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
 
-    /// <exception cref="InvalidCastException">The value is not a <typeparamref name="T"/>. The message names the column.</exception>
+    /// <exception cref="InvalidCastException">
+    /// The value is not a <typeparamref name="T"/>. The message names the column.
+    /// </exception>
     public static T ReadColumn<T>(JsonElement value, SqlColumn column)
     {
         if (value.ValueKind == JsonValueKind.Null && default(T) is not null)
         {
-            throw new InvalidCastException($"The column {column.Name} is null here, and {typeof(T).Name} cannot be. Ask for {typeof(T).Name}?.");
+            throw new InvalidCastException(
+                $"The column {column.Name} is null here, and {typeof(T).Name} cannot be. Ask for {typeof(T).Name}?.");
         }
 
         try
@@ -42,7 +46,8 @@ internal static class SqlValues
         }
         catch (Exception e) when (e is JsonException or FormatException or NotSupportedException)
         {
-            throw new InvalidCastException($"The column {column.Name} of type {column.Type} cannot be read as {typeof(T).Name}.", e);
+            throw new InvalidCastException(
+                $"The column {column.Name} of type {column.Type} cannot be read as {typeof(T).Name}.", e);
         }
     }
 
@@ -55,7 +60,8 @@ internal static class SqlValues
         {
             if (columns.Count != 1)
             {
-                throw new InvalidCastException($"A row of {columns.Count} columns cannot be read as one {typeof(T).Name}.");
+                throw new InvalidCastException(
+                    $"A row of {columns.Count} columns cannot be read as one {typeof(T).Name}.");
             }
 
             return ReadColumn<T>(values[0], columns[0]);
@@ -85,7 +91,8 @@ internal static class SqlValues
         }
         catch (JsonException e)
         {
-            throw new InvalidCastException($"A row does not fit {typeof(T).Name}, at its property {e.Path?.TrimStart('$', '.')}.", e);
+            throw new InvalidCastException(
+                $"A row does not fit {typeof(T).Name}, at its property {e.Path?.TrimStart('$', '.')}.", e);
         }
     }
 
@@ -96,7 +103,8 @@ internal static class SqlValues
         var value = JsonSerializer.SerializeToElement<object?>(row, Options);
         if (value.ValueKind != JsonValueKind.Object)
         {
-            throw new ArgumentException($"A row is an object with a property for each column, or a dictionary, not {typeof(T).Name}.");
+            throw new ArgumentException(
+                $"A row is an object with a property for each column, or a dictionary, not {typeof(T).Name}.");
         }
 
         WriteFields(writer, value, fields, SqlNames.QuoteIfNeeded);
@@ -178,18 +186,23 @@ internal static class SqlValues
         }
 
         writer.WritePropertyName(found.Name);
-        WriteWithPropertyNames(writer, value, Options.GetTypeInfo(Nullable.GetUnderlyingType(found.PropertyType) ?? found.PropertyType));
+        WriteWithPropertyNames(
+            writer, value, Options.GetTypeInfo(Nullable.GetUnderlyingType(found.PropertyType) ?? found.PropertyType));
         return true;
     }
 
     /// <summary>Writes an object with the names that the fields of a row or STRUCT have.</summary>
-    /// <param name="formatName">Formats a name for the server, which converts column names to upper case, but not field names.</param>
-    private static void WriteFields(Utf8JsonWriter writer, JsonElement value, JsonElement fields, Func<string, string> formatName)
+    /// <param name="formatName">
+    /// Formats a name for the server, which converts column names to upper case, but not field names.
+    /// </param>
+    private static void WriteFields(
+        Utf8JsonWriter writer, JsonElement value, JsonElement fields, Func<string, string> formatName)
     {
         writer.WriteStartObject();
         foreach (var property in value.EnumerateObject())
         {
-            var field = fields.EnumerateArray().FirstOrDefault(field => IsSameName(field.GetProperty("name").GetString()!, property.Name));
+            var field = fields.EnumerateArray()
+                .FirstOrDefault(field => IsSameName(field.GetProperty("name").GetString()!, property.Name));
             if (field.ValueKind == JsonValueKind.Undefined)
             {
                 // Send a property that matches no column unchanged. It may be a pseudocolumn such as ROWTIME;
@@ -245,7 +258,13 @@ internal static class SqlValues
         var options = new JsonSerializerOptions
         {
             NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
-            Converters = { new JsonStringEnumConverter(), new TimestampConverter(), new LocalTimestampConverter(), new TimeConverter() },
+            Converters =
+            {
+                new JsonStringEnumConverter(),
+                new TimestampConverter(),
+                new LocalTimestampConverter(),
+                new TimeConverter(),
+            },
             TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
         };
         options.MakeReadOnly();
@@ -255,14 +274,16 @@ internal static class SqlValues
     /// <summary>Times without a zone are UTC.</summary>
     private sealed class TimestampConverter : JsonConverter<DateTimeOffset>
     {
-        public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        public override DateTimeOffset Read(
+            ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
         {
             if (reader.TokenType == JsonTokenType.Number)
             {
                 return DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64());
             }
 
-            return DateTimeOffset.Parse(reader.GetString()!, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
+            return DateTimeOffset.Parse(
+                reader.GetString()!, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
         }
 
         public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
@@ -282,7 +303,8 @@ internal static class SqlValues
             return DateTime.Parse(reader.GetString()!, CultureInfo.InvariantCulture, styles);
         }
 
-        public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) => writer.WriteStringValue(TextOf(value));
+        public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(TextOf(value));
     }
 
     /// <summary>Accepts times without seconds, because Java omits seconds that are zero.</summary>
@@ -291,6 +313,7 @@ internal static class SqlValues
         public override TimeOnly Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             TimeOnly.Parse(reader.GetString()!, CultureInfo.InvariantCulture);
 
-        public override void Write(Utf8JsonWriter writer, TimeOnly value, JsonSerializerOptions options) => writer.WriteStringValue(TextOf(value));
+        public override void Write(Utf8JsonWriter writer, TimeOnly value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(TextOf(value));
     }
 }

@@ -2,11 +2,13 @@ namespace Milena.Sql.Api;
 
 /// <summary>The base class of user-defined aggregate functions, which combine the rows of a group.</summary>
 /// <remarks>
-/// The state is stored between rows, so its type must be one that SQL supports. One instance serves all groups and threads, and must keep no state
-/// itself. The constructor's parameters are literal arguments that follow the column: <c>NTH(price, 3)</c>.
+/// The state is stored between rows, so its type must be one that SQL supports. One instance serves all groups and
+/// threads, and must keep no state itself. The constructor's parameters are literal arguments that follow the column:
+/// <c>NTH(price, 3)</c>.
 /// </remarks>
 /// <typeparam name="TValue">
-/// The type of the column; a tuple for several columns. Rows with null are skipped, unless the type is a nullable value type such as <c>int?</c>.
+/// The type of the column; a tuple for several columns. Rows with null are skipped, unless the type is a nullable value
+/// type such as <c>int?</c>.
 /// </typeparam>
 /// <typeparam name="TState">The state of a group.</typeparam>
 /// <typeparam name="TResult">The result of the function.</typeparam>

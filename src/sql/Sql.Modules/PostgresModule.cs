@@ -9,7 +9,8 @@ public sealed class PostgresModule : NodeModule
 {
     private const string PlainPasswords = "milena.postgres.plain-passwords";
 
-    public static ServicePort Port { get; } = new("postgres", "PostgreSQL", 5432, "SQL is served to PostgreSQL's clients")
+    public static ServicePort Port { get; } = new(
+        "postgres", "PostgreSQL", 5432, "SQL is served to PostgreSQL's clients")
     {
         Role = SqlModule.Port.Role,
         Noun = "PostgreSQL listener",
@@ -22,7 +23,8 @@ public sealed class PostgresModule : NodeModule
 
     public override IReadOnlyList<string> Keys => [PlainPasswords];
 
-    public override object ReadSettings(GivenSettings given) => new PostgresSettings(given.Own.Flag(PlainPasswords, false));
+    public override object ReadSettings(GivenSettings given) =>
+        new PostgresSettings(given.Own.Flag(PlainPasswords, false));
 
     public override void AddTo(NodeContext node) =>
         node.Add(new PostgresService(node, node.Configuration.SettingsOf<PostgresSettings>(), node.Get<SqlService>()));
@@ -47,7 +49,8 @@ public sealed class PostgresModule : NodeModule
 
         if (sqlAddress is null)
         {
-            throw new StartupException($"{Port.Setting} needs SQL, which {SqlModule.Port.Setting} switches off. Give that an address too.");
+            throw new StartupException(
+                $"{Port.Setting} needs SQL, which {SqlModule.Port.Setting} switches off. Give that an address too.");
         }
 
         return new ServiceAddress(address, IsDefault: false);

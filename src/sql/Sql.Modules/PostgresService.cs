@@ -5,13 +5,15 @@ using Milena.Sql.Server.Postgres;
 namespace Milena.Sql.Modules;
 
 /// <summary>Opens the SQL server to PostgreSQL's clients. The listener ends with that server.</summary>
-internal sealed class PostgresService(NodeContext node, PostgresSettings settings, SqlService sql) : OnDemandService(node, PostgresModule.Port)
+internal sealed class PostgresService(NodeContext node, PostgresSettings settings, SqlService sql)
+    : OnDemandService(node, PostgresModule.Port)
 {
     public override string Name => "postgres";
 
     protected override string Scheme => "postgresql";
 
-    public override Task StartAsync(CancellationToken stopping) => sql.Address is null ? Task.CompletedTask : base.StartAsync(stopping);
+    public override Task StartAsync(CancellationToken stopping) =>
+        sql.Address is null ? Task.CompletedTask : base.StartAsync(stopping);
 
     protected override async Task StartServerAsync(IPEndPoint listen)
     {

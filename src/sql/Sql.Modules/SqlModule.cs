@@ -7,12 +7,19 @@ using Milena.Streams;
 
 namespace Milena.Sql.Modules;
 
-/// <summary>The role <c>sql</c>. It needs <see cref="SchemasModule"/>, and uses the node's Connect worker if that comes before it.</summary>
+/// <summary>
+/// The role <c>sql</c>. It needs <see cref="SchemasModule"/>, and uses the node's Connect worker if that comes before
+/// it.
+/// </summary>
 public sealed class SqlModule : NodeModule
 {
     private static readonly SettingSection Server = new("ksql", KeepsPrefix: true);
 
-    public static ServicePort Port { get; } = new("sql", "SQL", 8088, "SQL is served over HTTP") { Noun = "SQL server", Rights = PortRights.Service };
+    public static ServicePort Port { get; } = new("sql", "SQL", 8088, "SQL is served over HTTP")
+    {
+        Noun = "SQL server",
+        Rights = PortRights.Service,
+    };
 
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
@@ -42,7 +49,8 @@ public sealed class SqlModule : NodeModule
 public sealed record SqlSettings(IReadOnlyDictionary<string, string> Values)
 {
     /// <summary>The default is a constant, so reading it does not load the server's assembly.</summary>
-    internal string CommandTopic => Values.TryGetValue("ksql.service.id", out var id) ? GetCommandTopic(id) : SqlOptions.DefaultCommandTopic;
+    internal string CommandTopic =>
+        Values.TryGetValue("ksql.service.id", out var id) ? GetCommandTopic(id) : SqlOptions.DefaultCommandTopic;
 
     private static string GetCommandTopic(string serviceId) => new SqlOptions { ServiceId = serviceId }.CommandTopic;
 }

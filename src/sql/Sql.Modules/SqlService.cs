@@ -10,7 +10,8 @@ using ResourceType = Milena.Metadata.Image.ConfigResourceType;
 namespace Milena.Sql.Modules;
 
 /// <summary>Runs SQL over the cluster's topics, and serves it by the HTTP interface of ksqlDB.</summary>
-internal sealed class SqlService(NodeContext node, SqlSettings settings, SchemasService schemas) : OnDemandService(node, SqlModule.Port)
+internal sealed class SqlService(NodeContext node, SqlSettings settings, SchemasService schemas)
+    : OnDemandService(node, SqlModule.Port)
 {
     private MilenaClient? _client;
     private Task? _shutdown;
@@ -23,7 +24,10 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
 
     public override TimeSpan DrainTimeout => TimeSpan.FromSeconds(30);
 
-    /// <summary>Short if the drain has not finished: queries have had their time, and are now waiting for a cluster that is gone.</summary>
+    /// <summary>
+    /// Short if the drain has not finished: queries have had their time, and are now waiting for a cluster that is
+    /// gone.
+    /// </summary>
     public override TimeSpan StopTimeout => TimeSpan.FromSeconds(_shutdown is { IsCompleted: false } ? 1 : 10);
 
     /// <summary>Null before the server is loaded, after it has stopped, and if SQL is disabled.</summary>
@@ -34,7 +38,8 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     /// start so that their errors are logged early.
     /// </summary>
     protected override bool LoadsAtStart => settings.Values.Keys.Any(
-        key => key is "ksql.queries.file" or "ksql.extension.dir" || key.StartsWith("ksql.logging.processing.", StringComparison.Ordinal));
+        key => key is "ksql.queries.file" or "ksql.extension.dir"
+            || key.StartsWith("ksql.logging.processing.", StringComparison.Ordinal));
 
     public override Task StartAsync(CancellationToken stopping)
     {
@@ -56,8 +61,8 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     }
 
     /// <summary>
-    /// Stops the queries early, because they commit their offsets when they end. When all nodes stop at once, the last one would later find neither
-    /// coordinators nor enough replicas.
+    /// Stops the queries early, because they commit their offsets when they end. When all nodes stop at once, the last
+    /// one would later find neither coordinators nor enough replicas.
     /// </summary>
     protected override Task DrainServerAsync() => _shutdown ??= ShutDownServerAsync();
 
@@ -104,7 +109,8 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
 
     private void ObserveTopicSettings(Action<string?> changed) => Node.Broker?.Metadata.Observe(change =>
     {
-        foreach (var resource in change.ChangedConfigs.Where(resource => resource.Type is ResourceType.Topic or ResourceType.Broker))
+        foreach (var resource in change.ChangedConfigs.Where(
+            resource => resource.Type is ResourceType.Topic or ResourceType.Broker))
         {
             changed(resource.Type == ResourceType.Topic ? resource.Name : null);
         }

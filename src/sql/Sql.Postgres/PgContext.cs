@@ -55,14 +55,18 @@ internal sealed record EndpointInfo(string Address, int Port);
 internal sealed record SettingInfo(string? Default, string? Initial, bool IsFlag, bool IsFixed);
 
 /// <param name="Results">Null for a statement without rows.</param>
-internal sealed record PreparedInfo(string Name, string Text, IReadOnlyList<SqlType> Parameters, IReadOnlyList<SqlType>? Results);
+internal sealed record PreparedInfo(
+    string Name, string Text, IReadOnlyList<SqlType> Parameters, IReadOnlyList<SqlType>? Results);
 
 internal sealed record CursorInfo(string Name, string Text, bool IsHeld, bool IsBinary);
 
 /// <summary>Resolves the names in one user's statement.</summary>
 internal interface IPgCatalog
 {
-    /// <summary>Finds a relation of <c>pg_catalog</c> or <c>information_schema</c>. These go before streams and tables of the same name.</summary>
+    /// <summary>
+    /// Finds a relation of <c>pg_catalog</c> or <c>information_schema</c>. These go before streams and tables of the
+    /// same name.
+    /// </summary>
     Relation? FindRelation(string? schema, string name);
 
     /// <summary>Finds a stream, table or topic.</summary>

@@ -42,16 +42,20 @@ internal sealed class PgDialect(PgContext context) : IDialect
 
     public Source FindSource(SourceReference reference, Catalog catalog) => context.FindSource(reference);
 
-    public Relation? FindSystemTable(SourceReference reference) => context.Catalog.FindRelation(reference.Schema, reference.Name);
+    public Relation? FindSystemTable(SourceReference reference) =>
+        context.Catalog.FindRelation(reference.Schema, reference.Name);
 
     public string NameOf(string column) => PgNames.ToDisplayName(column);
 
-    public IExpressionCompiler CreateCompiler(Scope scope, FunctionCatalog functions) => new PgCompiler(scope, context, functions);
+    public IExpressionCompiler CreateCompiler(Scope scope, FunctionCatalog functions) =>
+        new PgCompiler(scope, context, functions);
 
-    public List<ResultItem> Project(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions) =>
+    public List<ResultItem> Project(
+        IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions) =>
         PgProjection.ResolveSelectList(items, scope, all, functions);
 
-    public (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place) => _casts.Unify([left, right], place);
+    public (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place) =>
+        _casts.Unify([left, right], place);
 
     /// <remarks>Blanks at the end of a character(n) do not count in a comparison.</remarks>
     public (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right)
@@ -108,24 +112,30 @@ internal sealed class PgDialect(PgContext context) : IDialect
             return PgCompiler.CreateUnresolvedColumnError(scope, column);
         }
 
-        // An unknown aggregate function, such as median, looks like a scalar one whose argument is not grouped. Compiling it reports that.
+        // An unknown aggregate function, such as median, looks like a scalar one whose argument is not grouped.
+        // Compiling it reports that.
         foreach (var call in within.All.OfType<Call>().Where(call => call.All.OfType<Call>().All(IsScalar)))
         {
             CreateCompiler(scope, functions).Compile(call);
         }
 
         return SqlError.Of(
-            SqlError.GroupingError, $"\"{column}\" may differ between the rows of a group; name it in GROUP BY, or put it into an aggregate");
+            SqlError.GroupingError,
+            $"\"{column}\" may differ between the rows of a group; name it in GROUP BY, or put it into an aggregate");
 
         bool IsScalar(Call call) =>
-            call is { Over: null, Name: not "GROUPING" } && !functions.IsAggregate(call) && !PgFunctions.All.IsTable(call.Name);
+            call is { Over: null, Name: not "GROUPING" }
+            && !functions.IsAggregate(call)
+            && !PgFunctions.All.IsTable(call.Name);
     }
 
-    public Relation ComputeRows(SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run) =>
+    public Relation ComputeRows(
+        SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run) =>
         ComputedRows.CreateRelation(reference, resolve, new PgCompiler(new Scope([]), context, functions), run);
 
     public Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run) =>
-        ComputedRows.Expand(WindowEvaluator.AddWindowColumns(rows, values, context, functions, run), values, context, functions, run);
+        ComputedRows.Expand(
+            WindowEvaluator.AddWindowColumns(rows, values, context, functions, run), values, context, functions, run);
 
     public int? Count(Expression? rows) => context.EvaluateRowCount(rows);
 }

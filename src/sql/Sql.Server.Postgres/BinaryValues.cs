@@ -27,30 +27,34 @@ internal static class BinaryValues
 
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
-    public static Action<object> CreateWriter(Output output, SqlType type, PgContext context) => PgTypes.NameOf(type) switch
-    {
-        "bool" => value => output.Byte(Convert.ToByte((bool)value)),
-        "int2" => value => output.Int16(Convert.ToInt16(value, Invariant)),
-        "int4" => value => output.Int32(Convert.ToInt32(value, Invariant)),
-        "int8" => value => output.Int64(Convert.ToInt64(value, Invariant)),
-        "oid" or "xid" or ['r', 'e', 'g', ..] => value => output.Int32(unchecked((int)Convert.ToInt64(value, Invariant))),
-        "float4" => value => output.Int32(BitConverter.SingleToInt32Bits((float)(double)value)),
-        "float8" => value => output.Int64(BitConverter.DoubleToInt64Bits((double)value)),
-        "numeric" => value => WriteNumeric(output, PgText.Format(value, type, context)),
-        "bytea" => value => output.Bytes((byte[])value),
-        "char" => value => output.Byte((string)value is [var letter, ..] ? (byte)letter : (byte)0),
-        "uuid" => value => output.Bytes(Guid.Parse((string)value).ToByteArray(bigEndian: true)),
-        "inet" => value => WriteInet(output, IPAddress.Parse((string)value).GetAddressBytes()),
-        "date" => value => output.Int32(ShiftEpoch((int)value, -EpochDays)),
-        "time" => value => output.Int64(PgTimes.MicrosOf(value)),
-        "timestamp" or "timestamptz" => value => output.Int64(ShiftEpoch(PgTimes.MicrosOf(value), -EpochDays * MicrosPerDay)),
-        "interval" => value => output.Int64(((Interval)value).Micros).Int32(((Interval)value).Days).Int32(((Interval)value).Months),
-        "jsonb" => value => output.Byte(JsonbVersion).Utf8(PgText.Format(value, type, context)),
-        "int2vector" => CreateArrayWriter(output, PgTypes.Smallint, firstIndex: 0, context),
-        "oidvector" => CreateArrayWriter(output, PgTypes.Oid, firstIndex: 0, context),
-        _ when type is ArrayType array => CreateArrayWriter(output, array.Item, firstIndex: 1, context),
-        _ => value => output.Utf8(PgText.Format(value, type, context)),
-    };
+    public static Action<object> CreateWriter(Output output, SqlType type, PgContext context) =>
+        PgTypes.NameOf(type) switch
+        {
+            "bool" => value => output.Byte(Convert.ToByte((bool)value)),
+            "int2" => value => output.Int16(Convert.ToInt16(value, Invariant)),
+            "int4" => value => output.Int32(Convert.ToInt32(value, Invariant)),
+            "int8" => value => output.Int64(Convert.ToInt64(value, Invariant)),
+            "oid" or "xid" or ['r', 'e', 'g', ..] =>
+                value => output.Int32(unchecked((int)Convert.ToInt64(value, Invariant))),
+            "float4" => value => output.Int32(BitConverter.SingleToInt32Bits((float)(double)value)),
+            "float8" => value => output.Int64(BitConverter.DoubleToInt64Bits((double)value)),
+            "numeric" => value => WriteNumeric(output, PgText.Format(value, type, context)),
+            "bytea" => value => output.Bytes((byte[])value),
+            "char" => value => output.Byte((string)value is [var letter, ..] ? (byte)letter : (byte)0),
+            "uuid" => value => output.Bytes(Guid.Parse((string)value).ToByteArray(bigEndian: true)),
+            "inet" => value => WriteInet(output, IPAddress.Parse((string)value).GetAddressBytes()),
+            "date" => value => output.Int32(ShiftEpoch((int)value, -EpochDays)),
+            "time" => value => output.Int64(PgTimes.MicrosOf(value)),
+            "timestamp" or "timestamptz" =>
+                value => output.Int64(ShiftEpoch(PgTimes.MicrosOf(value), -EpochDays * MicrosPerDay)),
+            "interval" => value =>
+                output.Int64(((Interval)value).Micros).Int32(((Interval)value).Days).Int32(((Interval)value).Months),
+            "jsonb" => value => output.Byte(JsonbVersion).Utf8(PgText.Format(value, type, context)),
+            "int2vector" => CreateArrayWriter(output, PgTypes.Smallint, firstIndex: 0, context),
+            "oidvector" => CreateArrayWriter(output, PgTypes.Oid, firstIndex: 0, context),
+            _ when type is ArrayType array => CreateArrayWriter(output, array.Item, firstIndex: 1, context),
+            _ => value => output.Utf8(PgText.Format(value, type, context)),
+        };
 
     /// <exception cref="SqlException">The bytes are no value of the type.</exception>
     public static object Read(ReadOnlyMemory<byte> value, SqlType type, PgContext context)
@@ -65,18 +69,23 @@ internal static class BinaryValues
             ("oid" or "xid" or ['r', 'e', 'g', ..], 4) => (long)BinaryPrimitives.ReadUInt32BigEndian(bytes),
             ("float4", 4) => (double)BinaryPrimitives.ReadSingleBigEndian(bytes),
             ("float8", 8) => BinaryPrimitives.ReadDoubleBigEndian(bytes),
-            ("numeric", >= 8) => PgText.Parse(ReadNumericAsText(new Message('\0', value)) ?? throw CreateInvalidBinaryError(type), type, context),
+            ("numeric", >= 8) => PgText.Parse(
+                ReadNumericAsText(new Message('\0', value)) ?? throw CreateInvalidBinaryError(type), type, context),
             ("bytea", _) => bytes.ToArray(),
             ("uuid", 16) => new Guid(bytes, bigEndian: true).ToString(),
             ("date", 4) => ShiftEpoch(BinaryPrimitives.ReadInt32BigEndian(bytes), EpochDays),
-            ("time", 8) when BinaryPrimitives.ReadInt64BigEndian(bytes) is >= 0 and <= MicrosPerDay and var micros => PgTimes.BoxTime(micros),
-            ("timestamp" or "timestamptz", 8) => PgTimes.BoxTimestamp(ShiftEpoch(BinaryPrimitives.ReadInt64BigEndian(bytes), EpochDays * MicrosPerDay)),
+            ("time", 8) when BinaryPrimitives.ReadInt64BigEndian(bytes) is >= 0 and <= MicrosPerDay and var micros =>
+                PgTimes.BoxTime(micros),
+            ("timestamp" or "timestamptz", 8) =>
+                PgTimes.BoxTimestamp(ShiftEpoch(BinaryPrimitives.ReadInt64BigEndian(bytes), EpochDays * MicrosPerDay)),
             ("interval", 16) => new Interval(
                 Months: BinaryPrimitives.ReadInt32BigEndian(bytes[12..]),
                 Days: BinaryPrimitives.ReadInt32BigEndian(bytes[8..]),
                 Micros: BinaryPrimitives.ReadInt64BigEndian(bytes)),
-            ("jsonb", > 0) when bytes[0] == JsonbVersion => PgText.ParseConstant(Message.Decode(bytes[1..]), type, context),
-            ("text" or "varchar" or "bpchar" or "name" or "char" or "json", _) => PgText.ParseConstant(Message.Decode(bytes), type, context),
+            ("jsonb", > 0) when bytes[0] == JsonbVersion =>
+                PgText.ParseConstant(Message.Decode(bytes[1..]), type, context),
+            ("text" or "varchar" or "bpchar" or "name" or "char" or "json", _) =>
+                PgText.ParseConstant(Message.Decode(bytes), type, context),
             (['_', ..], >= 12) when type is ArrayType array => ReadArray(new Message('\0', value), array, context),
             _ => throw CreateInvalidBinaryError(type),
         };
@@ -186,7 +195,8 @@ internal static class BinaryValues
         var fraction = parts.Length > 1 ? parts[1] : "";
         var wholeGroups = (whole.Length + DigitsPerGroup - 1) / DigitsPerGroup;
         var fractionGroups = (fraction.Length + DigitsPerGroup - 1) / DigitsPerGroup;
-        var padded = whole.PadLeft(wholeGroups * DigitsPerGroup, '0') + fraction.PadRight(fractionGroups * DigitsPerGroup, '0');
+        var padded = whole.PadLeft(wholeGroups * DigitsPerGroup, '0')
+            + fraction.PadRight(fractionGroups * DigitsPerGroup, '0');
         var groups = padded.Chunk(DigitsPerGroup).Select(group => int.Parse(group, Invariant)).ToArray();
 
         var withoutLeadingZeros = groups.AsSpan().TrimStart(0);
@@ -209,7 +219,9 @@ internal static class BinaryValues
         var sign = bytes.ReadUInt16();
         var scale = bytes.ReadUInt16();
         var digits = Enumerable.Range(0, count).Select(_ => bytes.ReadUInt16()).ToList();
-        if (sign is not (0 or NegativeSign) || digits.Exists(digit => digit > 9999) || !bytes.ReadRemainingBytes().IsEmpty)
+        if (sign is not (0 or NegativeSign)
+            || digits.Exists(digit => digit > 9999)
+            || !bytes.ReadRemainingBytes().IsEmpty)
         {
             return null;
         }

@@ -8,7 +8,9 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>What a connection keeps between statements: settings, prepared statements, portals, and its transaction.</summary>
+/// <summary>
+/// What a connection keeps between statements: settings, prepared statements, portals, and its transaction.
+/// </summary>
 /// <remarks>A transaction only buffers inserted rows and changed settings. Its queries see no snapshot.</remarks>
 internal sealed class ClientSession : IPgSession, IAsyncDisposable
 {
@@ -18,7 +20,9 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     private const int MaxSavepointName = 1000;
     private const int MaxConcurrentInserts = 1000;
 
-    /// <summary>The limit for the rows that a transaction holds back, and for the texts of all prepared statements.</summary>
+    /// <summary>
+    /// The limit for the rows that a transaction holds back, and for the texts of all prepared statements.
+    /// </summary>
     private const int MaxBytes = 64 << 20;
 
     /// <summary>What a row costs besides its key and value.</summary>
@@ -34,7 +38,13 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     private long _statementBytes;
 
     /// <param name="startup">The parameters of the startup message.</param>
-    public ClientSession(SqlNode node, UserPermissions rights, int id, string user, IReadOnlyDictionary<string, string> startup, ServiceMemory memory)
+    public ClientSession(
+        SqlNode node,
+        UserPermissions rights,
+        int id,
+        string user,
+        IReadOnlyDictionary<string, string> startup,
+        ServiceMemory memory)
     {
         Node = node;
         Rights = rights;
@@ -75,18 +85,25 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     public IReadOnlyList<PreparedInfo> Statements =>
     [
         .. _statements.Where(named => named.Key.Length > 0).Select(named => new PreparedInfo(
-            named.Key, named.Value.Statement.Sql, named.Value.Types, named.Value.Columns?.Select(column => column.Type).ToList())),
+            named.Key,
+            named.Value.Statement.Sql,
+            named.Value.Types,
+            named.Value.Columns?.Select(column => column.Type).ToList())),
     ];
 
     public IReadOnlyList<CursorInfo> Cursors =>
     [
         .. _portals.Where(named => named.Key.Length > 0)
-            .Select(named => new CursorInfo(named.Key, named.Value.Statement.Sql, named.Value.IsHeld, named.Value.Formats is [1])),
+            .Select(
+                named => new CursorInfo(
+                    named.Key, named.Value.Statement.Sql, named.Value.IsHeld, named.Value.Formats is [1])),
     ];
 
     public DateTimeOffset TransactionStart { get; private set; } = DateTimeOffset.UtcNow;
 
-    /// <summary>Between BEGIN and its end. Otherwise a transaction lasts for one Query message, or until Sync.</summary>
+    /// <summary>
+    /// Between BEGIN and its end. Otherwise a transaction lasts for one Query message, or until Sync.
+    /// </summary>
     public bool IsInBlock { get; set; }
 
     /// <summary>Whether a statement of the block has failed, so that only a rollback is accepted.</summary>
@@ -137,14 +154,16 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     }
 
     public Prepared GetPreparedStatement(string name) =>
-        _statements.GetValueOrDefault(name) ?? throw SqlError.Of(States.UnknownStatement, $"prepared statement \"{name}\" does not exist");
+        _statements.GetValueOrDefault(name)
+        ?? throw SqlError.Of(States.UnknownStatement, $"prepared statement \"{name}\" does not exist");
 
     public void AddPreparedStatement(string name, Prepared statement)
     {
         if (_statements.Count >= MaxStatements || _statementBytes + statement.Length > MaxBytes)
         {
             throw SqlError.Of(
-                SqlError.ProgramLimitExceeded, $"a session may have {MaxStatements} prepared statements of {MaxBytes} characters together");
+                SqlError.ProgramLimitExceeded,
+                $"a session may have {MaxStatements} prepared statements of {MaxBytes} characters together");
         }
 
         if (_statements.ContainsKey(name))
@@ -172,7 +191,8 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     }
 
     public Portal GetPortal(string name) =>
-        _portals.GetValueOrDefault(name) ?? throw SqlError.Of(States.UnknownCursor, $"cursor \"{name}\" does not exist");
+        _portals.GetValueOrDefault(name)
+        ?? throw SqlError.Of(States.UnknownCursor, $"cursor \"{name}\" does not exist");
 
     /// <summary>Opens a portal. One without a name replaces the previous one.</summary>
     public async Task<Portal> AddPortalAsync(string name, Func<Task<Portal>> open)
@@ -225,7 +245,8 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         RecordSize.Check("row", GetRowSize(row) - RowOverhead);
         if (_rowBytes + GetRowSize(row) > MaxBytes)
         {
-            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a transaction may insert {MaxBytes >> 20} MiB. Commit more often.");
+            throw SqlError.Of(
+                SqlError.ProgramLimitExceeded, $"a transaction may insert {MaxBytes >> 20} MiB. Commit more often.");
         }
 
         Memory.Add(GetRowSize(row));
@@ -233,7 +254,9 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         _pendingRows.Add(row);
     }
 
-    /// <summary>Whether a query names the topic of a row that is held back, or a stream or table of that topic.</summary>
+    /// <summary>
+    /// Whether a query names the topic of a row that is held back, or a stream or table of that topic.
+    /// </summary>
     public bool HasRowsFor(Select select)
     {
         var topics = _pendingRows.Select(row => row.Topic).ToHashSet();
@@ -249,7 +272,9 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         return sourceNames.Concat(topics).Intersect(queriedNames).Any();
     }
 
-    /// <summary>Writes the buffered rows. This is not atomic: if one is rejected, others may still be written.</summary>
+    /// <summary>
+    /// Writes the buffered rows. This is not atomic: if one is rejected, others may still be written.
+    /// </summary>
     public async Task WriteRowsAsync(CancellationToken closing)
     {
         try
@@ -326,7 +351,8 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         if (_savepoints.Count >= MaxSavepoints || name.Length > MaxSavepointName)
         {
             throw SqlError.Of(
-                SqlError.ProgramLimitExceeded, $"a transaction may have {MaxSavepoints} savepoints, with names of {MaxSavepointName} characters");
+                SqlError.ProgramLimitExceeded,
+                $"a transaction may have {MaxSavepoints} savepoints, with names of {MaxSavepointName} characters");
         }
 
         _savepoints.Add((name, _pendingRows.Count, _settings));
@@ -379,7 +405,8 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         }
     }
 
-    private static long GetRowSize(InsertedRecord row) => (long)(row.Key?.Length ?? 0) + (row.Value?.Length ?? 0) + RowOverhead;
+    private static long GetRowSize(InsertedRecord row) =>
+        (long)(row.Key?.Length ?? 0) + (row.Value?.Length ?? 0) + RowOverhead;
 
     private void DiscardPendingRows(int keepCount)
     {

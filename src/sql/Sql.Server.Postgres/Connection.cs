@@ -13,7 +13,10 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>Handles one connection's TLS, startup, authentication and termination. <see cref="Conversation"/> serves its queries.</summary>
+/// <summary>
+/// Handles one connection's TLS, startup, authentication and termination. <see cref="Conversation"/> serves its
+/// queries.
+/// </summary>
 internal sealed class Connection(PostgresListener listener, Socket socket, int id)
 {
     private const int CancelRequest = 80877102;
@@ -33,7 +36,8 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
     private volatile Conversation? _conversation;
     private volatile bool _hasExpired;
 
-    private static FatalException CredentialsExpiredError => new(States.InvalidAuthorization, "terminating connection because its credentials are no longer accepted");
+    private static FatalException CredentialsExpiredError =>
+        new(States.InvalidAuthorization, "terminating connection because its credentials are no longer accepted");
 
     public void Cancel(int secret)
     {
@@ -71,7 +75,9 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
     /// <summary>An <c>inet</c> has no zone, which follows the percent sign of an IPv6 address.</summary>
     private static EndpointInfo? DescribeEndpoint(EndPoint? endpoint) =>
-        endpoint is IPEndPoint ipEndpoint ? new EndpointInfo(HttpAccess.HostOf(ipEndpoint.Address).Split('%')[0], ipEndpoint.Port) : null;
+        endpoint is IPEndPoint ipEndpoint
+            ? new EndpointInfo(HttpAccess.HostOf(ipEndpoint.Address).Split('%')[0], ipEndpoint.Port)
+            : null;
 
     private FatalException ToFatalError(Exception error, bool isStopping) => error switch
     {
@@ -95,7 +101,8 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
         if (startup.GetValueOrDefault("user") is not { Length: > 0 } user)
         {
-            throw new FatalException(States.InvalidAuthorization, "the connection names no user; give one, as with psql -U");
+            throw new FatalException(
+                States.InvalidAuthorization, "the connection names no user; give one, as with psql -U");
         }
 
         var certificate = (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
@@ -107,9 +114,12 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
         closing.CancelAfter(Timeout.InfiniteTimeSpan);
         var node = await listener.NodeAsync(token);
-        var caller = login is null ? null : login.Caller with { Audit = listener.Security.Audit, Request = ("SQL.postgres", null) };
+        var caller = login is null
+            ? null
+            : login.Caller with { Audit = listener.Security.Audit, Request = ("SQL.postgres", null) };
         var rights = new UserPermissions(caller);
-        await using var session = new ClientSession(node, rights, id, login?.Caller.Principal.Name ?? user, startup, node.Options.Memory)
+        await using var session = new ClientSession(
+            node, rights, id, login?.Caller.Principal.Name ?? user, startup, node.Options.Memory)
         {
             ClientEndpoint = DescribeEndpoint(socket.RemoteEndPoint),
             ServerEndpoint = DescribeEndpoint(socket.LocalEndPoint),
@@ -120,7 +130,8 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         _output.Begin('K').Int32(id).Int32(_secret).End();
 
         var pipe = new Pipe(new PipeOptions(useSynchronizationContext: false));
-        _conversation = new Conversation(session, listener.GetOrCreateSampler(node), _output, CheckLoginAsync, listener.Log);
+        _conversation = new Conversation(
+            session, listener.GetOrCreateSampler(node), _output, CheckLoginAsync, listener.Log);
         Task[] backgroundTasks = [ReceiveAsync(pipe.Writer, closing), WatchLoginAsync(login, closing)];
         try
         {
@@ -187,12 +198,16 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         var minor = version & 0xFFFF;
         if (major != MajorVersion)
         {
-            throw new FatalException(SqlError.FeatureNotSupported, $"unsupported frontend protocol {major}.{minor}: server supports 3.0");
+            throw new FatalException(
+                SqlError.FeatureNotSupported, $"unsupported frontend protocol {major}.{minor}: server supports 3.0");
         }
 
         if (listener.Security.Tls is not null && _stream is not SslStream)
         {
-            throw new FatalException(States.InvalidAuthorization, "this server takes only connections with TLS", "Connect with sslmode=verify-full.");
+            throw new FatalException(
+                States.InvalidAuthorization,
+                "this server takes only connections with TLS",
+                "Connect with sslmode=verify-full.");
         }
 
         if (listener.IsFull)
@@ -216,7 +231,8 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
             _output.End();
         }
 
-        return parameters.Where(parameter => !extensions.Contains(parameter.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase);
+        return parameters.Where(parameter => !extensions.Contains(parameter.Key))
+            .ToDictionary(StringComparer.OrdinalIgnoreCase);
     }
 
     /// <summary>Reads ahead of the conversation, so that a statement ends when its client leaves.</summary>
@@ -233,7 +249,9 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         }
     }
 
-    /// <summary>Closes the connection when its login is no longer accepted, even in the middle of a statement.</summary>
+    /// <summary>
+    /// Closes the connection when its login is no longer accepted, even in the middle of a statement.
+    /// </summary>
     private async Task WatchLoginAsync(Login? login, CancellationTokenSource closing)
     {
         if (login is null || listener.Security.MaxSession <= TimeSpan.Zero)

@@ -7,9 +7,14 @@ using Milena.Sql.Server.Postgres.Catalogs;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>Serves the messages of a client that has logged in, one after another: the simple and the extended query protocol.</summary>
-/// <param name="checkLogin">Throws if the login is no longer accepted. Called as often as an HTTP client would log in.</param>
-internal sealed class Conversation(ClientSession session, TopicSampler sampler, Output output, Func<ValueTask> checkLogin, ILogger log)
+/// <summary>
+/// Serves the messages of a client that has logged in, one after another: the simple and the extended query protocol.
+/// </summary>
+/// <param name="checkLogin">
+/// Throws if the login is no longer accepted. Called as often as an HTTP client would log in.
+/// </param>
+internal sealed class Conversation(
+    ClientSession session, TopicSampler sampler, Output output, Func<ValueTask> checkLogin, ILogger log)
 {
     /// <summary>The type of a parameter that the client leaves open, besides 0.</summary>
     private const int UnknownOid = 705;
@@ -24,7 +29,10 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
     private bool _isSkippingToSync;
     private bool _isIdle;
 
-    /// <summary>Where the current statement begins in the client's text; null if the message has no text, so that errors get no position.</summary>
+    /// <summary>
+    /// Where the current statement begins in the client's text; null if the message has no text, so that errors get no
+    /// position.
+    /// </summary>
     private int? _statementOffset;
 
     /// <summary>Cancels the statement that runs, if any. Called from another connection.</summary>
@@ -38,7 +46,9 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
     }
 
     /// <summary>Runs until the client sends Terminate.</summary>
-    /// <exception cref="FatalException">The client has broken the protocol, or its login is no longer accepted.</exception>
+    /// <exception cref="FatalException">
+    /// The client has broken the protocol, or its login is no longer accepted.
+    /// </exception>
     public async Task RunAsync(Stream input, CancellationToken closing)
     {
         await SendReadyForQueryAsync();
@@ -105,10 +115,13 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         Frontend.Parse => RunCancelableAsync(token => HandleParseAsync(message, token), closing),
         Frontend.Bind => RunCancelableAsync(token => HandleBindAsync(message, token), closing),
         Frontend.Describe => HandleDescribeAsync(message),
-        Frontend.Execute => RunCancelableAsync(token => HandleExecuteAsync(session.GetPortal(message.ReadString()), message.ReadInt32(), token, closing), closing),
+        Frontend.Execute => RunCancelableAsync(
+            token => HandleExecuteAsync(session.GetPortal(message.ReadString()), message.ReadInt32(), token, closing),
+            closing),
         Frontend.Close => HandleCloseAsync(message),
         Frontend.Sync => session.IsInBlock ? Task.CompletedTask : session.EndTransactionAsync(commits: true, closing),
-        Frontend.FunctionCall => throw SqlError.Of(SqlError.FeatureNotSupported, "function calls of the fast path are not supported"),
+        Frontend.FunctionCall =>
+            throw SqlError.Of(SqlError.FeatureNotSupported, "function calls of the fast path are not supported"),
         Frontend.Flush => Task.CompletedTask,
         // A client may still send these for a COPY FROM that was refused.
         Frontend.CopyData or Frontend.CopyDone or Frontend.CopyFail => Task.CompletedTask,
@@ -131,14 +144,20 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
             _statementOffset = offset;
             var execution = new Execution(session, _planner, output, closing) { IsInScript = statements.Count > 1 };
             var isLast = index == statements.Count - 1;
-            await RunCancelableAsync(token => RunSimpleStatementAsync(statement, execution, isLast, token, closing), closing);
+            await RunCancelableAsync(
+                token => RunSimpleStatementAsync(statement, execution, isLast, token, closing), closing);
         }
     }
 
     private async Task RunSimpleStatementAsync(
-        PgStatement statement, Execution execution, bool isLast, CancellationToken cancellation, CancellationToken closing)
+        PgStatement statement,
+        Execution execution,
+        bool isLast,
+        CancellationToken cancellation,
+        CancellationToken closing)
     {
-        var portal = await session.AddPortalAsync("", () => _planner.BindAsync(statement, Arguments.None, formats: null, cancellation));
+        var portal = await session.AddPortalAsync(
+            "", () => _planner.BindAsync(statement, Arguments.None, formats: null, cancellation));
         if (portal.Rows is { } rows)
         {
             RowMessages.Describe(output, rows.Columns, portal.Formats);
@@ -167,7 +186,8 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
             _statementOffset = start;
             end = start + sql.Length;
             // Log only queries, because other statements may hold records or passwords.
-            if (sql.StartsWith("SELECT", StringComparison.OrdinalIgnoreCase) || sql.StartsWith("WITH", StringComparison.OrdinalIgnoreCase))
+            if (sql.StartsWith("SELECT", StringComparison.OrdinalIgnoreCase)
+                || sql.StartsWith("WITH", StringComparison.OrdinalIgnoreCase))
             {
                 PostgresListener.Note(log, session.ProcessId, sql);
             }
@@ -193,7 +213,8 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
             throw SqlError.Of(SqlError.SyntaxError, "a prepared statement holds one statement; prepare each by itself");
         }
 
-        session.AddPreparedStatement(name, await _planner.PrepareAsync(statement, types, name.Length + text.Length, cancellation));
+        session.AddPreparedStatement(
+            name, await _planner.PrepareAsync(statement, types, name.Length + text.Length, cancellation));
         output.Send(Backend.ParseComplete);
     }
 
@@ -205,7 +226,8 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
             return null;
         }
 
-        return PgOids.TypeOf(oid) ?? throw SqlError.Of(SqlError.UndefinedObject, $"type with OID {(uint)oid} is not supported");
+        return PgOids.TypeOf(oid)
+            ?? throw SqlError.Of(SqlError.UndefinedObject, $"type with OID {(uint)oid} is not supported");
     }
 
     private async Task HandleBindAsync(Message message, CancellationToken cancellation)
@@ -218,7 +240,8 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         if (encodedValues.Length != prepared.Types.Count)
         {
             throw SqlError.Of(
-                States.ProtocolViolation, $"the statement has {prepared.Types.Count} parameters, and Bind brings values for {encodedValues.Length}");
+                States.ProtocolViolation,
+                $"the statement has {prepared.Types.Count} parameters, and Bind brings values for {encodedValues.Length}");
         }
 
         if (!AreFormatsValid(parameterFormats, encodedValues.Length))
@@ -230,7 +253,9 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         var context = _planner.CreateContext(parameters: null, cancellation);
         var values = encodedValues.Select(DecodeParameter).ToList();
         var portal = await session.AddPortalAsync(
-            name, () => _planner.BindAsync(prepared.Statement, new Arguments(prepared.Types, values), resultFormats, cancellation));
+            name,
+            () => _planner.BindAsync(
+                prepared.Statement, new Arguments(prepared.Types, values), resultFormats, cancellation));
         if (FindResultMismatch(prepared, portal, resultFormats) is { } error)
         {
             await session.ClosePortalAsync(name);
@@ -273,8 +298,10 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
             return null;
         }
 
-        // The client may read the rows by the description that it got earlier. Active Record matches on this text, and prepares again.
-        if (prepared.Columns is null || !prepared.Columns.Select(GetNameAndOid).SequenceEqual(columns.Select(GetNameAndOid)))
+        // The client may read the rows by the description that it got earlier. Active Record matches on this text, and
+        // prepares again.
+        if (prepared.Columns is null
+            || !prepared.Columns.Select(GetNameAndOid).SequenceEqual(columns.Select(GetNameAndOid)))
         {
             return SqlError.Of(SqlError.FeatureNotSupported, "cached plan must not change result type");
         }
@@ -319,7 +346,8 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         return Task.CompletedTask;
     }
 
-    private async Task HandleExecuteAsync(Portal portal, int maxRows, CancellationToken cancellation, CancellationToken closing) =>
+    private async Task HandleExecuteAsync(
+        Portal portal, int maxRows, CancellationToken cancellation, CancellationToken closing) =>
         SendCompletion(await new Execution(session, _planner, output, closing).RunAsync(portal, maxRows, cancellation));
 
     private async Task HandleCloseAsync(Message message)
@@ -364,7 +392,8 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
     private async Task RunCancelableAsync(Func<CancellationToken, Task> work, CancellationToken closing)
     {
         using var running = CancellationTokenSource.CreateLinkedTokenSource(closing);
-        if (SessionSettings.ParseDuration("", session.Setting(SessionSettings.StatementTimeout)!) is { Ticks: > 0 } timeout)
+        if (SessionSettings.ParseDuration("", session.Setting(SessionSettings.StatementTimeout)!)
+            is { Ticks: > 0 } timeout)
         {
             running.CancelAfter(timeout);
         }
@@ -388,7 +417,8 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         {
             var hasTimedOut = running.IsCancellationRequested && !_isCanceled;
 
-            // One SQLSTATE stands for both causes, so applications on psycopg and other drivers tell them apart by this text.
+            // One SQLSTATE stands for both causes, so applications on psycopg and other drivers tell them apart by this
+            // text.
             var cause = hasTimedOut ? "statement timeout" : "user request";
             throw SqlError.Of(States.Canceled, $"canceling statement due to {cause}");
         }

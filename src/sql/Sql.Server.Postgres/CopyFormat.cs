@@ -19,7 +19,9 @@ internal sealed class CopyFormat
     private readonly string _nullText;
     private readonly IReadOnlyList<string> _forceQuotedColumns;
 
-    /// <param name="options">By their names in lower case. Only force_quote has several values: names of columns, or <c>*</c>.</param>
+    /// <param name="options">
+    /// By their names in lower case. Only force_quote has several values: names of columns, or <c>*</c>.
+    /// </param>
     /// <exception cref="SqlException">An option is unknown, or does not fit the others.</exception>
     public CopyFormat(IReadOnlyDictionary<string, IReadOnlyList<string>> options)
     {
@@ -52,7 +54,9 @@ internal sealed class CopyFormat
         _forceQuotedColumns = options.GetValueOrDefault("force_quote") ?? [];
         if (HasAmbiguousSeparators())
         {
-            throw SqlError.Of(SqlError.InvalidParameterValue, "the delimiter, the quote and the null string of COPY do not fit each other");
+            throw SqlError.Of(
+                SqlError.InvalidParameterValue,
+                "the delimiter, the quote and the null string of COPY do not fit each other");
         }
 
         string? FindOption(string name) => options.GetValueOrDefault(name) is [var value, ..] ? value : null;
@@ -61,7 +65,8 @@ internal sealed class CopyFormat
         {
             null => defaultValue,
             [var letter and < '\u0080' and not ('\r' or '\n')] => letter,
-            _ => throw SqlError.Of(SqlError.FeatureNotSupported, $"the {name} of COPY takes one ASCII character other than a line break"),
+            _ => throw SqlError.Of(
+                SqlError.FeatureNotSupported, $"the {name} of COPY takes one ASCII character other than a line break"),
         };
     }
 
@@ -70,7 +75,8 @@ internal sealed class CopyFormat
     public (Action<object?[]> Write, Action End) Begin(Output output, Cursor rows)
     {
         var columns = rows.Columns;
-        if (_forceQuotedColumns.FirstOrDefault(name => name != "*" && !columns.Any(column => column.Name == name)) is { } unknown)
+        if (_forceQuotedColumns.FirstOrDefault(name => name != "*" && !columns.Any(column => column.Name == name))
+            is { } unknown)
         {
             throw SqlError.Of(SqlError.UndefinedColumn, $"column \"{unknown}\" does not exist");
         }
@@ -94,7 +100,8 @@ internal sealed class CopyFormat
             WriteLine(index => (columns[index].Name, false));
         }
 
-        var isQuoted = columns.Select(column => _forceQuotedColumns.Contains("*") || _forceQuotedColumns.Contains(column.Name)).ToArray();
+        var isQuoted = columns.Select(
+            column => _forceQuotedColumns.Contains("*") || _forceQuotedColumns.Contains(column.Name)).ToArray();
         return (WriteRow, () => output.Send('c'));
 
         void WriteRow(object?[] row) => WriteLine(index =>

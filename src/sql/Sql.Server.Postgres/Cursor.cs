@@ -6,7 +6,11 @@ namespace Milena.Sql.Server.Postgres;
 
 /// <summary>The rows of a query, which one statement or several read. They are computed as they are read.</summary>
 /// <param name="ending">Ends the query. The cursor disposes it.</param>
-internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerable<object?[]> rows, PgContext context, CancellationTokenSource ending)
+internal sealed class Cursor(
+    IReadOnlyList<ResultColumn> columns,
+    IAsyncEnumerable<object?[]> rows,
+    PgContext context,
+    CancellationTokenSource ending)
     : IAsyncDisposable
 {
     private readonly IAsyncEnumerator<object?[]> _rows = rows.GetAsyncEnumerator(ending.Token);
@@ -78,7 +82,8 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
         catch (SqlException e)
         {
             // Clients discard the rows of a failed FETCH, so the next one would leave a gap.
-            _moveNext = Task.FromException<bool>(new SqlException("the cursor has run out of memory; declare it again", e) { State = e.State });
+            _moveNext = Task.FromException<bool>(
+                new SqlException("the cursor has run out of memory; declare it again", e) { State = e.State });
             throw;
         }
 

@@ -7,7 +7,8 @@ namespace Milena.Sql.Server.Postgres;
 
 /// <summary>Carries out the statement of a portal.</summary>
 /// <param name="closing">Fires when the connection ends. Only that interrupts a commit.</param>
-internal sealed class Execution(ClientSession session, StatementPlanner planner, Output output, CancellationToken closing)
+internal sealed class Execution(
+    ClientSession session, StatementPlanner planner, Output output, CancellationToken closing)
 {
     /// <summary>FETCH ALL of an endless query returns after this many rows, even if more are ready.</summary>
     private const int MaxReadyRows = 10_000;
@@ -16,7 +17,9 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
     public bool IsInScript { get; init; }
 
     /// <param name="maxRows">0 for all.</param>
-    /// <returns>The tag for CommandComplete. Empty for an empty statement, and null if the portal is suspended after its rows.</returns>
+    /// <returns>
+    /// The tag for CommandComplete. Empty for an empty statement, and null if the portal is suspended after its rows.
+    /// </returns>
     public async Task<string?> RunAsync(Portal portal, int maxRows, CancellationToken cancellation)
     {
         planner.CheckAccepted(portal.Statement);
@@ -47,7 +50,8 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         };
     }
 
-    private static string FormatTag(string name, long count) => string.Create(CultureInfo.InvariantCulture, $"{name} {count}");
+    private static string FormatTag(string name, long count) =>
+        string.Create(CultureInfo.InvariantCulture, $"{name} {count}");
 
     /// <returns>The tag for CommandComplete; null if the portal is suspended.</returns>
     private async ValueTask<string?> SendPortalRowsAsync(
@@ -88,7 +92,8 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
     }
 
     /// <param name="fetch">Null for any other statement.</param>
-    private async Task<long> SendRowsAsync(Cursor rows, long maxRows, Fetch? fetch, Action<object?[]> write, CancellationToken cancellation)
+    private async Task<long> SendRowsAsync(
+        Cursor rows, long maxRows, Fetch? fetch, Action<object?[]> write, CancellationToken cancellation)
     {
         // The cursor may hold a row that was computed before the user's permission was revoked.
         rows.Access?.Check();
@@ -227,7 +232,8 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
                 await session.ClosePortalAsync(null);
                 return "DISCARD ALL";
             case Begin begin:
-                WarnIf(session.IsInBlock, States.InTransaction, "BEGIN does nothing here: a transaction is open already");
+                WarnIf(
+                    session.IsInBlock, States.InTransaction, "BEGIN does nothing here: a transaction is open already");
                 session.IsInBlock = true;
                 return await ChangeSessionAsync(begin.Modes, cancellation);
             case Finish finish:
@@ -254,7 +260,8 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
                 return "CLOSE CURSOR";
             case Prepare prepare:
                 var target = prepare.Statement with { Sql = prepare.Sql };
-                session.AddPreparedStatement(prepare.Name, await planner.PrepareAsync(target, prepare.Types, prepare.Length, cancellation));
+                session.AddPreparedStatement(
+                    prepare.Name, await planner.PrepareAsync(target, prepare.Types, prepare.Length, cancellation));
                 return "PREPARE";
             case Deallocate { Name: null }:
                 session.Deallocate(null);
@@ -322,7 +329,9 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
     {
         if (session.IsInBlock)
         {
-            throw SqlError.Of(States.InTransaction, $"{command} is not possible while a transaction is open; run COMMIT or ROLLBACK first");
+            throw SqlError.Of(
+                States.InTransaction,
+                $"{command} is not possible while a transaction is open; run COMMIT or ROLLBACK first");
         }
     }
 }

@@ -20,18 +20,21 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
     private readonly PgStatement.Insert _insert = statement.Target;
 
     /// <summary>Checks the statement. The rows are inserted when the first result is read.</summary>
-    public async Task<(IReadOnlyList<ResultColumn> Columns, IAsyncEnumerable<object?[]> Rows)> PlanAsync(PgContext context)
+    public async Task<(IReadOnlyList<ResultColumn> Columns, IAsyncEnumerable<object?[]> Rows)> PlanAsync(
+        PgContext context)
     {
         await new Insertion(session, planner, _insert).DescribeAsync(context);
         var sink = context.FindSource(_insert.Target with { Schema = PgSchemas.Public });
         List<ScopeColumn> sinkColumns =
         [
             .. sink.Keys.Concat(sink.Values).Select(column => (Name: PgNames.ToDisplayName(column.Name), column.Type))
-                .Select(column => new ScopeColumn(_insert.Target.Name, column.Name, column.Type) { Label = column.Name }),
+                .Select(
+                    column => new ScopeColumn(_insert.Target.Name, column.Name, column.Type) { Label = column.Name }),
         ];
         var scope = new Scope(sinkColumns);
         var compiler = new PgCompiler(scope, context);
-        var items = PgProjection.ResolveSelectList(statement.Items, scope, sinkColumns, FunctionCatalog.Standard.With(new PgDialect(context)));
+        var items = PgProjection.ResolveSelectList(
+            statement.Items, scope, sinkColumns, FunctionCatalog.Standard.With(new PgDialect(context)));
         var results = items.ConvertAll(item => compiler.Compile(item.Value));
         var columns = items.Zip(results, (item, result) => new ResultColumn(item.Name, result.Type ?? SqlType.String));
         var rows = InsertRowsAsync(sinkColumns, context)

@@ -58,7 +58,8 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
         using var ending = rows.EndWith(cancellation);
         var targets = ResolveTargetColumns(sink, rows.Columns.Count);
         var compiler = new PgCompiler(new Scope([]), context);
-        var casts = targets.Select((target, index) => compiler.Assign(new Compiled(rows.Columns[index].Type, row => row[index]), target.Type))
+        var casts = targets.Select(
+            (target, index) => compiler.Assign(new Compiled(rows.Columns[index].Type, row => row[index]), target.Type))
             .ToList();
         while (await rows.HasNextAsync())
         {
@@ -90,13 +91,18 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
         }
     }
 
-    /// <summary>Records have times in milliseconds, so these are rounded as for PostgreSQL's <c>timestamp(3)</c>.</summary>
+    /// <summary>
+    /// Records have times in milliseconds, so these are rounded as for PostgreSQL's <c>timestamp(3)</c>.
+    /// </summary>
     private static object? ToStoredValue(object? value, SqlType type) => (value, type) switch
     {
         (PreciseTime, _) => RoundToMilliseconds(value, type),
-        (IList items, ArrayType array) => items.Cast<object?>().Select(item => ToStoredValue(item, array.Item)).ToList(),
-        (object?[] fields, StructType structType) => fields.Select((field, index) => ToStoredValue(field, structType.Fields[index].Type)).ToArray(),
-        (IDictionary<object, object?> map, MapType mapType) => map.ToDictionary(entry => entry.Key, entry => ToStoredValue(entry.Value, mapType.Value)),
+        (IList items, ArrayType array) =>
+            items.Cast<object?>().Select(item => ToStoredValue(item, array.Item)).ToList(),
+        (object?[] fields, StructType structType) =>
+            fields.Select((field, index) => ToStoredValue(field, structType.Fields[index].Type)).ToArray(),
+        (IDictionary<object, object?> map, MapType mapType) =>
+            map.ToDictionary(entry => entry.Key, entry => ToStoredValue(entry.Value, mapType.Value)),
         _ => value,
     };
 
@@ -140,7 +146,8 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
             throw SqlError.Of(SqlError.SyntaxError, "the INSERT gives fewer values than it has columns");
         }
 
-        if (insert.Columns.CountBy(name => name).FirstOrDefault(occurrences => occurrences.Value > 1).Key is { } duplicate)
+        if (insert.Columns.CountBy(name => name).FirstOrDefault(occurrences => occurrences.Value > 1).Key
+            is { } duplicate)
         {
             throw SqlError.Of(States.DuplicateColumn, $"column \"{duplicate}\" specified more than once");
         }
@@ -149,7 +156,8 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
 
         Column ResolveColumn(string name) => sinkColumns.Append(new Column("ROWTIME", PgTypes.TimestampTz))
                 .FirstOrDefault(column => PgNames.ToDisplayName(column.Name) == name)
-            ?? throw SqlError.Of(SqlError.UndefinedColumn, $"column \"{name}\" of relation \"{insert.Target.Name}\" does not exist");
+            ?? throw SqlError.Of(
+                SqlError.UndefinedColumn, $"column \"{name}\" of relation \"{insert.Target.Name}\" does not exist");
     }
 
     private static Compiled[] CompileRow(IReadOnlyList<Parsing.Expression> row, List<Column> columns, PgContext context)

@@ -18,7 +18,13 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
     /// <param name="user">The name in the startup message. A certificate or a token may stand for another one.</param>
     /// <exception cref="FatalException">The login is refused.</exception>
     public static async Task<Login> AuthenticateAsync(
-        PostgresLogins logins, string user, X509Certificate2? certificate, string host, Stream input, Output output, CancellationToken cancellation)
+        PostgresLogins logins,
+        string user,
+        X509Certificate2? certificate,
+        string host,
+        Stream input,
+        Output output,
+        CancellationToken cancellation)
     {
         var acceptsSecrets = logins.AcceptsPasswords || logins.AcceptsTokens;
         var certificateLogin = await TryLogInAsync(authorization: null);
@@ -32,7 +38,9 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
 
         if (!acceptsSecrets)
         {
-            throw new FatalException(States.InvalidAuthorization, "this port admits only clients with a trusted certificate; set sslcert and sslkey");
+            throw new FatalException(
+                States.InvalidAuthorization,
+                "this port admits only clients with a trusted certificate; set sslcert and sslkey");
         }
 
         var isToken = logins.AcceptsTokens && (!logins.AcceptsPasswords || user == PostgresLogins.TokenUser);
@@ -81,7 +89,8 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
             var initialResponse = await ReadPasswordMessageAsync();
             if (initialResponse.ReadString() != mechanism.Name)
             {
-                throw new FatalException(States.ProtocolViolation, "the client chose a SASL mechanism that the server did not offer");
+                throw new FatalException(
+                    States.ProtocolViolation, "the client chose a SASL mechanism that the server did not offer");
             }
 
             // Read the credential before the exchange does, so that a password change in between invalidates the login.
@@ -97,11 +106,13 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
             if (step is not ExchangeStep.Accepted accepted)
             {
                 await logins.RejectAsync(host, mechanism.Name, ((ExchangeStep.Rejected)step).Reason, cancellation);
-                throw CreatePasswordError($"The user needs a password for {mechanism.Name}, as 'milena user set' gives it.");
+                throw CreatePasswordError(
+                    $"The user needs a password for {mechanism.Name}, as 'milena user set' gives it.");
             }
 
             output.Begin('R').Int32(SaslFinal).Bytes(accepted.Bytes.Span).End();
-            return new Login(new HttpCaller(accepted.Principal, host, logins.Authorizer), _ => new(users.Find(user) == credential));
+            return new Login(
+                new HttpCaller(accepted.Principal, host, logins.Authorizer), _ => new(users.Find(user) == credential));
         }
 
         async Task<Message> ReadPasswordMessageAsync()
@@ -116,6 +127,7 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
             return response;
         }
 
-        FatalException CreatePasswordError(string? hint) => new(States.InvalidPassword, $"password authentication failed for user \"{user}\"", hint);
+        FatalException CreatePasswordError(string? hint) =>
+            new(States.InvalidPassword, $"password authentication failed for user \"{user}\"", hint);
     }
 }

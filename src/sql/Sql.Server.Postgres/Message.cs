@@ -26,14 +26,16 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
 
     /// <exception cref="EndOfStreamException">The client has closed the connection.</exception>
     /// <exception cref="FatalException">The length is invalid, or above the limit.</exception>
-    public static async Task<Message> ReadAsync(Stream input, long maxBytes, CancellationToken cancellation, bool hasType = true)
+    public static async Task<Message> ReadAsync(
+        Stream input, long maxBytes, CancellationToken cancellation, bool hasType = true)
     {
         var header = new byte[hasType ? 5 : 4];
         await input.ReadExactlyAsync(header, cancellation);
         var length = BinaryPrimitives.ReadInt32BigEndian(header.AsSpan(^4)) - 4L;
         if (length < 0 || length > maxBytes)
         {
-            throw new FatalException(States.ProtocolViolation, $"invalid message length: a message may have {maxBytes} bytes");
+            throw new FatalException(
+                States.ProtocolViolation, $"invalid message length: a message may have {maxBytes} bytes");
         }
 
         // The buffer grows with the bytes that arrive, so that a length alone takes no memory.

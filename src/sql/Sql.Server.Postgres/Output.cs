@@ -105,7 +105,9 @@ internal sealed class Output(Stream stream, CancellationToken closing)
         }
     }
 
-    /// <remarks>Cancelling a statement does not interrupt it: the client could not tell where the next message begins.</remarks>
+    /// <remarks>
+    /// Cancelling a statement does not interrupt it: the client could not tell where the next message begins.
+    /// </remarks>
     public async ValueTask FlushAsync()
     {
         if (_completedLength == 0)

@@ -24,7 +24,11 @@ internal abstract record PgStatement
 
     /// <param name="Columns">Empty for all.</param>
     /// <param name="Rows">The rows of VALUES; empty if <paramref name="Query"/> gives them.</param>
-    public sealed record Insert(SourceReference Target, IReadOnlyList<string> Columns, IReadOnlyList<IReadOnlyList<Expression>> Rows, Select? Query)
+    public sealed record Insert(
+        SourceReference Target,
+        IReadOnlyList<string> Columns,
+        IReadOnlyList<IReadOnlyList<Expression>> Rows,
+        Select? Query)
         : PgStatement;
 
     public sealed record Returning(Insert Target, IReadOnlyList<SelectItem> Items) : PgStatement;
@@ -32,7 +36,8 @@ internal abstract record PgStatement
     public sealed record Copy(PgStatement Query, CopyFormat Format) : PgStatement;
 
     /// <param name="Values">By name. Null stands for the session's default.</param>
-    public sealed record SetValues(IReadOnlyList<(string Name, string? Value)> Values, bool IsLocal, string Tag = "SET") : PgStatement;
+    public sealed record SetValues(
+        IReadOnlyList<(string Name, string? Value)> Values, bool IsLocal, string Tag = "SET") : PgStatement;
 
     public sealed record ResetAll : PgStatement;
 
@@ -50,7 +55,9 @@ internal abstract record PgStatement
         public bool Chains { get; init; }
     }
 
-    /// <param name="Tables">A query of each table. Planning it checks that the table exists, and that the user may read it.</param>
+    /// <param name="Tables">
+    /// A query of each table. Planning it checks that the table exists, and that the user may read it.
+    /// </param>
     public sealed record LockTables(IReadOnlyList<Pull> Tables) : PgStatement;
 
     public sealed record Savepoint(string Name) : PgStatement;
@@ -69,7 +76,8 @@ internal abstract record PgStatement
     /// <param name="Name">Null for all.</param>
     public sealed record Close(string? Name) : PgStatement;
 
-    public sealed record Prepare(string Name, IReadOnlyList<Types.SqlType> Types, PgStatement Statement, int Length) : PgStatement;
+    public sealed record Prepare(string Name, IReadOnlyList<Types.SqlType> Types, PgStatement Statement, int Length)
+        : PgStatement;
 
     public sealed record Execute(string Name, IReadOnlyList<Expression> Values) : PgStatement;
 

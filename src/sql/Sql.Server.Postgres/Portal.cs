@@ -4,10 +4,13 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>A statement whose parameters and columns are known. Each Bind plans it and checks its rights again.</summary>
+/// <summary>
+/// A statement whose parameters and columns are known. Each Bind plans it and checks its rights again.
+/// </summary>
 /// <param name="Columns">Null for a statement without rows.</param>
 /// <param name="Length">Of its text.</param>
-internal sealed record Prepared(PgStatement Statement, IReadOnlyList<SqlType> Types, IReadOnlyList<ResultColumn>? Columns, int Length)
+internal sealed record Prepared(
+    PgStatement Statement, IReadOnlyList<SqlType> Types, IReadOnlyList<ResultColumn>? Columns, int Length)
 {
     /// <summary>Keeps the memory of its text and syntax tree reserved.</summary>
     public IDisposable? Memory { get; init; }
@@ -26,7 +29,8 @@ internal sealed record Arguments(IReadOnlyList<SqlType?> Types, IReadOnlyList<ob
 /// <summary>A statement with the values of its parameters, as Bind or DECLARE makes it.</summary>
 /// <param name="rows">Its own rows, or for FETCH those of the cursor; null for a statement without rows.</param>
 /// <param name="formats">0 for text and 1 for binary: one for each column, one for all, or none for text.</param>
-internal sealed class Portal(PgStatement statement, Arguments arguments, Cursor? rows, IReadOnlyList<ushort> formats) : IAsyncDisposable
+internal sealed class Portal(PgStatement statement, Arguments arguments, Cursor? rows, IReadOnlyList<ushort> formats)
+    : IAsyncDisposable
 {
     public const ushort BinaryFormat = 1;
 

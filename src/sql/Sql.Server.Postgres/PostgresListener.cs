@@ -23,7 +23,11 @@ internal sealed partial class PostgresListener : IAsyncDisposable
     /// <param name="node">Returns the node once it is ready.</param>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public PostgresListener(
-        IPEndPoint listen, Func<CancellationToken, Task<SqlNode>> node, HttpSecurity security, PostgresLogins? logins, ILogger log)
+        IPEndPoint listen,
+        Func<CancellationToken, Task<SqlNode>> node,
+        HttpSecurity security,
+        PostgresLogins? logins,
+        ILogger log)
     {
         NodeAsync = node;
         Security = security;
@@ -31,7 +35,8 @@ internal sealed partial class PostgresListener : IAsyncDisposable
         Log = log;
         _sockets = BindSockets(listen);
         Address = _sockets.EndPoint;
-        _acceptLoop = SupervisedLoop.Restarts((error, pause) => NotAccepting(log, pause, error.Message)).Start(AcceptConnectionsAsync, _stopping.Token);
+        _acceptLoop = SupervisedLoop.Restarts((error, pause) => NotAccepting(log, pause, error.Message))
+            .Start(AcceptConnectionsAsync, _stopping.Token);
     }
 
     /// <summary>The same as those of the HTTP interface.</summary>
@@ -50,7 +55,8 @@ internal sealed partial class PostgresListener : IAsyncDisposable
     public bool IsFull => _connections.Count > Limits.MaxConnections;
 
     /// <summary>The one sampler that all sessions share.</summary>
-    public TopicSampler GetOrCreateSampler(SqlNode node) => LazyInitializer.EnsureInitialized(ref _sampler, () => new TopicSampler(node.Client, node.Schemas));
+    public TopicSampler GetOrCreateSampler(SqlNode node) =>
+        LazyInitializer.EnsureInitialized(ref _sampler, () => new TopicSampler(node.Client, node.Schemas));
 
     /// <summary>Cancels the running statement of a connection, if the secret is that connection's.</summary>
     public void Cancel(int id, int secret) => _connections.GetValueOrDefault(id)?.Cancel(secret);
@@ -61,7 +67,9 @@ internal sealed partial class PostgresListener : IAsyncDisposable
         await _acceptLoop;
         _sockets.Dispose();
         // A statement may be blocked by a registry that is gone.
-        await Task.WhenAll(_connectionTasks.Keys).WaitAsync(Limits.StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_connectionTasks.Keys)
+            .WaitAsync(Limits.StopTimeout)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private static ListeningSockets BindSockets(IPEndPoint listen)
@@ -78,7 +86,8 @@ internal sealed partial class PostgresListener : IAsyncDisposable
 
     private async Task AcceptConnectionsAsync()
     {
-        // Some connections beyond the limit are still read, to tell their clients why they are refused, and to let them cancel statements.
+        // Some connections beyond the limit are still read, to tell their clients why they are refused, and to let them
+        // cancel statements.
         const int SpareConnections = 50;
         while (true)
         {
@@ -115,7 +124,8 @@ internal sealed partial class PostgresListener : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The PostgreSQL listener accepts no connections for {Pause}: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The PostgreSQL listener accepts no connections for {Pause}: {Reason}")]
     private static partial void NotAccepting(ILogger log, TimeSpan pause, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A client of PostgreSQL's protocol could not be served")]

@@ -7,10 +7,16 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>How clients of PostgreSQL's protocol log in: as the same users as over HTTP.</summary>
 /// <param name="Judge">Judges certificates, and the passwords and tokens that clients send.</param>
 /// <param name="Authorizer">Decides what the users of <see cref="Scram"/> may do.</param>
-/// <param name="RejectAsync">Gets the host, mechanism and reason of a failed SCRAM login. It logs, audits and delays the failure.</param>
-public sealed record PostgresLogins(IHttpLogins Judge, IAuthorizer Authorizer, Func<string, string, string, CancellationToken, Task> RejectAsync)
+/// <param name="RejectAsync">
+/// Gets the host, mechanism and reason of a failed SCRAM login. It logs, audits and delays the failure.
+/// </param>
+public sealed record PostgresLogins(
+    IHttpLogins Judge, IAuthorizer Authorizer, Func<string, string, string, CancellationToken, Task> RejectAsync)
 {
-    /// <summary>The name of a client whose password is a token. No user can have it: names with a colon cannot log in over HTTP either.</summary>
+    /// <summary>
+    /// The name of a client whose password is a token. No user can have it: names with a colon cannot log in over HTTP
+    /// either.
+    /// </summary>
     public const string TokenUser = "bearer:token";
 
     public bool AcceptsPasswords { get; init; }

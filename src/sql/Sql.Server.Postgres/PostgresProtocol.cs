@@ -6,7 +6,10 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>Adds PostgreSQL's protocol to a <see cref="SqlServer"/>.</summary>
 public static class PostgresProtocol
 {
-    /// <summary>Also serves PostgreSQL's protocol, with the TLS and the audit of the HTTP interface. The listener ends with the server.</summary>
+    /// <summary>
+    /// Also serves PostgreSQL's protocol, with the TLS and the audit of the HTTP interface. The listener ends with the
+    /// server.
+    /// </summary>
     /// <param name="logins">Null only if the HTTP interface lets in every client.</param>
     /// <returns>The actual address.</returns>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
@@ -18,7 +21,11 @@ public static class PostgresProtocol
         }
 
         var listener = new PostgresListener(
-            listen, server.WaitForNodeAsync, server.Security ?? new HttpSecurity(), logins, server.Logs.CreateLogger("Milena.Sql.Postgres"));
+            listen,
+            server.WaitForNodeAsync,
+            server.Security ?? new HttpSecurity(),
+            logins,
+            server.Logs.CreateLogger("Milena.Sql.Postgres"));
         server.AddListener(listener);
         return listener.Address;
     }

@@ -9,7 +9,9 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>Reads push queries. They outlive their statement's parameters, whose values therefore become literals.</summary>
+/// <summary>
+/// Reads push queries. They outlive their statement's parameters, whose values therefore become literals.
+/// </summary>
 internal static class PushTexts
 {
     /// <summary>
@@ -29,7 +31,12 @@ internal static class PushTexts
 
         var bound = SubstituteParameters(text, number => FormatPostgresLiteral(number, context));
         query = ViewRouter.Convert(select with { View = null, Text = bound }).View! with { IsPostgres = true };
-        return select with { View = ViewCommands.WithSessionSettings(query, session), HasExactTypes = true, Text = bound };
+        return select with
+        {
+            View = ViewCommands.WithSessionSettings(query, session),
+            HasExactTypes = true,
+            Text = bound,
+        };
 
         Select ParsePushQuery(string push)
         {
@@ -42,7 +49,9 @@ internal static class PushTexts
         }
     }
 
-    /// <exception cref="SqlException">A parameter has no value, or stands where ksqlDB's dialect takes no literal.</exception>
+    /// <exception cref="SqlException">
+    /// A parameter has no value, or stands where ksqlDB's dialect takes no literal.
+    /// </exception>
     private static string BindKsqlParameters(string text, PgParameters parameters)
     {
         var placeholders = PgLexer.Read(text).FindAll(token => token.Kind == TokenKind.Parameter);
@@ -56,7 +65,9 @@ internal static class PushTexts
         var ksqlPositions = Lexer.Read(new string(marked)).Where(token => token.Is("?")).Select(token => token.Start);
         if (!ksqlPositions.SequenceEqual(placeholders.Select(placeholder => placeholder.Start)))
         {
-            throw SqlError.Of(SqlError.SyntaxError, "the parameters of a query with EMIT must be $1, $2 and so on, outside of quotes");
+            throw SqlError.Of(
+                SqlError.SyntaxError,
+                "the parameters of a query with EMIT must be $1, $2 and so on, outside of quotes");
         }
 
         return SubstituteParameters(text, number =>
@@ -71,7 +82,8 @@ internal static class PushTexts
         try
         {
             return PgParser.ParseSelect(query.Text).Relations
-                .Any(relation => relation.Schema is null && context.Catalog.FindSource(PgSchemas.Public, relation.Name)?.View is not null);
+                .Any(relation => relation.Schema is null
+                    && context.Catalog.FindSource(PgSchemas.Public, relation.Name)?.View is not null);
         }
         catch (SqlException e) when (e.State != SqlError.OutOfMemory)
         {
@@ -104,7 +116,8 @@ internal static class PushTexts
             if (bound.Length > PostgresListener.Limits.MaxBodyBytes)
             {
                 throw SqlError.Of(
-                    SqlError.ProgramLimitExceeded, $"with its parameters, a query may have {PostgresListener.Limits.MaxBodyBytes} characters");
+                    SqlError.ProgramLimitExceeded,
+                    $"with its parameters, a query may have {PostgresListener.Limits.MaxBodyBytes} characters");
             }
 
             end = placeholder.End;
@@ -122,7 +135,8 @@ internal static class PushTexts
             "float4" => SqlType.Double,
             "timestamptz" => SqlType.Timestamp,
             "int4" or "int8" or "float8" or "bool" or "date" or "timestamp" => type,
-            _ => throw SqlError.Of(SqlError.FeatureNotSupported, $"a query with EMIT takes no parameter of type {PgTypes.Display(type)}"),
+            _ => throw SqlError.Of(
+                SqlError.FeatureNotSupported, $"a query with EMIT takes no parameter of type {PgTypes.Display(type)}"),
         };
         if (value is PreciseTime)
         {

@@ -21,15 +21,23 @@ internal static class RowMessages
         {
             var type = PgOids.Of(column.Type);
             // The zeros say that the column belongs to no table, so that tools do not offer to edit it.
-            output.Text(column.Name).Int32(0).Int16(0).Int32(type.Oid).Int16(type.Length).Int32(PgOids.ModifierOf(column.Type));
+            output.Text(column.Name)
+                .Int32(0)
+                .Int16(0)
+                .Int32(type.Oid)
+                .Int16(type.Length)
+                .Int32(PgOids.ModifierOf(column.Type));
             output.Int16(Portal.IsBinary(formats, index) ? 1 : 0);
         }
 
         output.End();
     }
 
-    /// <param name="begin">Begins the message of a row: DataRow, or CopyData of a binary COPY, which has the same body.</param>
-    public static Action<object?[]> CreateRowWriter(Output output, Cursor rows, IReadOnlyList<ushort> formats, Action begin)
+    /// <param name="begin">
+    /// Begins the message of a row: DataRow, or CopyData of a binary COPY, which has the same body.
+    /// </param>
+    public static Action<object?[]> CreateRowWriter(
+        Output output, Cursor rows, IReadOnlyList<ushort> formats, Action begin)
     {
         var writers = rows.Columns.Select(CreateValueWriter).ToArray();
         return row =>

@@ -13,7 +13,9 @@ namespace Milena.Sql.Server.Postgres;
 /// <param name="Lasting">What stays when the transaction commits.</param>
 /// <param name="Current">The same, with the values of SET LOCAL.</param>
 internal sealed partial record SessionSettings(
-    ImmutableDictionary<string, string> Initial, ImmutableDictionary<string, string> Lasting, ImmutableDictionary<string, string> Current)
+    ImmutableDictionary<string, string> Initial,
+    ImmutableDictionary<string, string> Lasting,
+    ImmutableDictionary<string, string> Current)
 {
     public const string TimeZone = "TimeZone";
     public const string StatementTimeout = "statement_timeout";
@@ -26,7 +28,8 @@ internal sealed partial record SessionSettings(
     private const int MaxNames = 1000;
     private const int MaxLength = 10_000;
 
-    private static readonly string[] IsolationLevels = ["read uncommitted", "read committed", "repeatable read", "serializable"];
+    private static readonly string[] IsolationLevels =
+        ["read uncommitted", "read committed", "repeatable read", "serializable"];
 
     /// <summary>Cached, because every query needs these settings and they seldom change.</summary>
     private (object? Source, IReadOnlyDictionary<string, string> Values) _cachedQuerySettings;
@@ -34,8 +37,10 @@ internal sealed partial record SessionSettings(
     /// <summary>The settings whose values a client is sent at the start and after each change.</summary>
     public static IReadOnlyList<string> Reported { get; } =
     [
-        "server_version", "server_encoding", "client_encoding", "application_name", "default_transaction_read_only", "in_hot_standby", "is_superuser",
-        "session_authorization", "DateStyle", "IntervalStyle", TimeZone, "integer_datetimes", "standard_conforming_strings",
+        "server_version", "server_encoding", "client_encoding", "application_name", "default_transaction_read_only",
+        "in_hot_standby", "is_superuser",
+        "session_authorization", "DateStyle", "IntervalStyle", TimeZone, "integer_datetimes",
+        "standard_conforming_strings",
     ];
 
     /// <summary>The settings for queries, by ksqlDB's names.</summary>
@@ -119,7 +124,10 @@ internal sealed partial record SessionSettings(
         _ => throw CreateInvalidValueError(name, text),
     };
 
-    /// <summary>The warning about a name that is meant for queries; null for none. Applications keep their own values under other names.</summary>
+    /// <summary>
+    /// The warning about a name that is meant for queries; null for none. Applications keep their own values under
+    /// other names.
+    /// </summary>
     public static string? FindNameWarning(string name)
     {
         var isMeantForQueries = KnownSettings.Has(name)
@@ -127,14 +135,17 @@ internal sealed partial record SessionSettings(
         return isMeantForQueries ? KnownSettings.Session.Check(name) : null;
     }
 
-    public static SqlException CreateUnknownSettingError(string name) => SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
+    public static SqlException CreateUnknownSettingError(string name) =>
+        SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
 
     /// <param name="value">Null for the initial one.</param>
     /// <exception cref="SqlException">The setting is unknown, or cannot have the value.</exception>
     public SessionSettings With(string name, string? value, bool isLocal)
     {
         // As in PostgreSQL, applications may keep values of their own under names with a dot.
-        if (!Current.TryGetKey(name, out var canonicalName) && !name.Contains('.', StringComparison.Ordinal) && !KnownSettings.Has(name))
+        if (!Current.TryGetKey(name, out var canonicalName)
+            && !name.Contains('.', StringComparison.Ordinal)
+            && !KnownSettings.Has(name))
         {
             throw CreateUnknownSettingError(name);
         }
@@ -143,7 +154,9 @@ internal sealed partial record SessionSettings(
         var isTooLong = value is not null && name.Length + value.Length > MaxLength;
         if (hasTooManyNames || isTooLong)
         {
-            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a session may have {MaxNames} settings of {MaxLength} characters each");
+            throw SqlError.Of(
+                SqlError.ProgramLimitExceeded,
+                $"a session may have {MaxNames} settings of {MaxLength} characters each");
         }
 
         value = value is null ? Initial.GetValueOrDefault(canonicalName) : ValidateAndNormalize(canonicalName, value);
@@ -159,12 +172,14 @@ internal sealed partial record SessionSettings(
         KnownParameters.IsFlag(name),
         IsFixed: KnownParameters.Facts.ContainsKey(name));
 
-    public SessionSettings Reset() => this with { Lasting = Initial, Current = Initial.SetItem(ReadOnly, Current[ReadOnly]) };
+    public SessionSettings Reset() =>
+        this with { Lasting = Initial, Current = Initial.SetItem(ReadOnly, Current[ReadOnly]) };
 
     /// <summary>Drops the local values, and gives the next transaction its modes.</summary>
     public SessionSettings AfterTransaction() => this with
     {
-        Current = Lasting.SetItem(ReadOnly, Lasting[DefaultPrefix + ReadOnly]).SetItem(Isolation, Lasting[DefaultPrefix + Isolation]),
+        Current = Lasting.SetItem(ReadOnly, Lasting[DefaultPrefix + ReadOnly])
+            .SetItem(Isolation, Lasting[DefaultPrefix + Isolation]),
     };
 
     private string ValidateAndNormalize(string name, string value)
@@ -223,7 +238,9 @@ internal sealed partial record SessionSettings(
         return KeyValuePair.Create(name, value);
     }
 
-    /// <summary>Clients propose their own encoding and date style when they connect, and follow those that the server reports.</summary>
+    /// <summary>
+    /// Clients propose their own encoding and date style when they connect, and follow those that the server reports.
+    /// </summary>
     private SessionSettings WithProposed(string name, string value)
     {
         try

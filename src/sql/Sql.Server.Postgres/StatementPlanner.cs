@@ -13,7 +13,9 @@ using static Milena.Sql.Server.Postgres.PgStatement;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>Finds the parameters and columns of statements, and opens their rows, with the rights of the session's user.</summary>
+/// <summary>
+/// Finds the parameters and columns of statements, and opens their rows, with the rights of the session's user.
+/// </summary>
 internal sealed class StatementPlanner(ClientSession session, TopicSampler sampler)
 {
     public PgContext CreateContext(PgParameters? parameters, CancellationToken cancellation)
@@ -24,20 +26,26 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         return new PgContext(session, catalog, parameters) { Cancellation = cancellation };
     }
 
-    /// <exception cref="SqlException">The transaction has failed, and the statement does not end that state.</exception>
+    /// <exception cref="SqlException">
+    /// The transaction has failed, and the statement does not end that state.
+    /// </exception>
     public void CheckAccepted(PgStatement statement)
     {
         if (session.HasFailed && statement is not (Finish or RollbackTo or Empty))
         {
-            throw SqlError.Of(States.FailedTransaction, "an earlier statement of this transaction failed; run ROLLBACK before any other statement");
+            throw SqlError.Of(
+                States.FailedTransaction,
+                "an earlier statement of this transaction failed; run ROLLBACK before any other statement");
         }
     }
 
-    public Cursor GetCursor(string name) => session.GetPortal(name).Rows ?? throw SqlError.Of(States.WrongState, $"portal \"{name}\" has no rows");
+    public Cursor GetCursor(string name) =>
+        session.GetPortal(name).Rows ?? throw SqlError.Of(States.WrongState, $"portal \"{name}\" has no rows");
 
     /// <param name="types">The types that the client has given its parameters.</param>
     /// <param name="length">Of the statement's text.</param>
-    public async Task<Prepared> PrepareAsync(PgStatement statement, IReadOnlyList<SqlType?> types, int length, CancellationToken cancellation)
+    public async Task<Prepared> PrepareAsync(
+        PgStatement statement, IReadOnlyList<SqlType?> types, int length, CancellationToken cancellation)
     {
         CheckAccepted(statement);
         session.Query = statement.Sql;
@@ -49,14 +57,16 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     }
 
     /// <param name="formats">Null in the simple protocol, where only the rows of a binary cursor are binary.</param>
-    public async Task<Portal> BindAsync(PgStatement statement, Arguments arguments, IReadOnlyList<ushort>? formats, CancellationToken cancellation)
+    public async Task<Portal> BindAsync(
+        PgStatement statement, Arguments arguments, IReadOnlyList<ushort>? formats, CancellationToken cancellation)
     {
         CheckAccepted(statement);
         session.Query = statement.Sql;
         if (statement is Execute execute)
         {
             var prepared = GetPreparedStatement(execute);
-            var values = CompileArguments(execute, CreateContext(arguments.Create(), cancellation)).Select(value => value.Evaluate([]));
+            var values = CompileArguments(execute, CreateContext(arguments.Create(), cancellation))
+                .Select(value => value.Evaluate([]));
             arguments = new Arguments(prepared.Types, [.. values]);
             statement = prepared.Statement;
         }
@@ -71,12 +81,16 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         };
     }
 
-    /// <summary>Plans a query. Its rows may be read by later statements, after <paramref name="cancellation"/> has lost its meaning.</summary>
+    /// <summary>
+    /// Plans a query. Its rows may be read by later statements, after <paramref name="cancellation"/> has lost its
+    /// meaning.
+    /// </summary>
     public async Task<Cursor> OpenAsync(PgStatement query, Arguments arguments, CancellationToken cancellation)
     {
         if (!session.IsInBlock && MayReadPendingRows(query))
         {
-            // Without BEGIN, a query sees what the statements before it have inserted. An error can then no longer drop these rows.
+            // Without BEGIN, a query sees what the statements before it have inserted. An error can then no longer drop
+            // these rows.
             await session.WriteRowsAsync(cancellation);
         }
 
@@ -96,12 +110,20 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             {
                 var access = new ReadAccess(session.Rights);
                 var response = await PlanPullQueryAsync(pull.Select, context, access);
-                return new Cursor(GetResultColumns(response), response.Rows, context, ending) { Dropped = response.Dropped, Access = access };
+                return new Cursor(GetResultColumns(response), response.Rows, context, ending)
+                {
+                    Dropped = response.Dropped,
+                    Access = access,
+                };
             }
 
             if (query is ExplainPlan explain)
             {
-                return new Cursor(ExplainPlan.Columns, await new ViewCommands(session).ExplainAsync(explain, context), context, ending);
+                return new Cursor(
+                    ExplainPlan.Columns,
+                    await new ViewCommands(session).ExplainAsync(explain, context),
+                    context,
+                    ending);
             }
 
             if (query is Push push)
@@ -186,29 +208,34 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     private static List<ResultColumn> GetResultColumns(PullQueries.PullQueryResult response) =>
         [.. response.Columns.Select(column => new ResultColumn(column.Name, column.Type))];
 
-    private async Task<PullQueries.PullQueryResult> PlanPullQueryAsync(Select select, PgContext context, ReadAccess access)
+    private async Task<PullQueries.PullQueryResult> PlanPullQueryAsync(
+        Select select, PgContext context, ReadAccess access)
     {
         await ((PgCatalog)context.Catalog).LoadAsync(select);
         // Planning may block on a lookup in the schema registry.
         return await ServiceThreads.Run(
-            () => session.Node.RunPullQuery(select, new PgDialect(context), session.Settings.OfQueries, access), context.Cancellation);
+            () => session.Node.RunPullQuery(select, new PgDialect(context), session.Settings.OfQueries, access),
+            context.Cancellation);
     }
 
     private List<ResultColumn> DescribePush(Select select)
     {
         var engine = session.Node.Engine;
-        var push = ReaderQueries.Prepare(select, engine.Catalog, engine.Settings.With(session.Settings.OfQueries), session.Rights);
+        var push = ReaderQueries.Prepare(
+            select, engine.Catalog, engine.Settings.With(session.Settings.OfQueries), session.Rights);
         return [.. push.Columns.Select(column => WithPostgresName(new ResultColumn(column.Name, column.Type)))];
     }
 
-    private static ResultColumn WithPostgresName(ResultColumn column) => column with { Name = PgNames.ToDisplayName(column.Name) };
+    private static ResultColumn WithPostgresName(ResultColumn column) =>
+        column with { Name = PgNames.ToDisplayName(column.Name) };
 
     private (IReadOnlyList<ResultColumn> Columns, IAsyncEnumerable<object?[]> Rows) ShowSettings(Show show)
     {
         if (show.Name is not { } name)
         {
             var all = session.SettingNames.Select(item => new object?[] { item, session.Setting(item), null }).ToList();
-            return ([CreateTextColumn("name"), CreateTextColumn("setting"), CreateTextColumn("description")], all.ToAsyncEnumerable());
+            return ([CreateTextColumn("name"), CreateTextColumn("setting"), CreateTextColumn("description")],
+                all.ToAsyncEnumerable());
         }
 
         object?[][] rows = [[session.Setting(name) ?? throw SessionSettings.CreateUnknownSettingError(name)]];
@@ -222,12 +249,17 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     {
         { Statement: Execute } => throw SqlError.Of(SqlError.FeatureNotSupported, "EXECUTE cannot run another EXECUTE"),
         var prepared when prepared.Types.Count == execute.Values.Count => prepared,
-        _ => throw SqlError.Of(SqlError.SyntaxError, $"EXECUTE needs one value for each parameter of \"{execute.Name}\""),
+        _ => throw SqlError.Of(
+            SqlError.SyntaxError, $"EXECUTE needs one value for each parameter of \"{execute.Name}\""),
     };
 
     private List<Compiled> CompileArguments(Execute execute, PgContext context)
     {
         var compiler = new PgCompiler(new Scope([]), context);
-        return [.. execute.Values.Zip(GetPreparedStatement(execute).Types, (value, type) => compiler.Assign(compiler.Compile(value), type))];
+        return
+        [
+            .. execute.Values.Zip(
+                GetPreparedStatement(execute).Types, (value, type) => compiler.Assign(compiler.Compile(value), type)),
+        ];
     }
 }

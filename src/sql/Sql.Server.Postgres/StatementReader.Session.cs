@@ -11,8 +11,8 @@ internal sealed partial class StatementReader
     private const int MaxRetainedTextLength = 16_384;
 
     /// <remarks>
-    /// Milena has no locks. It accepts the three modes that SELECT and INSERT take by themselves in PostgreSQL: those exclude only the other
-    /// modes, which no session can get here.
+    /// Milena has no locks. It accepts the three modes that SELECT and INSERT take by themselves in PostgreSQL: those
+    /// exclude only the other modes, which no session can get here.
     /// </remarks>
     private LockTables ReadLock()
     {
@@ -50,7 +50,9 @@ internal sealed partial class StatementReader
         return new Finish(commits) { Chains = !TryTake("AND", "NO", "CHAIN") && TryTake("AND", "CHAIN") };
     }
 
-    /// <summary>The only constraints are primary keys, where a new row replaces the old one. So there is no check to defer.</summary>
+    /// <summary>
+    /// The only constraints are primary keys, where a new row replaces the old one. So there is no check to defer.
+    /// </summary>
     private Nothing ReadSetConstraints()
     {
         if (!TryTake("ALL"))

@@ -5,17 +5,21 @@ using static Milena.Sql.Server.Postgres.PgStatement;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>Reads the statements around queries: those of sessions, transactions and cursors, COPY and INSERT.</summary>
+/// <summary>
+/// Reads the statements around queries: those of sessions, transactions and cursors, COPY and INSERT.
+/// </summary>
 internal sealed partial class StatementReader : PgParser
 {
     private static readonly string[] UnsupportedCommands =
     [
-        "UPDATE", "DELETE", "MERGE", "TRUNCATE", "LISTEN", "NOTIFY", "GRANT", "REVOKE", "COMMENT", "VACUUM", "ANALYZE", "CALL",
+        "UPDATE", "DELETE", "MERGE", "TRUNCATE", "LISTEN", "NOTIFY", "GRANT", "REVOKE", "COMMENT", "VACUUM", "ANALYZE",
+        "CALL",
         "DO", "PRINT",
     ];
 
     /// <summary>What ksqlDB's dialect has after SHOW, where PostgreSQL's has a setting.</summary>
-    private static readonly string[] KsqlListKeywords = ["STREAMS", "TABLES", "TOPICS", "QUERIES", "CONNECTORS", "FUNCTIONS", "TYPES", "PROPERTIES"];
+    private static readonly string[] KsqlListKeywords =
+        ["STREAMS", "TABLES", "TOPICS", "QUERIES", "CONNECTORS", "FUNCTIONS", "TYPES", "PROPERTIES"];
 
     private static readonly (string[] Words, string Name)[] SettingPhrases =
     [
@@ -187,7 +191,8 @@ internal sealed partial class StatementReader : PgParser
     }
 
     private bool HasEmitClause(int end) =>
-        Enumerable.Range(At, end - At).Any(at => Tokens[at].Is("EMIT") && (Tokens[at + 1].Is("CHANGES") || Tokens[at + 1].Is("FINAL")));
+        Enumerable.Range(At, end - At)
+            .Any(at => Tokens[at].Is("EMIT") && (Tokens[at + 1].Is("CHANGES") || Tokens[at + 1].Is("FINAL")));
 
     private PgStatement ReadInsert()
     {
@@ -382,7 +387,8 @@ internal sealed partial class StatementReader : PgParser
             return new SetValues([(name, null)], isLocal);
         }
 
-        var values = ReadSeparated(ReadPlainValue).Select(value => name == "search_path" ? PgNames.QuoteIfNeeded(value) : value);
+        var values = ReadSeparated(ReadPlainValue)
+            .Select(value => name == "search_path" ? PgNames.QuoteIfNeeded(value) : value);
         return new SetValues([(name, string.Join(", ", values))], isLocal);
     }
 
@@ -475,7 +481,8 @@ internal sealed partial class StatementReader : PgParser
     private Fetch ReadFetch(bool skips)
     {
         SkipOptional("FORWARD", "NEXT");
-        if (Array.Exists(["BACKWARD", "PRIOR", "FIRST", "LAST", "ABSOLUTE", "RELATIVE", "-"], Current.Is) && Peek().Kind != TokenKind.End)
+        if (Array.Exists(["BACKWARD", "PRIOR", "FIRST", "LAST", "ABSOLUTE", "RELATIVE", "-"], Current.Is)
+            && Peek().Kind != TokenKind.End)
         {
             throw CreateError(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
         }

@@ -54,12 +54,17 @@ internal sealed class ViewCommands(ClientSession session)
     }
 
     public static ViewQuery WithSessionSettings(ViewQuery query, ClientSession session) =>
-        query with { TimeZone = session.Setting(SessionSettings.TimeZone)!, SearchPath = session.Setting("search_path")! };
+        query with
+        {
+            TimeZone = session.Setting(SessionSettings.TimeZone)!,
+            SearchPath = session.Setting("search_path")!,
+        };
 
     /// <summary>Runs a statement of either dialect, and sends its message and warnings as notices.</summary>
     public async Task SubmitAsync(Statement statement, Output output, CancellationToken cancellation)
     {
-        var outcome = await session.Node.SubmitAsync(WithSessionSettings(statement), session.Settings.OfQueries, session.Rights, cancellation);
+        var outcome = await session.Node.SubmitAsync(
+            WithSessionSettings(statement), session.Settings.OfQueries, session.Rights, cancellation);
         if (outcome.Status == Outcome.Error)
         {
             throw new SqlException(outcome.Message);
@@ -76,7 +81,10 @@ internal sealed class ViewCommands(ClientSession session)
         }
     }
 
-    /// <summary>The lines of a plan. A query without EMIT is planned as a materialized view, and its key index lookups as a pull query.</summary>
+    /// <summary>
+    /// The lines of a plan. A query without EMIT is planned as a materialized view, and its key index lookups as a pull
+    /// query.
+    /// </summary>
     public async Task<IAsyncEnumerable<object?[]>> ExplainAsync(ExplainPlan explain, PgContext context)
     {
         IReadOnlyList<string> lookups = [];
@@ -85,7 +93,11 @@ internal sealed class ViewCommands(ClientSession session)
             await ((PgCatalog)context.Catalog).LoadAsync(pull.Select);
             lookups = await ServiceThreads.Run(
                 () => session.Node.ExplainLookupsAsync(
-                    pull.Select, new PgDialect(context), session.Settings.OfQueries, session.Rights, context.Cancellation),
+                    pull.Select,
+                    new PgDialect(context),
+                    session.Settings.OfQueries,
+                    session.Rights,
+                    context.Cancellation),
                 context.Cancellation);
         }
 
@@ -99,7 +111,9 @@ internal sealed class ViewCommands(ClientSession session)
             steps = [$"Not possible as a view: {e.Message}"];
         }
 
-        return steps.Concat(lookups.Select(line => $"As a pull query: {line}")).Select(line => new object?[] { line }).ToAsyncEnumerable();
+        return steps.Concat(lookups.Select(line => $"As a pull query: {line}"))
+            .Select(line => new object?[] { line })
+            .ToAsyncEnumerable();
     }
 
     private async Task<IEnumerable<string>> DescribePlanStepsAsync(ExplainPlan explain, PgContext context)
@@ -108,8 +122,10 @@ internal sealed class ViewCommands(ClientSession session)
         var settings = new Session(session.Settings.OfQueries.ToDictionary(), []);
         // Planning may block on a lookup in the schema registry.
         var response = await ServiceThreads.Run(
-            () => session.Node.RespondAsync(statement, settings, session.Rights, context.Cancellation), context.Cancellation);
-        return ((QueryDescriptionEntity)response!).QueryDescription.ExecutionPlan.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            () => session.Node.RespondAsync(statement, settings, session.Rights, context.Cancellation),
+            context.Cancellation);
+        return ((QueryDescriptionEntity)response!).QueryDescription.ExecutionPlan.Split(
+            '\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(line => line.Replace("\t", " ", StringComparison.Ordinal));
     }
 
@@ -145,7 +161,9 @@ internal sealed class ViewCommands(ClientSession session)
             && tokens[0] is { Kind: TokenKind.Word, Text: "CREATE" or "DROP" or "REFRESH" or "ALTER" };
     }
 
-    /// <summary>The statement gets the session's time zone as an option, so that its text creates the same view in any session.</summary>
+    /// <summary>
+    /// The statement gets the session's time zone as an option, so that its text creates the same view in any session.
+    /// </summary>
     private Statement WithSessionSettings(Statement statement)
     {
         if (statement is not CreateView { Query.IsPostgres: true } view)

@@ -6,7 +6,8 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server;
 
 /// <summary>
-/// How a node runs SQL. Names in parentheses are those of ksqlDB's settings, whose defaults these are unless the text says otherwise.
+/// How a node runs SQL. Names in parentheses are those of ksqlDB's settings, whose defaults these are unless the text
+/// says otherwise.
 /// </summary>
 public sealed record SqlOptions
 {
@@ -14,42 +15,54 @@ public sealed record SqlOptions
     public const string DefaultCommandTopic = "_confluent-ksql-default__command_topic";
 
     /// <summary>
-    /// Nodes with the same id run the same statements. The id is part of the names of their topics and groups (<c>ksql.service.id</c>).
+    /// Nodes with the same id run the same statements. The id is part of the names of their topics and groups
+    /// (<c>ksql.service.id</c>).
     /// </summary>
     public string ServiceId { get; init; } = "default_";
 
-    /// <summary>How long a request waits until its statement is carried out (<c>ksql.server.command.response.timeout.ms</c>).</summary>
+    /// <summary>
+    /// How long a request waits until its statement is carried out (<c>ksql.server.command.response.timeout.ms</c>).
+    /// </summary>
     public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The pause before a query that has failed starts again (<c>ksql.query.retry.backoff.initial.ms</c>). It doubles each time.</summary>
+    /// <summary>
+    /// The pause before a query that has failed starts again (<c>ksql.query.retry.backoff.initial.ms</c>). It doubles
+    /// each time.
+    /// </summary>
     public TimeSpan MinRetryBackoff { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>The longest pause before a failed query starts again (<c>ksql.query.retry.backoff.max.ms</c>).</summary>
+    /// <summary>
+    /// The longest pause before a failed query starts again (<c>ksql.query.retry.backoff.max.ms</c>).
+    /// </summary>
     public TimeSpan MaxRetryBackoff { get; init; } = TimeSpan.FromMinutes(15);
 
     /// <summary>
-    /// Replicas of the command topic; null for one per broker, up to 3 (<c>ksql.internal.topic.replicas</c>, which is 1 in ksqlDB).
+    /// Replicas of the command topic; null for one per broker, up to 3 (<c>ksql.internal.topic.replicas</c>, which is 1
+    /// in ksqlDB).
     /// </summary>
     public int? InternalReplicas { get; init; }
 
     /// <summary>
-    /// The address at which others reach this server, if it is not the listen address (<c>ksql.advertised.listener</c>). Nodes
-    /// identify each other by it.
+    /// The address at which others reach this server, if it is not the listen address
+    /// (<c>ksql.advertised.listener</c>). Nodes identify each other by it.
     /// </summary>
     public Uri? AdvertisedAddress { get; init; }
 
     /// <summary>A permanent name for this server, unique within its service id; null for no name.</summary>
     /// <remarks>
-    /// A server that restarts with the same name fences its old group members and transactions, which would otherwise delay queries.
+    /// A server that restarts with the same name fences its old group members and transactions, which would otherwise
+    /// delay queries.
     /// </remarks>
     public string? NodeName { get; init; }
 
-    /// <summary>The maximum number of concurrent push queries (<c>ksql.max.push.queries</c>). Each reads its topics separately.</summary>
+    /// <summary>
+    /// The maximum number of concurrent push queries (<c>ksql.max.push.queries</c>). Each reads its topics separately.
+    /// </summary>
     public int MaxReaders { get; init; } = 100;
 
     /// <summary>
-    /// The bytes of decoded columns that are kept for later pull queries (<c>ksql.query.pull.cache.max.bytes</c>, which ksqlDB lacks). Null for an
-    /// eighth of the services' memory; 0 for no cache.
+    /// The bytes of decoded columns that are kept for later pull queries (<c>ksql.query.pull.cache.max.bytes</c>, which
+    /// ksqlDB lacks). Null for an eighth of the services' memory; 0 for no cache.
     /// </summary>
     public long? MaxColumnCacheBytes { get; init; }
 
@@ -59,23 +72,33 @@ public sealed record SqlOptions
     /// <summary>How long such a statement waits for the worker (<c>ksql.connect.request.timeout.ms</c>).</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Sends the requests to a Connect worker that requires a login. Disposed with the server; null for plain requests.</summary>
+    /// <summary>
+    /// Sends the requests to a Connect worker that requires a login. Disposed with the server; null for plain requests.
+    /// </summary>
     public HttpMessageHandler? ConnectHandler { get; init; }
 
-    /// <summary>Creates the handler for requests to other nodes. Needed if the system does not trust their certificates.</summary>
+    /// <summary>
+    /// Creates the handler for requests to other nodes. Needed if the system does not trust their certificates.
+    /// </summary>
     public Func<HttpMessageHandler>? NodesHandler { get; init; }
 
-    /// <summary>A file with the statements that the server runs instead of statements from users (<c>ksql.queries.file</c>).</summary>
+    /// <summary>
+    /// A file with the statements that the server runs instead of statements from users (<c>ksql.queries.file</c>).
+    /// </summary>
     public string? QueriesFile { get; init; }
 
-    /// <summary>The directory that keeps the state of queries while the server is stopped (<c>ksql.streams.state.dir</c>); null for none.</summary>
+    /// <summary>
+    /// The directory that keeps the state of queries while the server is stopped (<c>ksql.streams.state.dir</c>); null
+    /// for none.
+    /// </summary>
     public string? StateDirectory { get; init; }
 
     /// <summary>The budget from which statements and queries reserve their memory.</summary>
     internal ServiceMemory Memory { get; init; } = ServiceMemory.OfProcess;
 
     /// <summary>
-    /// The folder with the assemblies of user-defined functions (<c>ksql.extension.dir</c>). Null for the folder <c>ext</c> beside the program.
+    /// The folder with the assemblies of user-defined functions (<c>ksql.extension.dir</c>). Null for the folder
+    /// <c>ext</c> beside the program.
     /// </summary>
     public string? ExtensionFolder { get; init; }
 
@@ -85,11 +108,14 @@ public sealed record SqlOptions
     /// <summary>All settings by ksqlDB's names, for statements that come without settings of their own.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The number with which the ids of new queries end, in a cluster that has or had a mirror; otherwise null.</summary>
+    /// <summary>
+    /// The number with which the ids of new queries end, in a cluster that has or had a mirror; otherwise null.
+    /// </summary>
     public Func<int?> IdentitySlot { get; init; } = () => null;
 
     /// <summary>
-    /// Registers a quick callback for each change of a topic's settings. It gets the topic, or null for a change of the brokers' defaults.
+    /// Registers a quick callback for each change of a topic's settings. It gets the topic, or null for a change of the
+    /// brokers' defaults.
     /// </summary>
     public Action<Action<string?>> ObserveTopicSettings { get; init; } = _ => { };
 
@@ -97,8 +123,8 @@ public sealed record SqlOptions
     public Func<string, string?> FindCoordinatorProblem { get; init; } = _ => null;
 
     /// <summary>
-    /// The secret that other nodes must present if clients have to log in; otherwise null. They read it from the queries' consumer groups, together
-    /// with this node's address.
+    /// The secret that other nodes must present if clients have to log in; otherwise null. They read it from the
+    /// queries' consumer groups, together with this node's address.
     /// </summary>
     internal string? NodeSecret { get; init; }
 
@@ -117,8 +143,9 @@ public sealed record SqlOptions
 
     /// <summary>The consumer group of a persistent query.</summary>
     /// <remarks>
-    /// The name is the same as in ksqlDB, so that a query that was taken over continues at its committed offsets. If such a query has state, it
-    /// starts over in another group: ksqlDB's state has a different encoding, and would be missing.
+    /// The name is the same as in ksqlDB, so that a query that was taken over continues at its committed offsets. If
+    /// such a query has state, it starts over in another group: ksqlDB's state has a different encoding, and would be
+    /// missing.
     /// </remarks>
     internal string GroupOf(Plan plan)
     {
@@ -134,7 +161,9 @@ public sealed record SqlOptions
     /// <returns>A warning; null if the setting has an effect.</returns>
     public static string? CheckKey(string name) => KnownSettings.Server.Check(name);
 
-    /// <param name="settings">By ksqlDB's names. Those that begin with <c>ksql.streams.</c> are those of Kafka Streams.</param>
+    /// <param name="settings">
+    /// By ksqlDB's names. Those that begin with <c>ksql.streams.</c> are those of Kafka Streams.
+    /// </param>
     /// <exception cref="FormatException">A value is of the wrong kind.</exception>
     public static SqlOptions Of(IReadOnlyDictionary<string, string> settings)
     {
@@ -155,7 +184,8 @@ public sealed record SqlOptions
             QueriesFile = ReadQueriesFilePath(),
             StateDirectory = settings.GetValueOrDefault("ksql.streams.state.dir"),
             ExtensionFolder = settings.GetValueOrDefault("ksql.extension.dir"),
-            HasExtensions = !"false".Equals(settings.GetValueOrDefault("ksql.udfs.enabled"), StringComparison.OrdinalIgnoreCase),
+            HasExtensions = !"false".Equals(
+                settings.GetValueOrDefault("ksql.udfs.enabled"), StringComparison.OrdinalIgnoreCase),
             // Omit secrets, because these settings are written to the command topic with each statement.
             Settings = settings.Where(setting => !IsPrivateToNode(setting.Key, setting.Value)).ToDictionary(),
         };
@@ -183,7 +213,8 @@ public sealed record SqlOptions
 
             if (!Uri.TryCreate(text, UriKind.Absolute, out var url) || url.Host.Length == 0)
             {
-                throw new FormatException($"'{text}' is no value for {name}: it takes a URL such as http://localhost:8083.");
+                throw new FormatException(
+                    $"'{text}' is no value for {name}: it takes a URL such as http://localhost:8083.");
             }
 
             return url;
@@ -218,5 +249,6 @@ public sealed record SqlOptions
 
     /// <summary>Secrets, and the addresses of other services, which only this node needs.</summary>
     private static bool IsPrivateToNode(string name, string value) => Redactor.IsSecret(name, value)
-        || name.EndsWith("connect.url", StringComparison.OrdinalIgnoreCase) || name.EndsWith("registry.url", StringComparison.OrdinalIgnoreCase);
+        || name.EndsWith("connect.url", StringComparison.OrdinalIgnoreCase)
+        || name.EndsWith("registry.url", StringComparison.OrdinalIgnoreCase);
 }

@@ -10,7 +10,10 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server;
 
-/// <summary>Runs SQL on any Kafka-compatible cluster, with the HTTP interface of ksqlDB. Servers of one service id share the work.</summary>
+/// <summary>
+/// Runs SQL on any Kafka-compatible cluster, with the HTTP interface of ksqlDB. Servers of one service id share the
+/// work.
+/// </summary>
 public sealed class SqlServer : IAsyncDisposable
 {
     private readonly TaskCompletionSource<SqlNode> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -34,7 +37,9 @@ public sealed class SqlServer : IAsyncDisposable
 
     internal HttpSecurity? Security { get; }
 
-    /// <summary>Binds the address. Requests are refused until <see cref="Open"/> was called and the statements are read.</summary>
+    /// <summary>
+    /// Binds the address. Requests are refused until <see cref="Open"/> was called and the statements are read.
+    /// </summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static async Task<SqlServer> BindAsync(
         IPEndPoint listen, SqlOptions? options = null, ILoggerFactory? logs = null, HttpSecurity? security = null)
@@ -45,8 +50,13 @@ public sealed class SqlServer : IAsyncDisposable
             options = options with { NodeSecret = Convert.ToHexString(RandomNumberGenerator.GetBytes(32)) };
         }
 
-        var server = new SqlServer(options with { HasTls = security?.Tls is not null }, logs ?? NullLoggerFactory.Instance, security);
-        var api = new HttpApi("SQL", [], routes => SqlRoutes.Map(routes, server.WaitForNodeAsync)) { HasHttp2 = true, NeedsClusterRights = true };
+        var server = new SqlServer(
+            options with { HasTls = security?.Tls is not null }, logs ?? NullLoggerFactory.Instance, security);
+        var api = new HttpApi("SQL", [], routes => SqlRoutes.Map(routes, server.WaitForNodeAsync))
+        {
+            HasHttp2 = true,
+            NeedsClusterRights = true,
+        };
         server._host = await HttpHost.StartAsync(listen, api, server.Logs, security: security);
         return server;
     }
@@ -54,16 +64,21 @@ public sealed class SqlServer : IAsyncDisposable
     /// <summary>Starts to read and run statements. Call it once.</summary>
     /// <param name="client">The client for the cluster. The caller disposes it after the server.</param>
     /// <param name="schemas">The schema registry, for the formats that have schemas.</param>
-    /// <param name="schemasOf">Returns the schema registry with the rights of a logged-in client; null if every client may use all schemas.</param>
-    public void Open(MilenaClient client, ISchemaRegistry schemas, Func<HttpCaller, ISchemaRegistry>? schemasOf = null) =>
+    /// <param name="schemasOf">
+    /// Returns the schema registry with the rights of a logged-in client; null if every client may use all schemas.
+    /// </param>
+    public void Open(
+        MilenaClient client, ISchemaRegistry schemas, Func<HttpCaller, ISchemaRegistry>? schemasOf = null) =>
         _opened.SetResult(new SqlNode(client, schemas, schemasOf, _options, GetAdvertisedAddress(_host.Address), Logs));
 
-    /// <summary>Adds the listener of another protocol. The server stops it together with the HTTP interface, before the queries.</summary>
+    /// <summary>
+    /// Adds the listener of another protocol. The server stops it together with the HTTP interface, before the queries.
+    /// </summary>
     internal void AddListener(IAsyncDisposable listener) => _listeners.Add(listener);
 
     /// <summary>
-    /// Closes the client's connections at once, as a kill of the process would. <see cref="DisposeAsync"/> then commits nothing, and does not wait
-    /// for the cluster.
+    /// Closes the client's connections at once, as a kill of the process would. <see cref="DisposeAsync"/> then commits
+    /// nothing, and does not wait for the cluster.
     /// </summary>
     public async Task AbortAsync()
     {
@@ -99,7 +114,8 @@ public sealed class SqlServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits for the node to be ready, up to the response timeout. A node that has just started usually reads its statements in less time.
+    /// Waits for the node to be ready, up to the response timeout. A node that has just started usually reads its
+    /// statements in less time.
     /// </summary>
     internal async Task<SqlNode> WaitForNodeAsync(CancellationToken cancellation)
     {

@@ -6,7 +6,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Testing;
 
 /// <summary>
-/// Checks the effects of statements against a test's assertions. Each ASSERT VALUES checks the next record of its topic, as in ksqlDB's test runner.
+/// Checks the effects of statements against a test's assertions. Each ASSERT VALUES checks the next record of its
+/// topic, as in ksqlDB's test runner.
 /// </summary>
 internal sealed class Assertions(TestHost host)
 {
@@ -21,7 +22,8 @@ internal sealed class Assertions(TestHost host)
         _checkedCountsByTopic[source.Topic] = index + 1;
         if (index >= records.Count)
         {
-            throw new SqlException($"Expected record {index + 1} of {source.Name}, and there are only {records.Count}.");
+            throw new SqlException(
+                $"Expected record {index + 1} of {source.Name}, and there are only {records.Count}.");
         }
 
         var row = assert.Expected;
@@ -43,7 +45,8 @@ internal sealed class Assertions(TestHost host)
 
         if (source.IsMaintained)
         {
-            // A view may write numbers in other forms than INSERT does, and a table without key columns has opaque keys.
+            // A view may write numbers in other forms than INSERT does, and a table without key columns has opaque
+            // keys.
             key = source.Keys.Count == 0 ? null : Reserialize(key, source.CreateKeyFormat());
             record = record with { Value = Reserialize(record.Value, source.CreateValueFormat()) };
         }
@@ -80,7 +83,8 @@ internal sealed class Assertions(TestHost host)
         AssertEqual("type", GetTypeName(assert.IsTable), GetTypeName(source.IsTable));
         if (assert.Columns.Count > 0)
         {
-            var expectedSource = source with { Keys = GetColumns(ColumnKind.Key), Values = GetColumns(ColumnKind.Value) };
+            var expectedSource =
+                source with { Keys = GetColumns(ColumnKind.Key), Values = GetColumns(ColumnKind.Value) };
             AssertEqual("columns", expectedSource.Schema, source.Schema);
         }
 
@@ -91,7 +95,10 @@ internal sealed class Assertions(TestHost host)
         static string GetTypeName(bool isTable) => isTable ? "TABLE" : "STREAM";
 
         List<Column> GetColumns(ColumnKind kind) =>
-            [.. assert.Columns.Where(column => column.Kind == kind).Select(column => new Column(column.Name, column.Type))];
+            [
+                .. assert.Columns.Where(column => column.Kind == kind)
+                    .Select(column => new Column(column.Name, column.Type)),
+            ];
 
         void AssertEqual(string what, string? expected, string actual)
         {

@@ -9,10 +9,15 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Testing;
 
-/// <summary>Runs test cases. Each input line is one case in JSON, which runs with fresh state and produces one line of output.</summary>
+/// <summary>
+/// Runs test cases. Each input line is one case in JSON, which runs with fresh state and produces one line of output.
+/// </summary>
 public static class SqlTests
 {
-    internal static readonly JsonWriterOptions Options = new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    internal static readonly JsonWriterOptions Options = new()
+    {
+        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     /// <summary>The function catalogs, by the folder of their user-defined functions.</summary>
     private static readonly ConcurrentDictionary<string, FunctionCatalog> Functions = [];
@@ -65,7 +70,8 @@ public static class SqlTests
         {
             // A record could not be decoded with the formats of its source.
             using var emptyHost = new TestHost();
-            return WriteJson(writer => new CaseResultWriter(writer, null, emptyHost).Write(error ?? (null, e.Message), []));
+            return WriteJson(
+                writer => new CaseResultWriter(writer, null, emptyHost).Write(error ?? (null, e.Message), []));
         }
     }
 
@@ -117,13 +123,16 @@ public static class SqlTests
     }
 
     /// <summary>
-    /// Whether the statements or records of a case can cause this exception. Any other exception is a bug in this program, and ends it.
+    /// Whether the statements or records of a case can cause this exception. Any other exception is a bug in this
+    /// program, and ends it.
     /// </summary>
     internal static bool IsCausedByTestCase(Exception e) =>
-        e is SqlException or Streams.StreamsException or FormatException or ArithmeticException or ArgumentException or InvalidOperationException
+        e is SqlException or Streams.StreamsException or FormatException or ArithmeticException or ArgumentException
+            or InvalidOperationException
             or InvalidCastException or JsonException or NotSupportedException;
 
-    private static (int? Statement, string Message)? ExecuteStatements(TestCase testCase, Engine engine, Assertions assertions)
+    private static (int? Statement, string Message)? ExecuteStatements(
+        TestCase testCase, Engine engine, Assertions assertions)
     {
         var variables = new Dictionary<string, string>();
         for (var i = 0; i < testCase.Statements.Count; i++)
@@ -145,8 +154,11 @@ public static class SqlTests
         return null;
     }
 
-    /// <summary>Executes a statement. Read-only statements are skipped, because no user reads their responses.</summary>
-    private static void ExecuteStatement(Statement statement, Engine engine, Dictionary<string, string> variables, Assertions assertions)
+    /// <summary>
+    /// Executes a statement. Read-only statements are skipped, because no user reads their responses.
+    /// </summary>
+    private static void ExecuteStatement(
+        Statement statement, Engine engine, Dictionary<string, string> variables, Assertions assertions)
     {
         switch (statement)
         {

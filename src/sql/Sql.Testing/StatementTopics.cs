@@ -6,11 +6,18 @@ namespace Milena.Sql.Testing;
 /// <summary>Says in which topics statements keep their streams and tables, without running them.</summary>
 public static class StatementTopics
 {
-    /// <summary>Needs neither topics, schemas nor functions, so it also works for statements that <see cref="DryRun"/> cannot run.</summary>
+    /// <summary>
+    /// Needs neither topics, schemas nor functions, so it also works for statements that <see cref="DryRun"/> cannot
+    /// run.
+    /// </summary>
     /// <param name="settings">The server's settings.</param>
     /// <param name="statements">In order, so that types and <c>SET</c> apply to the later ones.</param>
-    /// <returns>For each statement the topic of the stream or table that it creates; null if it creates none, or cannot be parsed.</returns>
-    public static IReadOnlyList<string?> Find(IReadOnlyDictionary<string, string> settings, IReadOnlyList<string> statements)
+    /// <returns>
+    /// For each statement the topic of the stream or table that it creates; null if it creates none, or cannot be
+    /// parsed.
+    /// </returns>
+    public static IReadOnlyList<string?> Find(
+        IReadOnlyDictionary<string, string> settings, IReadOnlyList<string> statements)
     {
         using var host = new TestHost();
         var engine = host.CreateEngine(settings);

@@ -20,14 +20,20 @@ internal sealed record TestCase
 }
 
 /// <param name="Type">AVRO, JSON or PROTOBUF.</param>
-internal sealed record SchemaOfCase(string Subject, string? Type, string Schema, int? Id, IReadOnlyList<ReferenceOfCase>? References);
+internal sealed record SchemaOfCase(
+    string Subject, string? Type, string Schema, int? Id, IReadOnlyList<ReferenceOfCase>? References);
 
 internal sealed record ReferenceOfCase(string Name, string? Type, string Schema);
 
 internal sealed record TopicOfCase(string Name, int? Partitions, int? Replicas);
 
 internal sealed record InputOfCase(
-    string Topic, JsonElement? Key, JsonElement? Value, long? Timestamp, WindowOfCase? Window, IReadOnlyList<HeaderOfCase>? Headers);
+    string Topic,
+    JsonElement? Key,
+    JsonElement? Value,
+    long? Timestamp,
+    WindowOfCase? Window,
+    IReadOnlyList<HeaderOfCase>? Headers);
 
 internal sealed record WindowOfCase(long Start, long End);
 

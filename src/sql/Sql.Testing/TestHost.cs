@@ -9,7 +9,12 @@ using Milena.Streams.Testing;
 namespace Milena.Sql.Testing;
 
 internal sealed record TestRecord(
-    string Topic, byte[]? Key, byte[]? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers, bool IsInput);
+    string Topic,
+    byte[]? Key,
+    byte[]? Value,
+    long TimestampMs,
+    IReadOnlyList<KeyValuePair<string, byte[]?>> Headers,
+    bool IsInput);
 
 /// <summary>Topics in memory, and queries that process each record completely before the next.</summary>
 internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
@@ -26,7 +31,8 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
     ISchemaRegistry? IStreamHost.Schemas => Schemas;
 
     /// <summary>
-    /// All topics, including the internal topics that queries would create on a cluster. These have as many partitions as the query's sources.
+    /// All topics, including the internal topics that queries would create on a cluster. These have as many partitions
+    /// as the query's sources.
     /// </summary>
     public IEnumerable<KeyValuePair<string, int>> Topics => _topics.Concat(ListInternalTopics());
 
@@ -34,14 +40,16 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
     public IReadOnlyList<TestRecord> Records => _records;
 
     /// <summary>An engine on this host, with both dialects.</summary>
-    public Engine CreateEngine(IReadOnlyDictionary<string, string>? settings = null, FunctionCatalog? functions = null) =>
+    public Engine CreateEngine(
+        IReadOnlyDictionary<string, string>? settings = null, FunctionCatalog? functions = null) =>
         new(this, settings ?? new Dictionary<string, string>(), functions, PostgresViews.Instance);
 
     public int? PartitionsOf(string topic) => _topics.TryGetValue(topic, out var partitions) ? partitions : null;
 
     public void CreateTopic(string topic, int partitions) => _topics[topic] = partitions;
 
-    void IStreamHost.CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) =>
+    void IStreamHost.CreateTopic(
+        string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) =>
         CreateTopic(topic, partitions);
 
     public void DeleteTopic(string topic)
@@ -149,7 +157,12 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
 
     private void ProcessRecord(Plan plan, TopologyTestDriver driver, TestRecord record)
     {
-        driver.Send(record.Topic, record.Key, record.Value, DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Headers);
+        driver.Send(
+            record.Topic,
+            record.Key,
+            record.Value,
+            DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs),
+            record.Headers);
         ForwardResults(plan, driver);
     }
 

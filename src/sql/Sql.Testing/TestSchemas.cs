@@ -12,10 +12,17 @@ internal sealed class TestSchemas : ISchemaRegistry
 
     /// <param name="id">Null for the id of the same schema under another subject, or else the next free id.</param>
     /// <exception cref="InvalidSchemaException">The text is not a valid schema of that format.</exception>
-    public RegisteredSchema Add(string subject, SchemaFormat format, string text, int? id = null, IReadOnlyList<ReferencedSchema>? references = null)
+    public RegisteredSchema Add(
+        string subject,
+        SchemaFormat format,
+        string text,
+        int? id = null,
+        IReadOnlyList<ReferencedSchema>? references = null)
     {
         var schema = ParsedSchema.Parse(format, text, references, isRegistered: true);
-        var equalSchemas = _versions.Where(version => version.Schema.Format == format && version.Schema.CanonicalText == schema.CanonicalText).ToList();
+        var equalSchemas = _versions.Where(
+            version =>
+                version.Schema.Format == format && version.Schema.CanonicalText == schema.CanonicalText).ToList();
         if (id is null && equalSchemas.Find(registeredSchema => registeredSchema.Subject == subject) is { } known)
         {
             return known;
@@ -42,15 +49,19 @@ internal sealed class TestSchemas : ISchemaRegistry
     }
 
     /// <summary>The text of a subject's newest schema; null where it has none.</summary>
-    public string? TextOf(string subject) => _versions.FindLast(version => version.Subject == subject)?.Schema.CanonicalText;
+    public string? TextOf(string subject) =>
+        _versions.FindLast(version => version.Subject == subject)?.Schema.CanonicalText;
 
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
-        new(_versions.Find(version => version.Id == id) ?? throw new RegistryException(UnknownSchema, $"Schema {id} not found"));
+    public ValueTask<RegisteredSchema> GetAsync(
+        int id, string? subject = null, CancellationToken cancellation = default) =>
+        new(_versions.Find(version => version.Id == id)
+            ?? throw new RegistryException(UnknownSchema, $"Schema {id} not found"));
 
     public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
         throw new RegistryException(UnknownSchema, $"Schema {guid} not found");
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version = null, CancellationToken cancellation = default) =>
         new(
             _versions.FindLast(schema => schema.Subject == subject && (version is null || schema.Version == version))
                 ?? throw new RegistryException(UnknownSubject, $"Subject '{subject}' not found."));

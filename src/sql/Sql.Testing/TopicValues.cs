@@ -77,9 +77,11 @@ internal static class TopicValues
         }
     }
 
-    private static bool IsNull(JsonElement? json) => json is null or { ValueKind: JsonValueKind.Null or JsonValueKind.Undefined };
+    private static bool IsNull(JsonElement? json) =>
+        json is null or { ValueKind: JsonValueKind.Null or JsonValueKind.Undefined };
 
-    private static byte[] Serialize(JsonElement json, string format, IReadOnlyList<Column> columns, Func<RowFormat> createFormat)
+    private static byte[] Serialize(
+        JsonElement json, string format, IReadOnlyList<Column> columns, Func<RowFormat> createFormat)
     {
         if (columns.Count > 0 && createFormat() is SchemaBasedFormat schemas)
         {
@@ -103,7 +105,8 @@ internal static class TopicValues
         }
     }
 
-    private static void WriteAsJson(Utf8JsonWriter writer, byte[] bytes, string format, IReadOnlyList<Column> columns, RowFormat reader)
+    private static void WriteAsJson(
+        Utf8JsonWriter writer, byte[] bytes, string format, IReadOnlyList<Column> columns, RowFormat reader)
     {
         if (reader is SchemaBasedFormat schemas)
         {

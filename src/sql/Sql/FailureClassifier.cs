@@ -5,7 +5,10 @@ using Milena.Schemas;
 
 namespace Milena.Sql;
 
-/// <summary>Distinguishes a node's own problem from a bad record, value or statement. Only something that is bad itself may be skipped.</summary>
+/// <summary>
+/// Distinguishes a node's own problem from a bad record, value or statement. Only something that is bad itself may be
+/// skipped.
+/// </summary>
 internal static class FailureClassifier
 {
     /// <summary>Whether the same work may succeed later, or on another node.</summary>
@@ -13,11 +16,12 @@ internal static class FailureClassifier
         Causes.IsOutOfMemory(error) || Causes.Any(error, IsTransientCause);
 
     /// <summary>
-    /// Whether an unreadable record may still be valid, and so must not be skipped. This includes a record whose schema is registered
-    /// but cannot be fetched.
+    /// Whether an unreadable record may still be valid, and so must not be skipped. This includes a record whose schema
+    /// is registered but cannot be fetched.
     /// </summary>
     public static bool MayRecordBeValid(Exception error) =>
-        IsTransient(error) || Causes.Any(error, static cause => cause is RegistryException registryError && !IsNotFound(registryError));
+        IsTransient(error)
+        || Causes.Any(error, static cause => cause is RegistryException registryError && !IsNotFound(registryError));
 
     private static bool IsTransientCause(Exception cause) => cause switch
     {
@@ -30,5 +34,6 @@ internal static class FailureClassifier
     private static bool IsNotFound(RegistryException error) => error.ErrorCode / 100 == 404;
 
     /// <summary>A schema is incompatible or invalid. Every node gets this result.</summary>
-    private static bool IsSchemaRejected(RegistryException error) => error.ErrorCode == 409 || error.ErrorCode / 100 is 409 or 422;
+    private static bool IsSchemaRejected(RegistryException error) =>
+        error.ErrorCode == 409 || error.ErrorCode / 100 is 409 or 422;
 }

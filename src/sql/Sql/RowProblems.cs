@@ -9,7 +9,9 @@ namespace Milena.Sql;
 internal sealed record RowProblem(DropCause? Drop, Exception? Error, object?[]? Row);
 
 /// <summary>Reports what goes wrong with single rows, such as an expression that fails and becomes null.</summary>
-/// <remarks>The listener is ambient, so that evaluating a row costs nothing more as long as nothing goes wrong.</remarks>
+/// <remarks>
+/// The listener is ambient, so that evaluating a row costs nothing more as long as nothing goes wrong.
+/// </remarks>
 internal static class RowProblems
 {
     private static readonly AsyncLocal<Action<RowProblem>?> Listener = new();
@@ -29,7 +31,9 @@ internal static class RowProblems
         Report(new RowProblem(null, error, row));
     }
 
-    /// <summary>Call it where a query asks whether a value is null: the query has then handled the failure itself.</summary>
+    /// <summary>
+    /// Call it where a query asks whether a value is null: the query has then handled the failure itself.
+    /// </summary>
     public static void ClearFailure() => _failure = null;
 
     /// <summary>Call it right after an expression has left a row out.</summary>
@@ -42,7 +46,8 @@ internal static class RowProblems
         }
 
         _failure = null;
-        var cause = new DropCause("an expression cannot be computed", FormatColumnNames(failure.Expression ?? expression));
+        var cause =
+            new DropCause("an expression cannot be computed", FormatColumnNames(failure.Expression ?? expression));
         return new RowProblem(cause, failure.Error, row);
     }
 

@@ -14,6 +14,9 @@ public sealed class SqlException(string message, Exception? inner = null) : Exce
     /// <summary>Whether other work holds the memory that the statement needs.</summary>
     internal bool IsRetriable { get; init; } = inner is SqlException { IsRetriable: true };
 
-    /// <summary>Limits a text that quotes a value or statement, because an error must be sent even if no memory can be reserved.</summary>
-    internal static string TruncateMessage(string text) => text is { Length: > MaxQuotedLength } ? $"{CodePoints.Substring(text, 0, MaxQuotedLength)}…" : text;
+    /// <summary>
+    /// Limits a text that quotes a value or statement, because an error must be sent even if no memory can be reserved.
+    /// </summary>
+    internal static string TruncateMessage(string text) =>
+        text is { Length: > MaxQuotedLength } ? $"{CodePoints.Substring(text, 0, MaxQuotedLength)}…" : text;
 }

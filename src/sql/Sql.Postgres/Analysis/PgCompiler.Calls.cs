@@ -9,7 +9,9 @@ namespace Milena.Sql.Postgres.Analysis;
 internal sealed partial class PgCompiler
 {
     /// <summary>Compiles the call of a function that returns rows.</summary>
-    /// <returns>The type is that of one row's value. The value is an <c>IEnumerable&lt;object?&gt;</c>, or null for no rows.</returns>
+    /// <returns>
+    /// The type is that of one row's value. The value is an <c>IEnumerable&lt;object?&gt;</c>, or null for no rows.
+    /// </returns>
     public Compiled CompileTableFunction(Call call)
     {
         var arguments = call.Arguments.Select(Compile).ToArray();
@@ -23,7 +25,9 @@ internal sealed partial class PgCompiler
 
     /// <summary>The error for a call that fits no function.</summary>
     public static SqlException CreateUndefinedFunctionError(string name, IEnumerable<Compiled> arguments) =>
-        SqlError.Of(SqlError.UndefinedFunction, $"function {name.ToLowerInvariant()}({string.Join(", ", arguments.Select(GetDisplayType))}) does not exist");
+        SqlError.Of(
+            SqlError.UndefinedFunction,
+            $"function {name.ToLowerInvariant()}({string.Join(", ", arguments.Select(GetDisplayType))}) does not exist");
 
     private Compiled CompileCall(Call call)
     {
@@ -56,14 +60,16 @@ internal sealed partial class PgCompiler
             ("NULLIF", [var value, var other]) => CompileNullIf(value, other),
             ("MOD", [var left, var right]) => CompileOperator("%", left, right),
             ("PG_TYPEOF", [var value]) => CompilePgTypeOf(value),
-            _ when PgFunctions.All.Has(call.Name) => TryCompileOverload(call.Name, arguments) ?? throw CreateUndefinedFunctionError(call.Name, arguments),
+            _ when PgFunctions.All.Has(call.Name) =>
+                TryCompileOverload(call.Name, arguments) ?? throw CreateUndefinedFunctionError(call.Name, arguments),
             (_, [var value]) when PgTypes.Find(name) is { } type && !PgTypes.IsAbsent(type) => CastTo(value, type),
             _ => CompileKsqlCall(call.Name, arguments),
         };
     }
 
     private Compiled CompilePgTypeOf(Compiled value) =>
-        CreateConstant(PgTypes.RegType, context.Catalog.OidOf(PgTypes.RegType, PgTypes.NameOf(CastUntypedToText(value).Type!)));
+        CreateConstant(
+            PgTypes.RegType, context.Catalog.OidOf(PgTypes.RegType, PgTypes.NameOf(CastUntypedToText(value).Type!)));
 
     private Compiled CompileCoalesce(Compiled[] arguments)
     {
@@ -126,7 +132,9 @@ internal sealed partial class PgCompiler
         });
     }
 
-    /// <summary>Calls a function of ksqlDB or of a user. Such a function has its own meaning, and its own types.</summary>
+    /// <summary>
+    /// Calls a function of ksqlDB or of a user. Such a function has its own meaning, and its own types.
+    /// </summary>
     private Compiled CompileKsqlCall(string name, Compiled[] arguments)
     {
         if (others is null || !others.Has(name) || others.HasTableFunction(name) || others.HasAggregate(name))
@@ -137,7 +145,8 @@ internal sealed partial class PgCompiler
         var ksqlArguments = System.Array.ConvertAll(arguments, CastToKsqlType);
         try
         {
-            var (function, parameters, result) = others.Find(name, [.. ksqlArguments.Select(argument => argument.Type)]);
+            var (function, parameters, result) = others.Find(
+                name, [.. ksqlArguments.Select(argument => argument.Type)]);
             for (var i = 0; i < ksqlArguments.Length; i++)
             {
                 if (parameters[i] is not AnyType)
@@ -147,7 +156,8 @@ internal sealed partial class PgCompiler
             }
 
             var wholeRow = new Compiled(null, row => row);
-            return CreateStrictCall(result, wholeRow, row => ExpressionCompiler.Invoke(function, result, ksqlArguments, (object?[])row));
+            return CreateStrictCall(
+                result, wholeRow, row => ExpressionCompiler.Invoke(function, result, ksqlArguments, (object?[])row));
         }
         catch (SqlException e) when (e.State is null)
         {

@@ -56,7 +56,8 @@ internal sealed partial class PgCompiler
     {
         var leftType = left is null ? "" : GetDisplayType(left) + " ";
         var symbol = sign == NotDistinct ? "=" : sign;
-        return SqlError.Of(SqlError.UndefinedFunction, $"operator does not exist: {leftType}{symbol} {GetDisplayType(right)}");
+        return SqlError.Of(
+            SqlError.UndefinedFunction, $"operator does not exist: {leftType}{symbol} {GetDisplayType(right)}");
     }
 
     private static string GetDisplayType(Compiled value) => PgTypes.Display(value.IsUntyped ? null : value.Type);
@@ -65,30 +66,33 @@ internal sealed partial class PgCompiler
     private static Compiled CreateSlot(SqlType? type, int index) => new(type, row => row[index]);
 
     /// <summary>A constant needs no slot, and a literal must remain a literal so that its type is inferred.</summary>
-    private static Compiled CreateSlotUnlessConstant(Compiled value, int index) => value.IsConstant ? value : CreateSlot(value.Type, index);
+    private static Compiled CreateSlotUnlessConstant(Compiled value, int index) =>
+        value.IsConstant ? value : CreateSlot(value.Type, index);
 
     /// <param name="decisive">The operand value that short-circuits: true for OR, and false for AND.</param>
-    private static Compiled CompileAndOr(bool decisive, params Compiled[] parts) => CreateExpression(SqlType.Boolean, parts, row =>
-    {
-        var result = Box(!decisive);
-        foreach (var part in parts)
+    private static Compiled CompileAndOr(bool decisive, params Compiled[] parts) =>
+        CreateExpression(SqlType.Boolean, parts, row =>
         {
-            var value = part.Evaluate(row);
-            if (value is bool flag && flag == decisive)
+            var result = Box(!decisive);
+            foreach (var part in parts)
             {
-                return value;
+                var value = part.Evaluate(row);
+                if (value is bool flag && flag == decisive)
+                {
+                    return value;
+                }
+
+                if (value is null)
+                {
+                    result = null;
+                }
             }
 
-            if (value is null)
-            {
-                result = null;
-            }
-        }
+            return result;
+        });
 
-        return result;
-    });
-
-    private static Compiled CompileNot(Compiled value) => CreateStrictCall(SqlType.Boolean, value, flag => Box(!(bool)flag));
+    private static Compiled CompileNot(Compiled value) =>
+        CreateStrictCall(SqlType.Boolean, value, flag => Box(!(bool)flag));
 
     private Compiled CompileUnary(Unary unary)
     {
@@ -101,10 +105,12 @@ internal sealed partial class PgCompiler
             case "IS TRUE" or "IS FALSE":
                 var test = Condition(unary.Operand, unary.Operator);
                 var wanted = unary.Operator == "IS TRUE";
-                return CreateExpression(SqlType.Boolean, [test], row => Box(test.Evaluate(row) is bool flag && flag == wanted));
+                return CreateExpression(
+                    SqlType.Boolean, [test], row => Box(test.Evaluate(row) is bool flag && flag == wanted));
             default:
                 var value = Compile(unary.Operand);
-                return TryCompileOverload(unary.Operator, [value]) ?? throw CreateUndefinedOperatorError(unary.Operator, null, value);
+                return TryCompileOverload(unary.Operator, [value])
+                    ?? throw CreateUndefinedOperatorError(unary.Operator, null, value);
         }
     }
 
@@ -132,11 +138,14 @@ internal sealed partial class PgCompiler
                     first = chain.Left;
                 }
 
-                return CompileAndOr(binary.Operator == "OR", [.. parts.Prepend(first).Select(part => Condition(part, binary.Operator))]);
+                return CompileAndOr(
+                    binary.Operator == "OR",
+                    [.. parts.Prepend(first).Select(part => Condition(part, binary.Operator))]);
             case { Operator: "BETWEEN SYMMETRIC", Right: RowOf bounds }:
                 return CompileBetween(binary.Left, bounds.Items[0], bounds.Items[1], isSymmetric: true);
             case { Left: RowOf left, Right: RowOf right }:
-                return CompileRowComparison(binary.Operator, [.. left.Items.Select(Compile)], [.. right.Items.Select(Compile)]);
+                return CompileRowComparison(
+                    binary.Operator, [.. left.Items.Select(Compile)], [.. right.Items.Select(Compile)]);
             default:
                 var leftOperand = binary.Right is Literal ? Compile(binary.Left) : CompileOperand(binary.Left);
                 return CompileOperator(binary.Operator, leftOperand, CompileOperand(binary.Right));
@@ -146,9 +155,13 @@ internal sealed partial class PgCompiler
     private Compiled CompileComparison(string sign, Compiled left, Compiled right)
     {
         // Row constructors name their fields f1, f2 and so on.
-        if (left.Type is StructType { Fields: [("f1", _), ..] } first && right.Type is StructType { Fields: [("f1", _), ..] } second)
+        if (left.Type is StructType { Fields: [("f1", _), ..] } first
+            && right.Type is StructType { Fields: [("f1", _), ..] } second)
         {
-            return CompileRowComparison(sign, [.. first.Fields.Select((_, at) => CompileFieldAccess(left, at))], [.. second.Fields.Select((_, at) => CompileFieldAccess(right, at))]);
+            return CompileRowComparison(
+                sign,
+                [.. first.Fields.Select((_, at) => CompileFieldAccess(left, at))],
+                [.. second.Fields.Select((_, at) => CompileFieldAccess(right, at))]);
         }
 
         var isEquality = sign is "=" or "<>" or NotDistinct;
@@ -163,7 +176,8 @@ internal sealed partial class PgCompiler
         right = CastForComparison(right, type);
         if (sign == NotDistinct)
         {
-            return CreateExpression(SqlType.Boolean, [left, right], row => Box(Values.AreEqual(left.Evaluate(row), right.Evaluate(row))));
+            return CreateExpression(
+                SqlType.Boolean, [left, right], row => Box(Values.AreEqual(left.Evaluate(row), right.Evaluate(row))));
         }
 
         Func<object, object, int> compare = Values.Compare;
@@ -185,7 +199,8 @@ internal sealed partial class PgCompiler
     }
 
     /// <summary>Casts a value for a comparison. The spaces that pad a <c>character(n)</c> do not count.</summary>
-    private Compiled CastForComparison(Compiled value, SqlType type) => type == PgTypes.Bpchar ? CastTo(CastTo(value, type), SqlType.String) : CastTo(value, type);
+    private Compiled CastForComparison(Compiled value, SqlType type) =>
+        type == PgTypes.Bpchar ? CastTo(CastTo(value, type), SqlType.String) : CastTo(value, type);
 
     /// <summary>NaN is the largest number.</summary>
     private static int CompareDoubles(double left, double right) =>
@@ -197,10 +212,17 @@ internal sealed partial class PgCompiler
         CheckSameFieldCount(left.Length, right.Length);
         if (sign is "=" or "<>" or NotDistinct)
         {
-            return CompileAndOr(sign == "<>", [.. left.Zip(right, (first, second) => CompileOperator(sign, first, second))]);
+            return CompileAndOr(
+                sign == "<>", [.. left.Zip(right, (first, second) => CompileOperator(sign, first, second))]);
         }
 
-        Compiled[] CompileFieldTests(string fieldSign) => [.. left.Zip(right, (first, second) => CompileOperator(fieldSign, CreateSlotUnlessConstant(first, 0), CreateSlotUnlessConstant(second, 1)))];
+        Compiled[] CompileFieldTests(string fieldSign) =>
+        [
+            .. left.Zip(
+                right,
+                (first, second) => CompileOperator(
+                    fieldSign, CreateSlotUnlessConstant(first, 0), CreateSlotUnlessConstant(second, 1))),
+        ];
         var equalityTests = CompileFieldTests("=");
         var tests = CompileFieldTests(sign);
         return CreateExpression(SqlType.Boolean, [.. left, .. right], row =>
@@ -220,26 +242,33 @@ internal sealed partial class PgCompiler
     {
         if (left != right)
         {
-            throw SqlError.Of(SqlError.SyntaxError, "the two rows differ in length; compare rows with the same number of values");
+            throw SqlError.Of(
+                SqlError.SyntaxError, "the two rows differ in length; compare rows with the same number of values");
         }
     }
 
-    /// <summary>Compares field by field, so that a literal in a row takes the type of the field that it meets.</summary>
+    /// <summary>
+    /// Compares field by field, so that a literal in a row takes the type of the field that it meets.
+    /// </summary>
     private Compiled CompileRowIn(RowOf subject, List<RowOf> rows)
     {
         rows.ForEach(row => CheckSameFieldCount(subject.Items.Count, row.Items.Count));
         Compiled[] fields = [.. subject.Items.Select(Compile)];
-        var tests = rows.ConvertAll(row => row.Items.Select((item, at) => CompileOperandTest("=", fields[at], Compile(item))).ToArray());
+        var tests = rows.ConvertAll(
+            row => row.Items.Select((item, at) => CompileOperandTest("=", fields[at], Compile(item))).ToArray());
         return new Compiled(SqlType.Boolean, row =>
         {
             var operands = System.Array.ConvertAll(fields, field => field.Evaluate(row));
             var rowMatches = tests.Select(
-                fieldTests => EvaluateAndOr(decisive: false, fieldTests.Select((test, index) => test(operands[index], row))));
+                fieldTests =>
+                    EvaluateAndOr(decisive: false, fieldTests.Select((test, index) => test(operands[index], row))));
             return EvaluateAndOr(decisive: true, rowMatches);
         });
     }
 
-    /// <summary>Compares a value that was evaluated once for several comparisons with an expression of the row.</summary>
+    /// <summary>
+    /// Compares a value that was evaluated once for several comparisons with an expression of the row.
+    /// </summary>
     private Func<object?, object?[], object?> CompileOperandTest(string sign, Compiled value, Compiled other)
     {
         var test = CompileOperator(sign, CreateSlotUnlessConstant(value, 0), CreateSlotUnlessConstant(other, 1));
@@ -262,7 +291,8 @@ internal sealed partial class PgCompiler
             test = CompileAndOr(decisive: true, test, CompileRangeTest(slots[0], low: slots[2], high: slots[1]));
         }
 
-        return CreateExpression(SqlType.Boolean, parts, row => test.Evaluate(System.Array.ConvertAll(parts, part => part.Evaluate(row))));
+        return CreateExpression(
+            SqlType.Boolean, parts, row => test.Evaluate(System.Array.ConvertAll(parts, part => part.Evaluate(row))));
     }
 
     private Compiled CompileRangeTest(Compiled value, Compiled low, Compiled high) =>
@@ -275,7 +305,9 @@ internal sealed partial class PgCompiler
             var comparisonTypes = items.Select(item => FindCommonType(value, item)).Distinct().ToList();
             if (comparisonTypes is [{ } type] && type != PgTypes.Json)
             {
-                return CompileSetLookup(CastForComparison(value, type), CompileArray([.. items.Select(item => CastForComparison(item, type))]));
+                return CompileSetLookup(
+                    CastForComparison(value, type),
+                    CompileArray([.. items.Select(item => CastForComparison(item, type))]));
             }
         }
 
@@ -354,7 +386,8 @@ internal sealed partial class PgCompiler
         }
 
         var itemType = PgTypes.ItemOf(array.Type)
-            ?? throw SqlError.Of(SqlError.WrongObjectType, "ANY and ALL take an array or a subquery in their parentheses");
+            ?? throw SqlError.Of(
+                SqlError.WrongObjectType, "ANY and ALL take an array or a subquery in their parentheses");
         var item = CreateSlot(itemType, 1);
         var test = CompileOperator(quantified.Operator, CreateSlotUnlessConstant(value, 0), item);
         if (test.Type != SqlType.Boolean)

@@ -9,10 +9,14 @@ namespace Milena.Sql.Postgres.Analysis;
 
 /// <summary>Compiles expressions with PostgreSQL's semantics. This part handles values, names and types.</summary>
 /// <remarks>
-/// Several threads may evaluate a compiled expression at once. It throws only <see cref="SqlException"/>, and never hides an error as null.
+/// Several threads may evaluate a compiled expression at once. It throws only <see cref="SqlException"/>, and never
+/// hides an error as null.
 /// </remarks>
-/// <param name="others">Functions of ksqlDB and of users, for names that PostgreSQL's do not have; null for none.</param>
-internal sealed partial class PgCompiler(Scope scope, PgContext context, FunctionCatalog? others = null) : IExpressionCompiler
+/// <param name="others">
+/// Functions of ksqlDB and of users, for names that PostgreSQL's do not have; null for none.
+/// </param>
+internal sealed partial class PgCompiler(Scope scope, PgContext context, FunctionCatalog? others = null)
+    : IExpressionCompiler
 {
     private static readonly object True = true, False = false;
 
@@ -33,7 +37,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             Unary unary => CompileUnary(unary),
             Binary binary => CompileBinary(binary),
             Between between => CompileBetween(between.Value, between.Low, between.High, isSymmetric: false),
-            In { Value: RowOf row } @in when @in.Values.All(value => value is RowOf) => CompileRowIn(row, [.. @in.Values.Cast<RowOf>()]),
+            In { Value: RowOf row } @in when @in.Values.All(value => value is RowOf) =>
+                CompileRowIn(row, [.. @in.Values.Cast<RowOf>()]),
             In @in => CompileIn(Compile(@in.Value), [.. @in.Values.Select(CompileOperand)]),
             Quantified any => CompileAnyOrAll(any),
             IsNull isNull => CompileNullTest(isNull.Value, isNull: true),
@@ -60,7 +65,9 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         var value = Compile(expression);
         if (!value.IsUntyped && value.Type != SqlType.Boolean)
         {
-            throw SqlError.Of(SqlError.DatatypeMismatch, $"{place} needs a boolean, and this value has the type {PgTypes.Display(value.Type)}");
+            throw SqlError.Of(
+                SqlError.DatatypeMismatch,
+                $"{place} needs a boolean, and this value has the type {PgTypes.Display(value.Type)}");
         }
 
         return CastTo(value, SqlType.Boolean);
@@ -89,7 +96,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         if (!value.IsUntyped && value.Type is not null && !PgCasts.IsAssignable(value.Type, type))
         {
             throw SqlError.Of(
-                SqlError.DatatypeMismatch, $"type {PgTypes.Display(type)} is needed, but the expression is of type {PgTypes.Display(value.Type)}");
+                SqlError.DatatypeMismatch,
+                $"type {PgTypes.Display(type)} is needed, but the expression is of type {PgTypes.Display(value.Type)}");
         }
 
         return CastTo(value, type);
@@ -136,9 +144,11 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     private static Compiled CreateConstant(SqlType? type, object? value) => new(type, _ => value) { IsConstant = true };
 
     /// <summary>
-    /// An expression of several parts. If all are constant, it is evaluated once, and only when it is needed: a CASE may never come to its error.
+    /// An expression of several parts. If all are constant, it is evaluated once, and only when it is needed: a CASE
+    /// may never come to its error.
     /// </summary>
-    private static Compiled CreateExpression(SqlType type, IEnumerable<Compiled> parts, Func<object?[], object?> evaluate)
+    private static Compiled CreateExpression(
+        SqlType type, IEnumerable<Compiled> parts, Func<object?[], object?> evaluate)
     {
         if (!parts.All(part => part.IsConstant))
         {
@@ -167,7 +177,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     }
 
     /// <summary>A function of two values that is null if one of them is.</summary>
-    private static Compiled CreateStrictCall(SqlType type, Compiled left, Compiled right, Func<object, object, object?> map)
+    private static Compiled CreateStrictCall(
+        SqlType type, Compiled left, Compiled right, Func<object, object, object?> map)
     {
         var first = left.Evaluate;
         var second = right.Evaluate;
@@ -230,13 +241,16 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
         return CreateConstant(SqlType.String, value) with
         {
-            Typed = type => CastTo(CreateConstant(context.Parameters.Infer(number, PgTypes.WithoutLimits(type)), value), type),
+            Typed = type =>
+                CastTo(CreateConstant(context.Parameters.Infer(number, PgTypes.WithoutLimits(type)), value), type),
         };
     }
 
     private Compiled CompileColumn(ColumnReference reference)
     {
-        var found = Enumerable.Range(0, scope.Columns.Count).Where(at => scope.Columns[at].IsNamedBy(reference)).ToList();
+        var found = Enumerable.Range(0, scope.Columns.Count)
+            .Where(at => scope.Columns[at].IsNamedBy(reference))
+            .ToList();
         if (found is [var index])
         {
             return new Compiled(scope.Columns[index].Type, row => row[index]);
@@ -261,13 +275,17 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         return Compile(expression);
     }
 
-    /// <summary>Other dialects write strings in double quotes. The syntax tree drops quotes, so this searches the statement's text.</summary>
+    /// <summary>
+    /// Other dialects write strings in double quotes. The syntax tree drops quotes, so this searches the statement's
+    /// text.
+    /// </summary>
     private SqlException CreateErrorWithQuoteHint(ColumnReference reference)
     {
         var error = CreateUnresolvedColumnError(scope, reference);
         var name = reference.Name;
         var isQuoted = name.Any(char.IsUpper)
-            || context.Session.Query.Contains($"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"", StringComparison.Ordinal);
+            || context.Session.Query.Contains(
+                $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"", StringComparison.Ordinal);
         var mayBeString = isQuoted
             && reference.Source is null
             && !scope.Columns.Any(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
@@ -285,7 +303,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     /// <summary>The error for a name that stands for no column, or for several.</summary>
     public static SqlException CreateUnresolvedColumnError(Scope scope, ColumnReference reference)
     {
-        var columns = scope.Columns.Where(column => reference.Source is null || column.Source == reference.Source).ToList();
+        var columns = scope.Columns.Where(column => reference.Source is null || column.Source == reference.Source)
+            .ToList();
         if (columns.Exists(column => column.Name == reference.Name))
         {
             return SqlError.Of(SqlError.AmbiguousColumn, $"column reference \"{reference}\" is ambiguous");
@@ -293,7 +312,9 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
         if (reference.Source is not null && columns.Count == 0)
         {
-            return SqlError.Of(SqlError.UndefinedTable, $"\"{reference.Source}\" is not a table or alias of this query; add it to FROM");
+            return SqlError.Of(
+                SqlError.UndefinedTable,
+                $"\"{reference.Source}\" is not a table or alias of this query; add it to FROM");
         }
 
         var similar = columns.Find(column => column.Name.Equals(reference.Name, StringComparison.OrdinalIgnoreCase));
@@ -364,9 +385,17 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     private Compiled CompileCase(Case @case)
     {
         var subject = @case.Value is null ? null : CastUntypedToText(Compile(@case.Value));
-        var whens = @case.Cases.Select(entry => subject is null ? Condition(entry.When, "CASE/WHEN") : CompileOperand(entry.When)).ToArray();
-        var tests = subject is null ? null : System.Array.ConvertAll(whens, when => CompileOperandTest("=", subject, when));
-        var (type, results) = Unify([.. @case.Cases.Select(entry => CompileOperand(entry.Then)), CompileOperand(@case.Else ?? new Literal(null))], "CASE");
+        var whens = @case.Cases.Select(
+            entry => subject is null ? Condition(entry.When, "CASE/WHEN") : CompileOperand(entry.When)).ToArray();
+        var tests = subject is null
+            ? null
+            : System.Array.ConvertAll(whens, when => CompileOperandTest("=", subject, when));
+        var (type, results) = Unify(
+            [
+                .. @case.Cases.Select(entry => CompileOperand(entry.Then)),
+                CompileOperand(@case.Else ?? new Literal(null)),
+            ],
+            "CASE");
         return CreateExpression(type, [.. whens, .. results, subject ?? whens[0]], row =>
         {
             var value = subject?.Evaluate(row);
@@ -385,13 +414,15 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     }
 
     /// <summary>Makes a text of a value that has no type yet.</summary>
-    private Compiled CastUntypedToText(Compiled value) => value.IsUntyped || value.Type is null ? CastTo(value, SqlType.String) : value;
+    private Compiled CastUntypedToText(Compiled value) =>
+        value.IsUntyped || value.Type is null ? CastTo(value, SqlType.String) : value;
 
     private Compiled CompileArray(Compiled[] items)
     {
         if (items.Length == 0)
         {
-            throw SqlError.Of(SqlError.IndeterminateDatatype, "an empty array has no type; cast it, as in ARRAY[]::integer[]");
+            throw SqlError.Of(
+                SqlError.IndeterminateDatatype, "an empty array has no type; cast it, as in ARRAY[]::integer[]");
         }
 
         var (type, values) = Unify(items, "ARRAY");
@@ -399,9 +430,13 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     }
 
     private static Compiled CompileArray(Compiled[] items, SqlType item) =>
-        CreateExpression(Nesting.CheckComputedType(new ArrayType(item)), items, row => EvaluateParts(items, row).ToList());
+        CreateExpression(
+            Nesting.CheckComputedType(new ArrayType(item)), items, row => EvaluateParts(items, row).ToList());
 
-    /// <summary>The items of an array or the fields of a row. They are always counted, because nested ones can double with each level.</summary>
+    /// <summary>
+    /// The items of an array or the fields of a row. They are always counted, because nested ones can double with each
+    /// level.
+    /// </summary>
     private static object?[] EvaluateParts(Compiled[] parts, object?[] row)
     {
         var bytes = 0L;
@@ -420,7 +455,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         if (value.Type is not StructType row)
         {
             throw SqlError.Of(
-                SqlError.WrongObjectType, $"a value of type {PgTypes.Display(value.Type)} has no fields, so .{name} cannot be read");
+                SqlError.WrongObjectType,
+                $"a value of type {PgTypes.Display(value.Type)} has no fields, so .{name} cannot be read");
         }
 
         return CompileFieldAccess(value, PgJson.GetFieldIndex(row, name));
@@ -484,5 +520,6 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
     private static SqlType GetItemType(Compiled array) => PgTypes.ItemOf(array.Type)
         ?? throw SqlError.Of(
-            SqlError.DatatypeMismatch, $"[] reads from an array, and this value has the type {PgTypes.Display(array.Type)}");
+            SqlError.DatatypeMismatch,
+            $"[] reads from an array, and this value has the type {PgTypes.Display(array.Type)}");
 }

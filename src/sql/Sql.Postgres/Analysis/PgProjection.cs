@@ -5,14 +5,18 @@ using Milena.Sql.Postgres.Parsing;
 
 namespace Milena.Sql.Postgres.Analysis;
 
-/// <summary>Resolves the select list in PostgreSQL's dialect, where columns keep their names in joins and several may have the same.</summary>
+/// <summary>
+/// Resolves the select list in PostgreSQL's dialect, where columns keep their names in joins and several may have the
+/// same.
+/// </summary>
 internal static class PgProjection
 {
     /// <summary>Stars can double the columns with each level of a query.</summary>
     private const int MaxColumns = 4096;
 
     /// <param name="all">The columns that a star stands for.</param>
-    public static List<ResultItem> ResolveSelectList(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
+    public static List<ResultItem> ResolveSelectList(
+        IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
     {
         var results = items.SelectMany(ExpandItem).Take(MaxColumns + 1).ToList();
         if (results.Count > MaxColumns)
@@ -37,10 +41,13 @@ internal static class PgProjection
             throw SqlError.Of(SqlError.WrongObjectType, $"type {PgTypes.Display(type)} is not composite");
         }
 
-        return fields.Fields.Select(field => new ResultItem(PgNames.ToDisplayName(field.Name), new Field(row, field.Name)));
+        return fields.Fields.Select(
+            field => new ResultItem(PgNames.ToDisplayName(field.Name), new Field(row, field.Name)));
     }
 
-    /// <summary>A qualified star, such as <c>t.*</c>, also includes the source's columns that USING has merged.</summary>
+    /// <summary>
+    /// A qualified star, such as <c>t.*</c>, also includes the source's columns that USING has merged.
+    /// </summary>
     private static List<ResultItem> ExpandStar(string? source, Scope scope, IReadOnlyList<ScopeColumn> all)
     {
         IEnumerable<ScopeColumn> columns = all;
@@ -50,7 +57,8 @@ internal static class PgProjection
         }
 
         var results = columns
-            .Select(column => new ResultItem(column.Label ?? column.Name, new ColumnReference(column.Source, column.Name)))
+            .Select(
+                column => new ResultItem(column.Label ?? column.Name, new ColumnReference(column.Source, column.Name)))
             .ToList();
         if (results.Count > 0)
         {
@@ -62,6 +70,7 @@ internal static class PgProjection
             throw SqlError.Of(SqlError.SyntaxError, "* stands for the columns of FROM, and this query has no FROM");
         }
 
-        throw SqlError.Of(SqlError.UndefinedTable, $"\"{source}\" is not a table or alias of this query; add it to FROM");
+        throw SqlError.Of(
+            SqlError.UndefinedTable, $"\"{source}\" is not a table or alias of this query; add it to FROM");
     }
 }

@@ -3,7 +3,10 @@ using Milena.Sql.Postgres.Functions;
 namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>Defines the functions of AbsentFunctions.txt.</summary>
-/// <remarks>An unsupported one fails when it is called, not when it is planned, because tools name it in branches that they never take.</remarks>
+/// <remarks>
+/// An unsupported one fails when it is called, not when it is planned, because tools name it in branches that they
+/// never take.
+/// </remarks>
 internal static class AbsentFunctions
 {
     private const string Unsupported = "unsupported ";
@@ -30,6 +33,7 @@ internal static class AbsentFunctions
         "null" => (_, _) => null,
         "false" => (_, _) => false,
         "void" => (_, _) => "",
-        _ => (_, _) => throw SqlError.Of(SqlError.FeatureNotSupported, $"{name} is not supported: {section[Unsupported.Length..]}"),
+        _ => (_, _) => throw SqlError.Of(
+            SqlError.FeatureNotSupported, $"{name} is not supported: {section[Unsupported.Length..]}"),
     };
 }

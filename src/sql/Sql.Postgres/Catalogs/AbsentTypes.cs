@@ -1,6 +1,9 @@
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>PostgreSQL's types of which Milena has no values. Tools look them up, and system tables and functions give nulls of them.</summary>
+/// <summary>
+/// PostgreSQL's types of which Milena has no values. Tools look them up, and system tables and functions give nulls of
+/// them.
+/// </summary>
 /// <remarks>Only the addresses of the connection are values of <c>inet</c>. They are kept as their text.</remarks>
 internal static class AbsentTypes
 {
@@ -78,5 +81,12 @@ internal static class AbsentTypes
 
     /// <summary>The OIDs of each range type, of its bounds' type, and of its multirange type.</summary>
     public static IReadOnlyList<(long Range, long Bound, long Multirange)> Ranges { get; } =
-        [(3904, 23, 4451), (3906, 1700, 4532), (3908, 1114, 4533), (3910, 1184, 4534), (3912, 1082, 4535), (3926, 20, 4536)];
+        [
+            (3904, 23, 4451),
+            (3906, 1700, 4532),
+            (3908, 1114, 4533),
+            (3910, 1184, 4534),
+            (3912, 1082, 4535),
+            (3926, 20, 4536),
+        ];
 }

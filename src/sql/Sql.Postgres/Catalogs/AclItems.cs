@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>Values of the type <c>aclitem</c>, held as their text: <c>grantee=letters/grantor</c>. An empty grantee is everybody.</summary>
+/// <summary>
+/// Values of the type <c>aclitem</c>, held as their text: <c>grantee=letters/grantor</c>. An empty grantee is
+/// everybody.
+/// </summary>
 internal static partial class AclItems
 {
     /// <summary>The letters of <see cref="Privileges"/>.</summary>
@@ -10,7 +13,8 @@ internal static partial class AclItems
 
     public static IReadOnlyList<string> Privileges { get; } =
     [
-        "INSERT", "SELECT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "EXECUTE", "USAGE", "CREATE", "TEMPORARY", "CONNECT", "SET",
+        "INSERT", "SELECT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "EXECUTE", "USAGE", "CREATE",
+        "TEMPORARY", "CONNECT", "SET",
         "ALTER SYSTEM",
     ];
 
@@ -27,8 +31,9 @@ internal static partial class AclItems
                 .Select(letter => $"{letter}{grantOption}");
             return Format(catalog, grantee: (long)a[0]!, string.Concat(letters), grantor: (long)a[1]!);
         });
-        define("aclexplode(aclitem[]) setof grantor:oid grantee:oid privilege_type:text is_grantable:bool", (catalog, a) =>
-            ((List<object?>)a[0]!).OfType<string>().SelectMany(item => ExplodeItem(catalog, item)).ToList());
+        define(
+            "aclexplode(aclitem[]) setof grantor:oid grantee:oid privilege_type:text is_grantable:bool", (catalog, a) =>
+                ((List<object?>)a[0]!).OfType<string>().SelectMany(item => ExplodeItem(catalog, item)).ToList());
     }
 
     /// <param name="grantee">0 for PUBLIC.</param>
@@ -75,7 +80,11 @@ internal static partial class AclItems
             _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"no kind of object has the letter \"{kind}\""),
         };
         (long Role, string Letters)[] rights = [(0, publicPrivileges), (owner, ownerPrivileges)];
-        return [.. rights.Where(right => right.Letters.Length > 0).Select(right => Format(catalog, right.Role, right.Letters, owner))];
+        return
+        [
+            .. rights.Where(right => right.Letters.Length > 0)
+                .Select(right => Format(catalog, right.Role, right.Letters, owner)),
+        ];
     }
 
     private static IEnumerable<object?> ExplodeItem(PgCatalog catalog, string item)

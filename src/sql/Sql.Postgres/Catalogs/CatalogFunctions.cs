@@ -14,7 +14,8 @@ internal static class CatalogFunctions
     /// <summary>The backend ID of the session. It is constant, because a user sees no other sessions.</summary>
     private const int BackendId = 1;
 
-    private delegate void DefineFunction(string signature, Func<PgCatalog, object?[], object?> body, bool takesNull = false);
+    private delegate void DefineFunction(
+        string signature, Func<PgCatalog, object?[], object?> body, bool takesNull = false);
 
     public static void AddTo(PgFunctions all)
     {
@@ -35,7 +36,9 @@ internal static class CatalogFunctions
 
     private static void AddServerInformation(DefineFunction define)
     {
-        define("version() text", (catalog, _) => $"PostgreSQL {catalog.Session.Setting("server_version")} (Milena {GetProductVersion()})");
+        define(
+            "version() text",
+            (catalog, _) => $"PostgreSQL {catalog.Session.Setting("server_version")} (Milena {GetProductVersion()})");
         define("current_database() name", (catalog, _) => catalog.Session.Database);
         define("current_schema() name", (catalog, _) => catalog.GetSearchPath(withImplicit: false).FirstOrDefault());
         define("current_schemas(bool) name[]", (catalog, a) => catalog.GetSearchPath((bool)a[0]!).ToList<object?>());
@@ -47,24 +50,35 @@ internal static class CatalogFunctions
         // Pools send this when they reuse a connection. No function takes such a lock, so there is none to release.
         define("pg_advisory_unlock_all() void", (_, _) => "");
         define("pg_encoding_to_char(int4) name", (_, a) => a[0] is ServerRows.Utf8 ? "UTF8" : "");
-        define("pg_char_to_encoding(name) int4", (_, a) => "UTF8".Equals((string)a[0]!, StringComparison.OrdinalIgnoreCase) ? ServerRows.Utf8 : -1);
+        define(
+            "pg_char_to_encoding(name) int4",
+            (_, a) => "UTF8".Equals((string)a[0]!, StringComparison.OrdinalIgnoreCase) ? ServerRows.Utf8 : -1);
         define("pg_encoding_max_length(int4) int4", (_, a) => a[0] is ServerRows.Utf8 ? 4 : null);
         define("pg_blocking_pids|pg_safe_snapshot_blocking_pids(int4) int4[]", (_, _) => new List<object?>());
         define("getdatabaseencoding() name", (_, _) => "UTF8");
         define("pg_client_encoding() name", (_, _) => "UTF8");
         define("pg_tablespace_location(oid) text", (_, _) => "");
-        define("pg_tablespace_databases(oid) setof oid", (_, a) => a[0] is ServerRows.Tablespace ? new object?[] { PgCatalog.DatabaseOid } : null);
+        define(
+            "pg_tablespace_databases(oid) setof oid",
+            (_, a) => a[0] is ServerRows.Tablespace ? new object?[] { PgCatalog.DatabaseOid } : null);
     }
 
     private static void AddNameLookups(DefineFunction define)
     {
-        define("oidvectortypes(oidvector) text", (_, a) => string.Join(", ", ((List<object?>)a[0]!).Select(oid => PgOids.Format((long)oid!, -1))));
+        define(
+            "oidvectortypes(oidvector) text",
+            (_, a) => string.Join(", ", ((List<object?>)a[0]!).Select(oid => PgOids.Format((long)oid!, -1))));
         define("pg_get_userbyid(oid) name", (catalog, a) =>
             catalog.Roles.FirstOrDefault(role => role.Oid == (long)a[0]!).Name ?? $"unknown (OID={a[0]})");
-        define("format_type(oid, int4) text", (_, a) => a[0] is long oid ? PgOids.Format(oid, a[1] as int? ?? -1) : null, takesNull: true);
+        define(
+            "format_type(oid, int4) text",
+            (_, a) => a[0] is long oid ? PgOids.Format(oid, a[1] as int? ?? -1) : null,
+            takesNull: true);
         foreach (var type in PgTypes.RegTypes)
         {
-            define($"to_{PgTypes.NameOf(type)}(text) {PgTypes.NameOf(type)}", (catalog, a) => catalog.FindOid(type, (string)a[0]!));
+            define(
+                $"to_{PgTypes.NameOf(type)}(text) {PgTypes.NameOf(type)}",
+                (catalog, a) => catalog.FindOid(type, (string)a[0]!));
         }
 
         define("pg_table_is_visible(oid) bool", (catalog, a) =>
@@ -80,7 +94,9 @@ internal static class CatalogFunctions
 
     private static void AddComments(DefineFunction define)
     {
-        define("obj_description(oid) text", (catalog, a) => catalog.Find((long)a[0]!)?.Comment ?? FindSchemaComment((long)a[0]!));
+        define(
+            "obj_description(oid) text",
+            (catalog, a) => catalog.Find((long)a[0]!)?.Comment ?? FindSchemaComment((long)a[0]!));
         define("obj_description(oid, name) text", (catalog, a) => a[1] switch
         {
             "pg_class" => catalog.Find((long)a[0]!)?.Comment,
@@ -96,16 +112,22 @@ internal static class CatalogFunctions
         {
             define($"pg_get_expr(pg_node_tree, oid{pretty}) text", (_, a) => a[0]);
             define($"pg_get_viewdef(oid{pretty}) text", (catalog, a) => catalog.Find((long)a[0]!)?.Definition);
-            define($"pg_get_viewdef(text{pretty}) text", (catalog, a) => catalog.Find(catalog.OidOf(PgTypes.RegClass, (string)a[0]!))?.Definition);
+            define(
+                $"pg_get_viewdef(text{pretty}) text",
+                (catalog, a) => catalog.Find(catalog.OidOf(PgTypes.RegClass, (string)a[0]!))?.Definition);
             define($"pg_get_constraintdef(oid{pretty}) text", (catalog, a) =>
                 catalog.FindByConstraint((long)a[0]!) is { } table ? $"PRIMARY KEY ({table.KeyList})" : null);
         }
 
         define("pg_get_viewdef(oid, int4) text", (catalog, a) => catalog.Find((long)a[0]!)?.Definition);
         define("pg_get_indexdef(oid) text", (catalog, a) => catalog.FindByIndex((long)a[0]!)?.IndexDefinition);
-        define("pg_get_indexdef(oid, int4, bool) text", (catalog, a) => FindIndexDefinition(catalog, (long)a[0]!, (int)a[1]!));
+        define(
+            "pg_get_indexdef(oid, int4, bool) text",
+            (catalog, a) => FindIndexDefinition(catalog, (long)a[0]!, (int)a[1]!));
 
-        define("pg_get_function_arguments|pg_get_function_identity_arguments(oid) text", (_, a) => Routines.Find((long)a[0]!)?.Arguments);
+        define(
+            "pg_get_function_arguments|pg_get_function_identity_arguments(oid) text",
+            (_, a) => Routines.Find((long)a[0]!)?.Arguments);
         define("pg_get_function_result(oid) text", (_, a) => Routines.Find((long)a[0]!)?.Returns);
         define("pg_relation_is_updatable(regclass, bool) int4", (catalog, a) =>
             catalog.Find((long)a[0]!) is { TakesInserts: true } ? Insertable : 0);
@@ -163,14 +185,16 @@ internal static class CatalogFunctions
                     return rows.Select(object? (cells) => GetTable().CreateRow(cells));
                 },
                 takesNull: true,
-                result: _ => new StructType([.. GetTable().Relation.Columns.Select(column => (column.Name, column.Type))]));
+                result: _ =>
+                    new StructType([.. GetTable().Relation.Columns.Select(column => (column.Name, column.Type))]));
         }
 
         all.Define(
             "pg_get_keywords() setof any",
             (_, _) => PgNames.Reserved.Select(word => word.ToLowerInvariant()).Order(StringComparer.Ordinal)
                 .Select(object? (word) => new object?[] { word, "R", "reserved" }),
-            result: _ => new StructType([("word", SqlType.String), ("catcode", PgTypes.Char), ("catdesc", SqlType.String)]));
+            result: _ =>
+                new StructType([("word", SqlType.String), ("catcode", PgTypes.Char), ("catdesc", SqlType.String)]));
     }
 
     /// <param name="columnNumber">Counted from 1; 0 for the relation itself.</param>
@@ -206,7 +230,8 @@ internal static class CatalogFunctions
         return column is null ? "" : PgNames.QuoteIfNeeded(column.Name);
     }
 
-    private static string? FindSchemaComment(long oid) => PgSchemas.All.FirstOrDefault(schema => schema.Oid == oid).Comment;
+    private static string? FindSchemaComment(long oid) =>
+        PgSchemas.All.FirstOrDefault(schema => schema.Oid == oid).Comment;
 
     private static long GetProcessStartTimeMs()
     {

@@ -44,12 +44,15 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
     /// <summary>The name of the primary key and of its index.</summary>
     public string KeyName => $"{Name}_pkey";
 
-    public string KeyList => string.Join(", ", Columns.Take(KeyCount).Select(column => PgNames.QuoteIfNeeded(column.Name)));
+    public string KeyList =>
+        string.Join(", ", Columns.Take(KeyCount).Select(column => PgNames.QuoteIfNeeded(column.Name)));
 
     public string IndexDefinition =>
         $"CREATE UNIQUE INDEX {PgNames.QuoteIfNeeded(KeyName)} ON {Schema}.{PgNames.QuoteIfNeeded(Name)} USING btree ({KeyList})";
 
-    /// <summary>The query of a materialized view; the statement that created a stream; for other views, what they show.</summary>
+    /// <summary>
+    /// The query of a materialized view; the statement that created a stream; for other views, what they show.
+    /// </summary>
     public string? Definition
     {
         get
@@ -80,7 +83,8 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
             { IsTable: true } => "Table",
             _ => "Stream",
         };
-        List<CatalogColumn> keys = [.. source.Keys.Select(column => ToCatalogColumn(column, "From the key of the record"))];
+        List<CatalogColumn> keys =
+            [.. source.Keys.Select(column => ToCatalogColumn(column, "From the key of the record"))];
         if (source.Window is not null)
         {
             keys.Add(new CatalogColumn("windowstart", PgTypes.TimestampTz) { Comment = "The start of the window" });

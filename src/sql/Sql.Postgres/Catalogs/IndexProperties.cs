@@ -1,6 +1,8 @@
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>The functions pg_index…_has_property. The catalog shows each primary key as an ascending B-tree index.</summary>
+/// <summary>
+/// The functions pg_index…_has_property. The catalog shows each primary key as an ascending B-tree index.
+/// </summary>
 internal static class IndexProperties
 {
     /// <param name="define">Takes a signature and a body.</param>
@@ -13,7 +15,8 @@ internal static class IndexProperties
                 return null;
             }
 
-            return HasProperty(a[1], present: ["can_order", "can_unique", "can_multi_col"], absent: ["can_exclude", "can_include"]);
+            return HasProperty(
+                a[1], present: ["can_order", "can_unique", "can_multi_col"], absent: ["can_exclude", "can_include"]);
         });
         define("pg_index_has_property(regclass, text) bool", (catalog, a) =>
         {

@@ -9,7 +9,12 @@ internal static class InformationRows
     private const int MaxTextBytes = 1 << 30;
 
     public static IEnumerable<Cells> Schemas(PgCatalog catalog) => PgSchemas.All.Select(
-        Cells (schema) => [("catalog_name", catalog.Session.Database), ("schema_name", schema.Name), ("schema_owner", PgCatalog.Owner)]);
+        Cells (schema) =>
+        [
+            ("catalog_name", catalog.Session.Database),
+            ("schema_name", schema.Name),
+            ("schema_owner", PgCatalog.Owner),
+        ]);
 
     public static IEnumerable<Cells> CharacterSets(PgCatalog catalog) =>
     [
@@ -64,7 +69,13 @@ internal static class InformationRows
         ]));
 
     public static IEnumerable<Cells> Constraints(PgCatalog catalog) => catalog.Keyed.Select(Cells (table) =>
-        [.. CreatePrimaryKeyCells(catalog, table), ("constraint_type", "PRIMARY KEY"), ("is_deferrable", "NO"), ("initially_deferred", "NO"), ("enforced", "YES")]);
+        [
+            .. CreatePrimaryKeyCells(catalog, table),
+            ("constraint_type", "PRIMARY KEY"),
+            ("is_deferrable", "NO"),
+            ("initially_deferred", "NO"),
+            ("enforced", "YES"),
+        ]);
 
     public static IEnumerable<Cells> KeyColumns(PgCatalog catalog, bool withPosition) =>
         catalog.Keyed.SelectMany(table => table.Columns.Take(table.KeyCount).Select(Cells (column, index) =>
@@ -106,7 +117,8 @@ internal static class InformationRows
         }
     }
 
-    public static IEnumerable<Cells> KeyTables(PgCatalog catalog) => catalog.Keyed.Select(table => CreatePrimaryKeyCells(catalog, table));
+    public static IEnumerable<Cells> KeyTables(PgCatalog catalog) =>
+        catalog.Keyed.Select(table => CreatePrimaryKeyCells(catalog, table));
 
     public static IEnumerable<Cells> Collations(PgCatalog catalog) => ServerRows.Collations.Select(Cells (collation) =>
     [
@@ -148,11 +160,16 @@ internal static class InformationRows
         var entry = PgOids.Of(type);
         Cells sizes = entry.Name switch
         {
-            "int2" or "int4" or "int8" => [("numeric_precision", entry.Length * 8), ("numeric_precision_radix", 2), ("numeric_scale", 0)],
+            "int2" or "int4" or "int8" =>
+                [("numeric_precision", entry.Length * 8), ("numeric_precision_radix", 2), ("numeric_scale", 0)],
             "float4" => [("numeric_precision", 24), ("numeric_precision_radix", 2)],
             "float8" => [("numeric_precision", 53), ("numeric_precision_radix", 2)],
             "numeric" when type is DecimalType digits && PgOids.ModifierOf(type) >= 0 =>
-                [("numeric_precision", digits.Precision), ("numeric_precision_radix", 10), ("numeric_scale", digits.Scale)],
+                [
+                    ("numeric_precision", digits.Precision),
+                    ("numeric_precision_radix", 10),
+                    ("numeric_scale", digits.Scale),
+                ],
             "numeric" => [("numeric_precision_radix", 10)],
             "text" or "varchar" => [("character_octet_length", MaxTextBytes)],
             "date" => [("datetime_precision", 0)],

@@ -2,7 +2,9 @@ using Milena.Sql.Postgres.Parsing;
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>The functions that turn the address of an object (its system table, OID and column number) into names, and back.</summary>
+/// <summary>
+/// The functions that turn the address of an object (its system table, OID and column number) into names, and back.
+/// </summary>
 internal static class ObjectAddresses
 {
     private static readonly (string Type, string Table)[] SystemTableByObjectType =
@@ -40,20 +42,24 @@ internal static class ObjectAddresses
             var name = found.Name is null ? null : PgNames.QuoteIfNeeded(found.Name);
             return new object?[] { found.Type, found.Schema, name, found.Identity };
         });
-        define("pg_identify_object_as_address(oid, oid, int4) type:text object_names:text[] object_args:text[]", (catalog, a) =>
-        {
-            if (IdentifyObject(catalog, a) is not { } found)
+        define(
+            "pg_identify_object_as_address(oid, oid, int4) type:text object_names:text[] object_args:text[]",
+            (catalog, a) =>
             {
-                return new object?[3];
-            }
+                if (IdentifyObject(catalog, a) is not { } found)
+                {
+                    return new object?[3];
+                }
 
-            return new object?[] { found.Type, found.Names.ToList<object?>(), found.Arguments.ToList<object?>() };
-        });
+                return new object?[] { found.Type, found.Names.ToList<object?>(), found.Arguments.ToList<object?>() };
+            });
         define("pg_get_object_address(text, text[], text[]) classid:oid objid:oid objsubid:int4", (catalog, a) =>
             GetObjectAddress(catalog, (string)a[0]!, ToStringList(a[1]), ToStringList(a[2])));
 
         static List<string> ToStringList(object? array) => ((List<object?>)array!).ConvertAll(item =>
-            (string?)item ?? throw SqlError.Of(SqlError.InvalidParameterValue, "the names and arguments of an object cannot be null"));
+            (string?)item
+                ?? throw SqlError.Of(
+                    SqlError.InvalidParameterValue, "the names and arguments of an object cannot be null"));
     }
 
     private static Identified? IdentifyObject(PgCatalog catalog, object?[] address)
@@ -66,9 +72,18 @@ internal static class ObjectAddresses
             "pg_class" => IdentifyRelation(catalog, oid, (int)address[2]!),
             "pg_constraint" when catalog.FindByConstraint(oid) is { } owner => IdentifyConstraint(catalog, type, owner),
             "pg_type" when PgOids.Find(oid) is { } entry =>
-                new Identified(type, PgSchemas.Catalog, entry.Name, [FormatFullTypeName(entry)], FormatFullTypeName(entry), $"type {entry.Shown}"),
+                new Identified(
+                    type,
+                    PgSchemas.Catalog,
+                    entry.Name,
+                    [FormatFullTypeName(entry)],
+                    FormatFullTypeName(entry),
+                    $"type {entry.Shown}"),
             "pg_proc" when Routines.Find(oid) is { } routine => IdentifyFunction(type, routine),
-            _ => ListNamedObjects(catalog, table).Where(entry => entry.Oid == oid).Select(entry => IdentifyNamedObject(type, entry.Name)).FirstOrDefault(),
+            _ => ListNamedObjects(catalog, table)
+                .Where(entry => entry.Oid == oid)
+                .Select(entry => IdentifyNamedObject(type, entry.Name))
+                .FirstOrDefault(),
         };
     }
 
@@ -99,7 +114,8 @@ internal static class ObjectAddresses
         }
 
         string[] names = [PgSchemas.Catalog, name];
-        return new Identified(type, PgSchemas.Catalog, name, names, FormatQualifiedName(names), $"{type} {PgNames.QuoteIfNeeded(name)}");
+        return new Identified(
+            type, PgSchemas.Catalog, name, names, FormatQualifiedName(names), $"{type} {PgNames.QuoteIfNeeded(name)}");
     }
 
     private static Identified? IdentifyRelation(PgCatalog catalog, long oid, int columnNumber)
@@ -126,7 +142,12 @@ internal static class ObjectAddresses
 
         string[] columnPath = [.. names, column.Name];
         return new Identified(
-            $"{type} column", relation.Schema, name, columnPath, FormatQualifiedName(columnPath), $"column {column.Name} of {description}");
+            $"{type} column",
+            relation.Schema,
+            name,
+            columnPath,
+            FormatQualifiedName(columnPath),
+            $"column {column.Name} of {description}");
     }
 
     private static string GetObjectType(CatalogRelation relation) => relation switch
@@ -136,7 +157,8 @@ internal static class ObjectAddresses
         _ => "view",
     };
 
-    private static object?[] GetObjectAddress(PgCatalog catalog, string type, List<string> names, List<string> arguments)
+    private static object?[] GetObjectAddress(
+        PgCatalog catalog, string type, List<string> names, List<string> arguments)
     {
         var table = Array.Find(SystemTableByObjectType, entry => entry.Type == type).Table
             ?? throw SqlError.Of(SqlError.FeatureNotSupported, $"the catalog has no objects of the type \"{type}\"");
@@ -153,7 +175,8 @@ internal static class ObjectAddresses
             "pg_class" => owner?.Oid ?? catalog.OidOf(PgTypes.RegClass, FormatQualifiedName(names)),
             "pg_constraint" => owner is not null && owner.KeyName == objectName ? owner.ConstraintOid : 0,
             "pg_type" => catalog.OidOf(PgTypes.RegType, objectName ?? ""),
-            "pg_proc" => catalog.OidOf(PgTypes.RegProcedure, $"{FormatQualifiedName(names)}({string.Join(',', arguments)})"),
+            "pg_proc" =>
+                catalog.OidOf(PgTypes.RegProcedure, $"{FormatQualifiedName(names)}({string.Join(',', arguments)})"),
             _ => ListNamedObjects(catalog, table).FirstOrDefault(entry => entry.Name == objectName).Oid,
         };
         var columnNumber = 0;
@@ -171,19 +194,21 @@ internal static class ObjectAddresses
         return address;
     }
 
-    private static IEnumerable<(long Oid, string Name)> ListNamedObjects(PgCatalog catalog, string table) => table switch
-    {
-        "pg_namespace" => PgSchemas.All.Select(schema => (schema.Oid, schema.Name)),
-        "pg_authid" => catalog.Roles,
-        "pg_database" => [(PgCatalog.DatabaseOid, catalog.Session.Database)],
-        "pg_tablespace" => [(ServerRows.Tablespace, "pg_default")],
-        "pg_language" => [(TypeRows.InternalLanguage, "internal")],
-        "pg_am" => [(RelationRows.Heap, "heap"), (RelationRows.Btree, "btree")],
-        "pg_collation" => ServerRows.Collations,
-        _ => [],
-    };
+    private static IEnumerable<(long Oid, string Name)> ListNamedObjects(PgCatalog catalog, string table) =>
+        table switch
+        {
+            "pg_namespace" => PgSchemas.All.Select(schema => (schema.Oid, schema.Name)),
+            "pg_authid" => catalog.Roles,
+            "pg_database" => [(PgCatalog.DatabaseOid, catalog.Session.Database)],
+            "pg_tablespace" => [(ServerRows.Tablespace, "pg_default")],
+            "pg_language" => [(TypeRows.InternalLanguage, "internal")],
+            "pg_am" => [(RelationRows.Heap, "heap"), (RelationRows.Btree, "btree")],
+            "pg_collation" => ServerRows.Collations,
+            _ => [],
+        };
 
-    private static string FormatQualifiedName(IEnumerable<string> names) => string.Join('.', names.Select(PgNames.QuoteIfNeeded));
+    private static string FormatQualifiedName(IEnumerable<string> names) =>
+        string.Join('.', names.Select(PgNames.QuoteIfNeeded));
 
     /// <summary>Qualifies a type's name with its schema, unless the name is an SQL keyword.</summary>
     private static string FormatFullTypeName(PgTypeEntry type)
@@ -199,7 +224,8 @@ internal static class ObjectAddresses
     }
 
     /// <param name="Name">Null unless it identifies the object within its schema.</param>
-    private sealed record Identified(string Type, string? Schema, string? Name, string[] Names, string Identity, string Description)
+    private sealed record Identified(
+        string Type, string? Schema, string? Name, string[] Names, string Identity, string Description)
     {
         public string[] Arguments { get; init; } = [];
     }

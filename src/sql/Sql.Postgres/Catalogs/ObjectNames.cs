@@ -2,7 +2,10 @@ using Milena.Sql.Postgres.Parsing;
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>The names that the types <c>reg…</c> show for objects other than relations. Operators and text search have no entries.</summary>
+/// <summary>
+/// The names that the types <c>reg…</c> show for objects other than relations. Operators and text search have no
+/// entries.
+/// </summary>
 internal static class ObjectNames
 {
     /// <returns>Null if nothing has this name.</returns>
@@ -14,7 +17,10 @@ internal static class ObjectNames
             "regtype" => TypeNames.Find(text)?.Oid,
             "regproc" => Routines.FindByName(name)?.Oid,
             "regprocedure" => Routines.FindBySignature(text)?.Oid,
-            var kind => ListObjects(catalog, kind).Where(entry => entry.Name == name).Select(entry => (long?)entry.Oid).FirstOrDefault(),
+            var kind => ListObjects(catalog, kind)
+                .Where(entry => entry.Name == name)
+                .Select(entry => (long?)entry.Oid)
+                .FirstOrDefault(),
         };
     }
 
@@ -24,17 +30,24 @@ internal static class ObjectNames
         "regtype" => PgOids.Find(oid)?.Shown,
         "regproc" => Routines.Find(oid)?.Name,
         "regprocedure" => Routines.Find(oid)?.Signature,
-        var kind => ListObjects(catalog, kind).Where(entry => entry.Oid == oid).Select(entry => PgNames.QuoteIfNeeded(entry.Name)).FirstOrDefault(),
+        var kind => ListObjects(catalog, kind)
+            .Where(entry => entry.Oid == oid)
+            .Select(entry => PgNames.QuoteIfNeeded(entry.Name))
+            .FirstOrDefault(),
     };
 
     public static SqlException CreateNotFoundError(SqlType regType, string name) => PgTypes.NameOf(regType) switch
     {
-        "regclass" => SqlError.Of(SqlError.UndefinedTable, $"relation \"{string.Join('.', PgSchemas.Split(name, '.'))}\" does not exist"),
+        "regclass" => SqlError.Of(
+            SqlError.UndefinedTable, $"relation \"{string.Join('.', PgSchemas.Split(name, '.'))}\" does not exist"),
         "regnamespace" => SqlError.Of(SqlError.InvalidSchemaName, $"schema \"{name}\" does not exist"),
         "regproc" when Routines.All.Any(routine => routine.Name == name) =>
-            SqlError.Of("42725", $"several functions have the name \"{name}\"; give the types of its arguments to regprocedure"),
+            SqlError.Of(
+                "42725",
+                $"several functions have the name \"{name}\"; give the types of its arguments to regprocedure"),
         "regproc" or "regprocedure" => SqlError.Of(SqlError.UndefinedFunction, $"function \"{name}\" does not exist"),
-        "regoper" or "regoperator" => SqlError.Of(SqlError.UndefinedFunction, $"the catalog has no operator \"{name}\""),
+        "regoper" or "regoperator" =>
+            SqlError.Of(SqlError.UndefinedFunction, $"the catalog has no operator \"{name}\""),
         var kind => SqlError.Of(SqlError.UndefinedObject, $"{kind["reg".Length..]} \"{name}\" does not exist"),
     };
 

@@ -9,7 +9,9 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>The catalog as one statement of one user sees it. Topics are listed and sampled only if the statement needs them.</summary>
+/// <summary>
+/// The catalog as one statement of one user sees it. Topics are listed and sampled only if the statement needs them.
+/// </summary>
 internal sealed class PgCatalog : IPgCatalog
 {
     /// <summary>The role that owns everything.</summary>
@@ -17,7 +19,9 @@ internal sealed class PgCatalog : IPgCatalog
 
     public const long OwnerOid = 10;
 
-    /// <summary>The first OID that PostgreSQL gives to objects of users. Tools hide databases with lower ones.</summary>
+    /// <summary>
+    /// The first OID that PostgreSQL gives to objects of users. Tools hide databases with lower ones.
+    /// </summary>
     public const long DatabaseOid = 16384;
 
     private const long UserOid = 16386;
@@ -93,7 +97,10 @@ internal sealed class PgCatalog : IPgCatalog
         return [.. schemas.Distinct()];
     }
 
-    /// <summary>Guesses the columns of the topics that a query names. Without this, planning the query blocks its thread for the guesses.</summary>
+    /// <summary>
+    /// Guesses the columns of the topics that a query names. Without this, planning the query blocks its thread for the
+    /// guesses.
+    /// </summary>
     public Task LoadAsync(Select select)
     {
         var areTopicsOnPath = GetSearchPath(withImplicit: false).Contains(PgSchemas.Topics);
@@ -114,15 +121,20 @@ internal sealed class PgCatalog : IPgCatalog
         }
 
         var rows = new SystemRows(this, table);
-        List<ScopeColumn> columns = [.. table.Columns.Select(column => new ScopeColumn(name, column.Name, column.Type))];
-        return new Relation(new Scope(columns), columns[..table.Relation.Columns.Count], rows.ReadAsync) { Narrow = rows.Narrow };
+        List<ScopeColumn> columns =
+            [.. table.Columns.Select(column => new ScopeColumn(name, column.Name, column.Type))];
+        return new Relation(new Scope(columns), columns[..table.Relation.Columns.Count], rows.ReadAsync)
+        {
+            Narrow = rows.Narrow,
+        };
     }
 
     public Source? FindSource(string? schema, string name) => GetSchemasToSearch(schema)
         .Select(candidate => FindSourceInSchema(candidate, name))
         .FirstOrDefault(source => source is not null);
 
-    public long OidOf(SqlType regType, string name) => FindOid(regType, name) ?? throw ObjectNames.CreateNotFoundError(regType, name);
+    public long OidOf(SqlType regType, string name) =>
+        FindOid(regType, name) ?? throw ObjectNames.CreateNotFoundError(regType, name);
 
     /// <returns>Null if nothing has this name.</returns>
     public long? FindOid(SqlType regType, string text)
@@ -140,7 +152,9 @@ internal sealed class PgCatalog : IPgCatalog
         var parts = PgSchemas.Split(text, '.');
         var schema = parts.Count > 1 ? parts[^2] : null;
         var name = parts[^1];
-        return GetSchemasToSearch(schema).Select(candidate => FindOid(candidate, name)).FirstOrDefault(oid => oid is not null);
+        return GetSchemasToSearch(schema)
+            .Select(candidate => FindOid(candidate, name))
+            .FirstOrDefault(oid => oid is not null);
     }
 
     public string NameOf(SqlType regType, long oid)
@@ -166,7 +180,8 @@ internal sealed class PgCatalog : IPgCatalog
     }
 
     /// <summary>The table whose primary key has this index.</summary>
-    public CatalogRelation? FindByIndex(long oid) => _sourcesByOid.Value.GetValueOrDefault(oid - 1) is { KeyCount: > 0 } table ? table : null;
+    public CatalogRelation? FindByIndex(long oid) =>
+        _sourcesByOid.Value.GetValueOrDefault(oid - 1) is { KeyCount: > 0 } table ? table : null;
 
     public CatalogRelation? FindByConstraint(long oid) => FindByIndex(oid - 1);
 
@@ -180,15 +195,18 @@ internal sealed class PgCatalog : IPgCatalog
 
     public bool MayRead(CatalogRelation relation) => relation.Topic is null || Host.MayRead(relation.Topic);
 
-    public bool MayInsert(CatalogRelation relation) => relation is { TakesInserts: true, Source: { } source } && Host.MayWrite(source.Topic);
+    public bool MayInsert(CatalogRelation relation) =>
+        relation is { TakesInserts: true, Source: { } source } && Host.MayWrite(source.Topic);
 
     /// <summary>All relations. Those of topics have no columns yet.</summary>
-    public async Task<IReadOnlyList<CatalogRelation>> ListAsync() => [.. SystemByOid.Values, .. Sources, .. (await _topicsByOid.Value).Values];
+    public async Task<IReadOnlyList<CatalogRelation>> ListAsync() =>
+        [.. SystemByOid.Values, .. Sources, .. (await _topicsByOid.Value).Values];
 
     /// <summary>The relations with their columns.</summary>
     public async Task<IReadOnlyList<CatalogRelation>> DescribeAsync(IReadOnlyList<CatalogRelation> relations)
     {
-        await GuessMissingColumnsAsync(relations.Where(relation => relation.Schema == PgSchemas.Topics).Select(relation => relation.Name));
+        await GuessMissingColumnsAsync(
+            relations.Where(relation => relation.Schema == PgSchemas.Topics).Select(relation => relation.Name));
         return [.. relations.Select(Describe)];
     }
 
@@ -203,8 +221,8 @@ internal sealed class PgCatalog : IPgCatalog
     }
 
     /// <summary>
-    /// Tools ask for a relation by the OID that an earlier response had, maybe from another node. So the OID is a hash of the name (FNV-1a). Where
-    /// two names have the same hash, the second takes the next free number.
+    /// Tools ask for a relation by the OID that an earlier response had, maybe from another node. So the OID is a hash
+    /// of the name (FNV-1a). Where two names have the same hash, the second takes the next free number.
     /// </summary>
     private static Dictionary<long, CatalogRelation> AssignOids(
         IEnumerable<string> names, long first, int step, Func<long, string, CatalogRelation> create)
@@ -251,7 +269,8 @@ internal sealed class PgCatalog : IPgCatalog
         _ => null,
     };
 
-    private List<string> GetSchemasToSearch(string? schema) => schema is null ? GetSearchPath(withImplicit: true) : [schema];
+    private List<string> GetSchemasToSearch(string? schema) =>
+        schema is null ? GetSearchPath(withImplicit: true) : [schema];
 
     /// <summary>ORDERS is shown as orders, unless another source has that name.</summary>
     private string GetDisplayName(string name)
@@ -268,7 +287,8 @@ internal sealed class PgCatalog : IPgCatalog
     {
         PgSchemas.Public => Sources.FirstOrDefault(source => source.Name == name)?.Oid
             ?? Keyed.FirstOrDefault(relation => relation.KeyName == name)?.IndexOid,
-        PgSchemas.Topics => WaitForResult(_topicsByOid.Value).Values.FirstOrDefault(relation => relation.Name == name)?.Oid,
+        PgSchemas.Topics =>
+            WaitForResult(_topicsByOid.Value).Values.FirstOrDefault(relation => relation.Name == name)?.Oid,
         _ => SystemTable.All.GetValueOrDefault((schema, name))?.Relation.Oid,
     };
 

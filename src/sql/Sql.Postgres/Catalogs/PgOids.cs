@@ -13,10 +13,15 @@ internal sealed record PgTypeEntry(int Oid, string Name, short Length, char Cate
     public bool IsArray => Name[0] == '_';
 }
 
-/// <summary>The numbers by which PostgreSQL's clients know types. They are the same in every PostgreSQL, and drivers have them built in.</summary>
+/// <summary>
+/// The numbers by which PostgreSQL's clients know types. They are the same in every PostgreSQL, and drivers have them
+/// built in.
+/// </summary>
 internal static class PgOids
 {
-    /// <summary>PostgreSQL adds the length of a value's header to the modifiers of numeric and character types.</summary>
+    /// <summary>
+    /// PostgreSQL adds the length of a value's header to the modifiers of numeric and character types.
+    /// </summary>
     private const int HeaderBytes = 4;
 
     private const int MaxPrecision = 1000;
@@ -70,7 +75,11 @@ internal static class PgOids
     [
         .. NonArrayTypes,
         .. NonArrayTypes.Where(item => item.ArrayOid != 0)
-            .Select(item => new PgTypeEntry(item.ArrayOid, $"_{item.Name}", -1, 'A', 0, $"{item.Shown}[]") { ItemOid = item.Oid }),
+            .Select(
+                item => new PgTypeEntry(item.ArrayOid, $"_{item.Name}", -1, 'A', 0, $"{item.Shown}[]")
+                {
+                    ItemOid = item.Oid,
+                }),
     ];
 
     private static Dictionary<string, PgTypeEntry> ByName { get; } = All.ToDictionary(type => type.Name);
@@ -85,13 +94,15 @@ internal static class PgOids
     public static PgTypeEntry? Find(string name) => ByName.GetValueOrDefault(name);
 
     /// <returns>Null for 0, for the type unknown, and for numbers that are not built into PostgreSQL.</returns>
-    public static SqlType? TypeOf(int oid) => Find(oid) is { Name: not "unknown" } type ? PgTypes.Find(type.Name) : null;
+    public static SqlType? TypeOf(int oid) =>
+        Find(oid) is { Name: not "unknown" } type ? PgTypes.Find(type.Name) : null;
 
     /// <summary>The <c>atttypmod</c> of a column: the precision and scale of a decimal, and otherwise -1.</summary>
     public static int ModifierOf(SqlType type) => type switch
     {
         ArrayType { Item: DecimalType item } => ModifierOf(item),
-        DecimalType { Precision: <= MaxPrecision } digits when type != PgTypes.Numeric => ((digits.Precision << 16) | digits.Scale) + HeaderBytes,
+        DecimalType { Precision: <= MaxPrecision } digits when type != PgTypes.Numeric =>
+            ((digits.Precision << 16) | digits.Scale) + HeaderBytes,
         _ => -1,
     };
 
@@ -100,7 +111,8 @@ internal static class PgOids
     {
         null => oid == 0 ? "-" : "???",
         { IsArray: true } array => $"{Format(array.ItemOid, modifier)}[]",
-        { Name: "numeric" } when modifier >= HeaderBytes => $"numeric({(modifier - HeaderBytes) >> 16},{(modifier - HeaderBytes) & 0xFFFF})",
+        { Name: "numeric" } when modifier >= HeaderBytes =>
+            $"numeric({(modifier - HeaderBytes) >> 16},{(modifier - HeaderBytes) & 0xFFFF})",
         { Name: "varchar" or "bpchar" } text when modifier >= HeaderBytes => $"{text.Shown}({modifier - HeaderBytes})",
         { Name: "time" or "timestamp" or "timestamptz" } time when modifier >= 0 =>
             time.Shown.Insert(time.Shown.IndexOf(' ', StringComparison.Ordinal), $"({modifier})"),

@@ -20,7 +20,10 @@ internal static class PgSchemas
 
     public static long OidOf(string name) => All.FirstOrDefault(schema => schema.Name == name).Oid;
 
-    /// <summary>Splits a qualified name or a list of names. Parts in double quotes keep their case, and the others fold to lower case.</summary>
+    /// <summary>
+    /// Splits a qualified name or a list of names. Parts in double quotes keep their case, and the others fold to lower
+    /// case.
+    /// </summary>
     public static List<string> Split(string text, char separator)
     {
         var parts = new List<string>();

@@ -1,6 +1,8 @@
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>The functions has_…_privilege. SELECT is the right to read a topic, and INSERT the right to write it.</summary>
+/// <summary>
+/// The functions has_…_privilege. SELECT is the right to read a topic, and INSERT the right to write it.
+/// </summary>
 internal static class Privileges
 {
     private const string GrantOption = " WITH GRANT OPTION";
@@ -18,7 +20,9 @@ internal static class Privileges
                 foreach (var role in new[] { "name", "oid" })
                 {
                     define($"has_{name}_privilege({role}, {objectType}, {columns}text) bool", (catalog, args) =>
-                        IsCurrentUser(catalog, args[0]!) ? HasAnyPrivilege(args[^1]!, text => hasPrivilege(catalog, args[1]!, text)) : null);
+                        IsCurrentUser(catalog, args[0]!)
+                            ? HasAnyPrivilege(args[^1]!, text => hasPrivilege(catalog, args[1]!, text))
+                            : null);
                 }
             }
         }
@@ -45,12 +49,16 @@ internal static class Privileges
             define($"pg_has_role({role}, text) bool", (catalog, args) => IsCurrentUser(catalog, args[0]!));
             foreach (var user in new[] { "name", "oid" })
             {
-                define($"pg_has_role({user}, {role}, text) bool", (catalog, args) => IsCurrentUser(catalog, args[0]!) ? IsCurrentUser(catalog, args[1]!) : null);
+                define(
+                    $"pg_has_role({user}, {role}, text) bool",
+                    (catalog, args) => IsCurrentUser(catalog, args[0]!) ? IsCurrentUser(catalog, args[1]!) : null);
             }
         }
     }
 
-    /// <summary>The user's rights as <c>relacl</c> has them. Null there would tell tools that the owner may update and delete.</summary>
+    /// <summary>
+    /// The user's rights as <c>relacl</c> has them. Null there would tell tools that the owner may update and delete.
+    /// </summary>
     public static List<object?>? CreateRelationAcl(PgCatalog catalog, CatalogRelation relation)
     {
         if (catalog.IsDump)
@@ -70,7 +78,8 @@ internal static class Privileges
     }
 
     /// <summary>The rights of other users are not shown: for them the functions give null.</summary>
-    private static bool IsCurrentUser(PgCatalog catalog, object role) => role.Equals(catalog.Session.User) || role.Equals(catalog.Roles[^1].Oid);
+    private static bool IsCurrentUser(PgCatalog catalog, object role) =>
+        role.Equals(catalog.Session.User) || role.Equals(catalog.Roles[^1].Oid);
 
     private static bool? HasSchemaPrivilege(object schema, string privilege)
     {
@@ -108,7 +117,9 @@ internal static class Privileges
     private static bool? HasAnyPrivilege(object list, Func<string, bool?> hasPrivilege)
     {
         var privileges = ((string)list).ToUpperInvariant().Split(',', StringSplitOptions.TrimEntries);
-        return privileges.Select(NormalizeWithGrantOption).Select(hasPrivilege).Aggregate((left, right) => left | right);
+        return privileges.Select(NormalizeWithGrantOption)
+            .Select(hasPrivilege)
+            .Aggregate((left, right) => left | right);
     }
 
     private static string NormalizeWithGrantOption(string privilege)

@@ -58,12 +58,16 @@ internal static class RelationRows
     }
 
     public static IEnumerable<Cells> Attributes(IEnumerable<CatalogRelation> relations) =>
-        relations.SelectMany(relation => relation.Columns.Select((column, index) => CreateAttributeRow(relation.Oid, column, index)));
+        relations.SelectMany(
+            relation => relation.Columns.Select((column, index) => CreateAttributeRow(relation.Oid, column, index)));
 
     public static IEnumerable<Cells> IndexAttributes(PgCatalog catalog) => catalog.Keyed.SelectMany(
-        table => table.Columns.Take(table.KeyCount).Select((column, index) => CreateAttributeRow(table.IndexOid, column with { IsRequired = false }, index)));
+        table => table.Columns.Take(table.KeyCount)
+            .Select((column, index) => CreateAttributeRow(table.IndexOid, column with { IsRequired = false }, index)));
 
-    /// <summary>The comments of topics' columns are left out, so that a list of tables with their comments samples no records.</summary>
+    /// <summary>
+    /// The comments of topics' columns are left out, so that a list of tables with their comments samples no records.
+    /// </summary>
     public static IEnumerable<Cells> Descriptions(PgCatalog catalog, IEnumerable<CatalogRelation> relations)
     {
         // Number 0 is the relation itself, and its columns count from 1.
@@ -71,7 +75,8 @@ internal static class RelationRows
             .Select(column => column.Comment)
             .Prepend(relation.Comment)
             .Select((comment, number) => (relation.Oid, Table: "pg_class", Number: number, Comment: comment)));
-        var schemaComments = catalog.Schemas.Select(schema => (schema.Oid, Table: "pg_namespace", Number: 0, schema.Comment));
+        var schemaComments = catalog.Schemas.Select(
+            schema => (schema.Oid, Table: "pg_namespace", Number: 0, schema.Comment));
         return relationComments.Concat(schemaComments).Where(entry => entry.Comment is not null).Select(Cells (entry) =>
         [
             ("objoid", entry.Oid),
@@ -81,34 +86,44 @@ internal static class RelationRows
         ]);
     }
 
-    public static IEnumerable<Cells> Views(IEnumerable<CatalogRelation> relations) => relations.Where(relation => relation.IsView).Select(
-        Cells (view) => [("schemaname", view.Schema), ("viewname", view.Name), ("viewowner", PgCatalog.Owner), ("definition", view.Definition)]);
+    public static IEnumerable<Cells> Views(IEnumerable<CatalogRelation> relations) =>
+        relations.Where(relation => relation.IsView).Select(
+            Cells (view) =>
+            [
+                ("schemaname", view.Schema),
+                ("viewname", view.Name),
+                ("viewowner", PgCatalog.Owner),
+                ("definition", view.Definition),
+            ]);
 
-    public static IEnumerable<Cells> MaterializedViews(PgCatalog catalog) => catalog.Sources.Where(relation => relation.IsMaterialized).Select(
-        Cells (view) =>
-        [
-            ("schemaname", view.Schema),
-            ("matviewname", view.Name),
-            ("matviewowner", PgCatalog.Owner),
-            ("hasindexes", false),
-            ("ispopulated", true),
-            ("definition", view.Definition),
-        ]);
+    public static IEnumerable<Cells> MaterializedViews(PgCatalog catalog) =>
+        catalog.Sources.Where(relation => relation.IsMaterialized).Select(
+            Cells (view) =>
+            [
+                ("schemaname", view.Schema),
+                ("matviewname", view.Name),
+                ("matviewowner", PgCatalog.Owner),
+                ("hasindexes", false),
+                ("ispopulated", true),
+                ("definition", view.Definition),
+            ]);
 
-    public static IEnumerable<Cells> Tables(IEnumerable<CatalogRelation> relations) => relations.Where(relation => relation.IsTable).Select(
-        Cells (table) =>
-        [
-            ("schemaname", table.Schema),
-            ("tablename", table.Name),
-            ("tableowner", PgCatalog.Owner),
-            ("hasindexes", table.KeyCount > 0),
-            ("hasrules", false),
-            ("hastriggers", false),
-            ("rowsecurity", false),
-        ]);
+    public static IEnumerable<Cells> Tables(IEnumerable<CatalogRelation> relations) =>
+        relations.Where(relation => relation.IsTable).Select(
+            Cells (table) =>
+            [
+                ("schemaname", table.Schema),
+                ("tablename", table.Name),
+                ("tableowner", PgCatalog.Owner),
+                ("hasindexes", table.KeyCount > 0),
+                ("hasrules", false),
+                ("hastriggers", false),
+                ("rowsecurity", false),
+            ]);
 
     /// <summary>Nothing is counted, so all counters are null.</summary>
-    public static Cells Statistics(CatalogRelation table) => [("relid", table.Oid), ("schemaname", table.Schema), ("relname", table.Name)];
+    public static Cells Statistics(CatalogRelation table) =>
+        [("relid", table.Oid), ("schemaname", table.Schema), ("relname", table.Name)];
 
     public static Cells IndexStatistics(CatalogRelation table) =>
         [.. Statistics(table), ("indexrelid", table.IndexOid), ("indexrelname", table.KeyName)];
@@ -132,7 +147,12 @@ internal static class RelationRows
     ];
 
     public static Cells IndexByName(CatalogRelation table) =>
-        [("schemaname", table.Schema), ("tablename", table.Name), ("indexname", table.KeyName), ("indexdef", table.IndexDefinition)];
+        [
+            ("schemaname", table.Schema),
+            ("tablename", table.Name),
+            ("indexname", table.KeyName),
+            ("indexdef", table.IndexDefinition),
+        ];
 
     public static Cells Constraint(CatalogRelation table) =>
     [
@@ -151,7 +171,8 @@ internal static class RelationRows
         ("conkey", MapKeyColumns(table, index => index + 1)),
     ];
 
-    private static List<object?> MapKeyColumns(CatalogRelation table, Func<int, object?> value) => [.. Enumerable.Range(0, table.KeyCount).Select(value)];
+    private static List<object?> MapKeyColumns(CatalogRelation table, Func<int, object?> value) =>
+        [.. Enumerable.Range(0, table.KeyCount).Select(value)];
 
     private static Cells CreateAttributeRow(long relationOid, CatalogColumn column, int index)
     {

@@ -7,14 +7,16 @@ namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>A row of pg_proc.</summary>
 /// <param name="Form">Null for the input and output functions of types, which only the catalog has.</param>
-internal sealed record Routine(long Oid, string Name, IReadOnlyList<PgTypeEntry> Parameters, PgTypeEntry Result, PgForm? Form)
+internal sealed record Routine(
+    long Oid, string Name, IReadOnlyList<PgTypeEntry> Parameters, PgTypeEntry Result, PgForm? Form)
 {
     public string Arguments => string.Join(", ", Parameters.Select(FormatParameter));
 
     public string Returns => Form is { IsTable: true } ? $"SETOF {Result.Shown}" : Result.Shown;
 
     /// <summary>As a <c>regprocedure</c> shows it.</summary>
-    public string Signature => $"{PgNames.QuoteIfNeeded(Name)}({string.Join(',', Parameters.Select(type => type.Shown))})";
+    public string Signature =>
+        $"{PgNames.QuoteIfNeeded(Name)}({string.Join(',', Parameters.Select(type => type.Shown))})";
 
     private string FormatParameter(PgTypeEntry type, int index)
     {
@@ -33,7 +35,8 @@ internal static class Routines
 
     private static ILookup<string, Routine> ByName { get; } = All.ToLookup(routine => routine.Name);
 
-    public static Routine? Find(long oid) => oid >= FirstOid && oid < FirstOid + All.Count ? All[(int)(oid - FirstOid)] : null;
+    public static Routine? Find(long oid) =>
+        oid >= FirstOid && oid < FirstOid + All.Count ? All[(int)(oid - FirstOid)] : null;
 
     /// <summary>Finds a function by its name alone, as <c>regproc</c> does.</summary>
     /// <returns>Null also if several have the name.</returns>
@@ -44,10 +47,13 @@ internal static class Routines
     {
         if (text.Split('(', 2, StringSplitOptions.TrimEntries) is not [var name, [.. var list, ')']])
         {
-            throw SqlError.Of(SqlError.InvalidTextRepresentation, $"\"{text}\" needs the types of the function's arguments, in parentheses");
+            throw SqlError.Of(
+                SqlError.InvalidTextRepresentation,
+                $"\"{text}\" needs the types of the function's arguments, in parentheses");
         }
 
-        var types = list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(TypeNames.Find);
+        var types = list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(TypeNames.Find);
         var nameParts = PgSchemas.Split(name, '.');
         if (nameParts is not ([_] or [PgSchemas.Catalog, _]))
         {
@@ -59,7 +65,8 @@ internal static class Routines
 
     /// <summary>The input or output function of a type. Drivers recognize arrays by these.</summary>
     /// <param name="suffix"><c>in</c>, <c>out</c>, <c>recv</c> or <c>send</c>.</param>
-    public static long GetIoFunctionOid(PgTypeEntry type, string suffix) => ByName[GetIoFunctionName(type, suffix)].First().Oid;
+    public static long GetIoFunctionOid(PgTypeEntry type, string suffix) =>
+        ByName[GetIoFunctionName(type, suffix)].First().Oid;
 
     public static IEnumerable<Cells> Rows() => All.Select(CreateRow);
 
@@ -105,7 +112,8 @@ internal static class Routines
         return new Routine(Oid: 0, name.ToLowerInvariant(), parameters, result, form);
     }
 
-    private static PgTypeEntry GetTypeEntry(SqlType type) => type is AnyType any ? GetTypeByName(any.Name) : PgOids.Of(type);
+    private static PgTypeEntry GetTypeEntry(SqlType type) =>
+        type is AnyType any ? GetTypeByName(any.Name) : PgOids.Of(type);
 
     private static PgTypeEntry GetTypeByName(string name) => PgOids.Find(name)!;
 

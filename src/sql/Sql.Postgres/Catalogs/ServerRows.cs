@@ -10,7 +10,8 @@ internal static class ServerRows
 
     public const long Tablespace = 1663;
 
-    public static IReadOnlyList<(long Oid, string Name)> Collations { get; } = [(TypeRows.DefaultCollation, "default"), (950, "C"), (951, "POSIX")];
+    public static IReadOnlyList<(long Oid, string Name)> Collations { get; } =
+        [(TypeRows.DefaultCollation, "default"), (950, "C"), (951, "POSIX")];
 
     public static IEnumerable<Cells> GetRows(string table, PgCatalog catalog) => table switch
     {
@@ -18,10 +19,16 @@ internal static class ServerRows
         "pg_database" => [CreateDatabaseRow(catalog)],
         "pg_tablespace" => [[("oid", Tablespace), ("spcname", "pg_default"), ("spcowner", PgCatalog.OwnerOid)]],
         "pg_am" =>
-            [[("oid", RelationRows.Heap), ("amname", "heap"), ("amtype", "t")], [("oid", RelationRows.Btree), ("amname", "btree"), ("amtype", "i")]],
-        "pg_language" => [[("oid", TypeRows.InternalLanguage), ("lanname", "internal"), ("lanowner", PgCatalog.OwnerOid)]],
-        "pg_collation" => Collations.Select(entry => CreateCollationRow(entry.Oid, entry.Name, entry.Oid == TypeRows.DefaultCollation ? "d" : "c")),
-        "pg_roles" or "pg_authid" => catalog.Roles.Select(role => CreateRoleRow(role.Oid, role.Name, role.Name == catalog.Session.User)),
+            [
+                [("oid", RelationRows.Heap), ("amname", "heap"), ("amtype", "t")],
+                [("oid", RelationRows.Btree), ("amname", "btree"), ("amtype", "i")],
+            ],
+        "pg_language" =>
+            [[("oid", TypeRows.InternalLanguage), ("lanname", "internal"), ("lanowner", PgCatalog.OwnerOid)]],
+        "pg_collation" => Collations.Select(
+            entry => CreateCollationRow(entry.Oid, entry.Name, entry.Oid == TypeRows.DefaultCollation ? "d" : "c")),
+        "pg_roles" or "pg_authid" =>
+            catalog.Roles.Select(role => CreateRoleRow(role.Oid, role.Name, role.Name == catalog.Session.User)),
         "pg_user" or "pg_shadow" => catalog.Roles.Select(Cells (role) =>
         [
             ("usename", role.Name),
@@ -31,20 +38,33 @@ internal static class ServerRows
             ("userepl", false),
             ("usebypassrls", false),
         ]),
-        "pg_stat_database" or "pg_stat_database_conflicts" => [[("datid", PgCatalog.DatabaseOid), ("datname", catalog.Session.Database)]],
+        "pg_stat_database" or "pg_stat_database_conflicts" =>
+            [[("datid", PgCatalog.DatabaseOid), ("datname", catalog.Session.Database)]],
         "pg_timezone_abbrevs" => PgZones.Abbreviations.Select(Cells (zone) =>
-            [("abbrev", zone.Key), ("utc_offset", new Interval(0, 0, zone.Value * PgTimes.Minute)), ("is_dst", IsSummerTime(zone.Key))]),
-        "pg_timezone_names" => TimeZoneInfo.GetSystemTimeZones(skipSorting: true).Select(zone => CreateTimeZoneRow(zone, catalog.Session.TransactionStart)),
+            [
+                ("abbrev", zone.Key),
+                ("utc_offset", new Interval(0, 0, zone.Value * PgTimes.Minute)),
+                ("is_dst", IsSummerTime(zone.Key)),
+            ]),
+        "pg_timezone_names" => TimeZoneInfo.GetSystemTimeZones(skipSorting: true)
+            .Select(zone => CreateTimeZoneRow(zone, catalog.Session.TransactionStart)),
         _ => SessionRows.GetRows(table, catalog),
     };
 
-    private static bool IsSummerTime(string abbreviation) => abbreviation is [.., 'D', 'T'] or "WEST" or "CEST" or "EEST" or "BST";
+    private static bool IsSummerTime(string abbreviation) =>
+        abbreviation is [.., 'D', 'T'] or "WEST" or "CEST" or "EEST" or "BST";
 
     private static Cells CreateSchemaRow(PgCatalog catalog, long oid, string name)
     {
         var owner = name == PgSchemas.Public && catalog.IsDump ? Dumps.SchemaOwner.Oid : PgCatalog.OwnerOid;
         List<object?> acl = [AclItems.Format(catalog, owner, "UC", owner), AclItems.Format(catalog, 0, "U", owner)];
-        return [("oid", oid), ("nspname", name), ("nspowner", owner), ("nspacl", name == PgSchemas.Public ? acl : null)];
+        return
+        [
+            ("oid", oid),
+            ("nspname", name),
+            ("nspowner", owner),
+            ("nspacl", name == PgSchemas.Public ? acl : null),
+        ];
     }
 
     private static Cells CreateDatabaseRow(PgCatalog catalog) =>

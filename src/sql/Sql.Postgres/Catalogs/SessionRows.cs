@@ -7,7 +7,8 @@ internal static class SessionRows
 {
     public static IEnumerable<Cells> GetRows(string table, PgCatalog catalog) => table switch
     {
-        "pg_settings" => catalog.Session.SettingNames.Order(StringComparer.OrdinalIgnoreCase).Select(name => CreateSettingRow(catalog.Session, name)),
+        "pg_settings" => catalog.Session.SettingNames.Order(StringComparer.OrdinalIgnoreCase)
+            .Select(name => CreateSettingRow(catalog.Session, name)),
         "pg_stat_activity" => [CreateActivityRow(catalog)],
         "pg_stat_gssapi" => [[("pid", catalog.Session.ProcessId), ("gss_authenticated", false), ("encrypted", false)]],
         "pg_prepared_statements" => catalog.Session.Statements.Select(Cells (statement) =>
@@ -29,7 +30,8 @@ internal static class SessionRows
         _ => [],
     };
 
-    private static List<object?> GetTypeOids(IEnumerable<SqlType> types) => [.. types.Select(type => (long)PgOids.Of(type).Oid)];
+    private static List<object?> GetTypeOids(IEnumerable<SqlType> types) =>
+        [.. types.Select(type => (long)PgOids.Of(type).Oid)];
 
     private static Cells CreateSettingRow(IPgSession session, string name)
     {

@@ -2,12 +2,17 @@ using Cells = (string Column, object? Value)[];
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>Reads a system table. Tables that are not named here are empty, because Milena has no such things.</summary>
+/// <summary>
+/// Reads a system table. Tables that are not named here are empty, because Milena has no such things.
+/// </summary>
 internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
 {
     private readonly List<Func<CatalogRelation, bool>> _conditions = [];
 
-    /// <summary>Notes that the query needs only rows with this value in a column. The records of other topics are then not sampled.</summary>
+    /// <summary>
+    /// Notes that the query needs only rows with this value in a column. The records of other topics are then not
+    /// sampled.
+    /// </summary>
     /// <param name="value">Gives a value of the column's type.</param>
     public void Narrow(string column, Func<object?> value)
     {
@@ -35,12 +40,14 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
             "pg_description" => RelationRows.Descriptions(catalog, await catalog.ListAsync()),
             "pg_views" => RelationRows.Views(await catalog.ListAsync()),
             "pg_tables" => RelationRows.Tables(await catalog.ListAsync()),
-            "columns" => InformationRows.Columns(catalog, await catalog.DescribeAsync(await ListMatchingRelationsAsync())),
+            "columns" =>
+                InformationRows.Columns(catalog, await catalog.DescribeAsync(await ListMatchingRelationsAsync())),
             "tables" => InformationRows.Tables(catalog, await catalog.ListAsync()),
             "views" => InformationRows.Views(catalog, await catalog.ListAsync()),
             "table_privileges" or "role_table_grants" => InformationRows.Privileges(catalog, await catalog.ListAsync()),
             "column_privileges" or "role_column_grants" =>
-                InformationRows.ColumnPrivileges(catalog, await catalog.DescribeAsync(await ListMatchingRelationsAsync())),
+                InformationRows.ColumnPrivileges(
+                    catalog, await catalog.DescribeAsync(await ListMatchingRelationsAsync())),
             _ => GetRowsWithoutListingTopics(name),
         };
         foreach (var cells in rows)
@@ -58,8 +65,10 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
         "pg_index" => catalog.Keyed.Select(RelationRows.Index),
         "pg_indexes" => catalog.Keyed.Select(RelationRows.IndexByName),
         "pg_constraint" => catalog.Keyed.Select(RelationRows.Constraint),
-        "pg_stat_user_tables" or "pg_stat_all_tables" or "pg_statio_user_tables" or "pg_statio_all_tables" or "pg_stat_xact_user_tables"
-            or "pg_stat_xact_all_tables" => catalog.Sources.Where(relation => !relation.IsView).Select(RelationRows.Statistics),
+        "pg_stat_user_tables" or "pg_stat_all_tables" or "pg_statio_user_tables" or "pg_statio_all_tables"
+            or "pg_stat_xact_user_tables"
+            or "pg_stat_xact_all_tables" =>
+                catalog.Sources.Where(relation => !relation.IsView).Select(RelationRows.Statistics),
         "pg_stat_user_indexes" or "pg_stat_all_indexes" or "pg_statio_user_indexes" or "pg_statio_all_indexes" =>
             catalog.Keyed.Select(RelationRows.IndexStatistics),
         "information_schema_catalog_name" => [[("catalog_name", catalog.Session.Database)]],

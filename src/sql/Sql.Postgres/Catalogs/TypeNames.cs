@@ -20,7 +20,8 @@ internal static class TypeNames
             text = text[..open].TrimEnd() + text[(close + 1)..];
         }
 
-        var byDisplayName = PgOids.All.FirstOrDefault(type => type.Shown.Equals(text, StringComparison.OrdinalIgnoreCase));
+        var byDisplayName = PgOids.All.FirstOrDefault(
+            type => type.Shown.Equals(text, StringComparison.OrdinalIgnoreCase));
         if (byDisplayName is not null)
         {
             return byDisplayName;

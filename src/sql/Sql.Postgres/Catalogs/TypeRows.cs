@@ -17,7 +17,8 @@ internal static class TypeRows
     public static bool IsByValue(PgTypeEntry type) => type.Length is > 0 and <= 8;
 
     /// <summary>As in <c>typalign</c>: c for char, s for short, i for int, d for double.</summary>
-    public static string GetAlignment(PgTypeEntry type) => type.Length switch { 1 or 64 => "c", 2 => "s", 8 => "d", _ => "i" };
+    public static string GetAlignment(PgTypeEntry type) =>
+        type.Length switch { 1 or 64 => "c", 2 => "s", 8 => "d", _ => "i" };
 
     /// <summary>As in <c>typstorage</c>: x for extended, p for plain.</summary>
     public static string GetStorageStrategy(PgTypeEntry type) => type.Length == -1 ? "x" : "p";
@@ -49,7 +50,9 @@ internal static class TypeRows
     public static IEnumerable<Cells> Ranges() => AbsentTypes.Ranges.Select(
         Cells (type) => [("rngtypid", type.Range), ("rngsubtype", type.Bound), ("rngmultitypid", type.Multirange)]);
 
-    /// <summary>As in <c>typtype</c>: p for a pseudo-type, r for a range, m for a multirange, b for a base type.</summary>
+    /// <summary>
+    /// As in <c>typtype</c>: p for a pseudo-type, r for a range, m for a multirange, b for a base type.
+    /// </summary>
     private static string GetTypeKind(PgTypeEntry type) => type.Category switch
     {
         'P' or 'X' => "p",

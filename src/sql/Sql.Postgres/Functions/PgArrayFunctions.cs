@@ -8,40 +8,71 @@ internal static class PgArrayFunctions
 {
     public static void AddTo(PgFunctions all)
     {
-        foreach (var (concatenate, append, prepend) in new[] { ("||", "||", "||"), ("array_cat", "array_append", "array_prepend") })
+        foreach (var (concatenate, append, prepend) in new[]
         {
-            all.Define($"{concatenate}(anyarray, anyarray) anyarray", (_, values) => ConcatenateArrays((IList?)values[0], (IList?)values[1]), takesNull: true);
-            all.Define($"{append}(anyarray, anyelement) anyarray", (_, values) => ConcatenateArrays((IList?)values[0], values[1..]), takesNull: true);
-            all.Define($"{prepend}(anyelement, anyarray) anyarray", (_, values) => ConcatenateArrays(values[..1], (IList?)values[1]), takesNull: true);
+            ("||", "||", "||"),
+            ("array_cat", "array_append", "array_prepend"),
+        })
+        {
+            all.Define(
+                $"{concatenate}(anyarray, anyarray) anyarray",
+                (_, values) => ConcatenateArrays((IList?)values[0], (IList?)values[1]),
+                takesNull: true);
+            all.Define(
+                $"{append}(anyarray, anyelement) anyarray",
+                (_, values) => ConcatenateArrays((IList?)values[0], values[1..]),
+                takesNull: true);
+            all.Define(
+                $"{prepend}(anyelement, anyarray) anyarray",
+                (_, values) => ConcatenateArrays(values[..1], (IList?)values[1]),
+                takesNull: true);
         }
 
-        all.Add("@>(anyarray, anyarray) bool", (IList items, IList wanted) => TestMembership(wanted, items).All(isFound => isFound));
-        all.Add("<@(anyarray, anyarray) bool", (IList wanted, IList items) => TestMembership(wanted, items).All(isFound => isFound));
-        all.Add("&&(anyarray, anyarray) bool", (IList items, IList wanted) => TestMembership(wanted, items).Contains(true));
+        all.Add(
+            "@>(anyarray, anyarray) bool",
+            (IList items, IList wanted) => TestMembership(wanted, items).All(isFound => isFound));
+        all.Add(
+            "<@(anyarray, anyarray) bool",
+            (IList wanted, IList items) => TestMembership(wanted, items).All(isFound => isFound));
+        all.Add(
+            "&&(anyarray, anyarray) bool", (IList items, IList wanted) => TestMembership(wanted, items).Contains(true));
         all.Add("cardinality(anyarray) int4", (IList items) => items.Count);
         all.Add("array_ndims(anyarray) int4", (IList items) => items.Count > 0 ? 1 : null);
-        all.Add("array_length(anyarray, int4) int4", (IList items, int dimension) => items.Count > 0 && dimension == 1 ? items.Count : null);
+        all.Add(
+            "array_length(anyarray, int4) int4",
+            (IList items, int dimension) => items.Count > 0 && dimension == 1 ? items.Count : null);
         all.Define("array_lower(anyarray, int4) int4", (call, values) =>
             values is [IList { Count: > 0 }, 1] ? PgTypes.FirstIndexOf(call.Types[0]) : null);
         all.Define(
             "array_upper(anyarray, int4) int4",
-            (call, values) => values is [IList { Count: > 0 } items, 1] ? PgTypes.FirstIndexOf(call.Types[0]) + items.Count - 1 : null);
-        all.Define("array_position(anyarray, anyelement) int4", (call, values) => FindPositions(call, values)?.FirstOrDefault(), takesNull: true);
+            (call, values) => values is [IList { Count: > 0 } items, 1]
+                ? PgTypes.FirstIndexOf(call.Types[0]) + items.Count - 1
+                : null);
+        all.Define(
+            "array_position(anyarray, anyelement) int4",
+            (call, values) => FindPositions(call, values)?.FirstOrDefault(),
+            takesNull: true);
         all.Define(
             "array_position(anyarray, anyelement, int4) int4",
-            (call, values) => FindPositions(call, values)?.FirstOrDefault(at => values[2] is int start && (int)at! >= start),
+            (call, values) =>
+                FindPositions(call, values)?.FirstOrDefault(at => values[2] is int start && (int)at! >= start),
             takesNull: true);
-        all.Define("array_positions(anyarray, anyelement) int4[]", (call, values) => FindPositions(call, values)?.ToList(), takesNull: true);
+        all.Define(
+            "array_positions(anyarray, anyelement) int4[]",
+            (call, values) => FindPositions(call, values)?.ToList(),
+            takesNull: true);
         all.Define(
             "array_remove(anyarray, anyelement) anyarray",
             (_, values) => EnumerateItems(values[0])?.Where(item => !Values.AreEqual(item, values[1])).ToList(),
             takesNull: true);
         all.Define(
             "array_replace(anyarray, anyelement, anyelement) anyarray",
-            (_, values) => EnumerateItems(values[0])?.Select(item => Values.AreEqual(item, values[1]) ? values[2] : item).ToList(),
+            (_, values) =>
+                EnumerateItems(values[0])?.Select(item => Values.AreEqual(item, values[1]) ? values[2] : item).ToList(),
             takesNull: true);
         all.Define("num_nulls(any, any...) int4", (_, values) => values.Count(value => value is null), takesNull: true);
-        all.Define("num_nonnulls(any, any...) int4", (_, values) => values.Count(value => value is not null), takesNull: true);
+        all.Define(
+            "num_nonnulls(any, any...) int4", (_, values) => values.Count(value => value is not null), takesNull: true);
     }
 
     private static IEnumerable<object?>? EnumerateItems(object? array) => ((IList?)array)?.Cast<object?>();
@@ -64,7 +95,8 @@ internal static class PgArrayFunctions
         return wanted.Cast<object?>().Select(item => item is not null && itemSet.Contains(new SqlKey([item])));
     }
 
-    private static IEnumerable<object?>? FindPositions(PgCall call, object?[] values) => EnumerateItems(values[0])?.Index()
-        .Where(entry => Values.AreEqual(entry.Item, values[1]))
-        .Select(object? (entry) => entry.Index + PgTypes.FirstIndexOf(call.Types[0]));
+    private static IEnumerable<object?>? FindPositions(PgCall call, object?[] values) =>
+        EnumerateItems(values[0])?.Index()
+            .Where(entry => Values.AreEqual(entry.Item, values[1]))
+            .Select(object? (entry) => entry.Index + PgTypes.FirstIndexOf(call.Types[0]));
 }

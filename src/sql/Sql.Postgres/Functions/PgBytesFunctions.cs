@@ -17,12 +17,14 @@ internal static class PgBytesFunctions
             return (byte[])[.. left, .. right];
         });
         all.Add("length|octet_length(bytea) int4", (byte[] bytes) => bytes.Length);
-        all.Add("substring|substr(bytea, int4) bytea", (byte[] bytes, int from) => SliceBytes(bytes, from, long.MaxValue));
+        all.Add(
+            "substring|substr(bytea, int4) bytea", (byte[] bytes, int from) => SliceBytes(bytes, from, long.MaxValue));
         all.Add("substring|substr(bytea, int4, int4) bytea", (byte[] bytes, int from, int count) =>
             SliceBytes(bytes, from, PgTextFunctions.GetSubstringEnd(from, count)));
         all.Add("position(bytea, bytea) int4", (byte[] bytes, byte[] wanted) => bytes.AsSpan().IndexOf(wanted) + 1);
         all.Add("get_byte(bytea, int4) int4", (byte[] bytes, int index) => GetByte(bytes, index));
-        all.Add("md5(text) text", (string text) => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(text))));
+        all.Add(
+            "md5(text) text", (string text) => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(text))));
         all.Add("md5(bytea) text", (byte[] bytes) => Convert.ToHexStringLower(MD5.HashData(bytes)));
         all.Add("sha256(bytea) bytea", (byte[] bytes) => SHA256.HashData(bytes));
         all.Add("sha512(bytea) bytea", (byte[] bytes) => SHA512.HashData(bytes));
@@ -114,5 +116,6 @@ internal static class PgBytesFunctions
         _ => $"{(char)value}",
     };
 
-    private static SqlException CreateUnknownEncodingError(string encoding) => SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized encoding: \"{encoding}\"");
+    private static SqlException CreateUnknownEncodingError(string encoding) =>
+        SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized encoding: \"{encoding}\"");
 }

@@ -10,7 +10,8 @@ internal sealed record PgCall(PgContext Context, IReadOnlyList<SqlType> Types, S
 }
 
 /// <summary>One overload of a function or operator.</summary>
-internal sealed record PgForm(SqlType[] Parameters, bool IsVariadic, SqlType Result, bool IsTable, Func<PgCall, object?[], object?> Body)
+internal sealed record PgForm(
+    SqlType[] Parameters, bool IsVariadic, SqlType Result, bool IsTable, Func<PgCall, object?[], object?> Body)
 {
     public bool AcceptsNull { get; init; }
 
@@ -19,12 +20,14 @@ internal sealed record PgForm(SqlType[] Parameters, bool IsVariadic, SqlType Res
     public Func<IReadOnlyList<SqlType>, SqlType>? ResultOf { get; init; }
 }
 
-/// <summary>The scalar functions and operators of PostgreSQL's dialect. They are made when the first statement needs one.</summary>
+/// <summary>
+/// The scalar functions and operators of PostgreSQL's dialect. They are made when the first statement needs one.
+/// </summary>
 /// <remarks>
-/// A signature is written as <c>lpad(text, int4) text</c>, with <c>|</c> between several names of a function. <c>anyelement</c> and
-/// <c>anyarray</c> stand for one type and its array, and <c>any</c> and <c>anynonarray</c> for each argument's own. Three dots make the last
-/// parameter variadic. After <c>setof</c>, the body returns an <c>IEnumerable&lt;object?&gt;</c>. A result such as <c>a:text b:oid</c> is a
-/// row with these fields.
+/// A signature is written as <c>lpad(text, int4) text</c>, with <c>|</c> between several names of a function.
+/// <c>anyelement</c> and <c>anyarray</c> stand for one type and its array, and <c>any</c> and <c>anynonarray</c> for
+/// each argument's own. Three dots make the last parameter variadic. After <c>setof</c>, the body returns an
+/// <c>IEnumerable&lt;object?&gt;</c>. A result such as <c>a:text b:oid</c> is a row with these fields.
 /// </remarks>
 internal sealed class PgFunctions
 {
@@ -48,15 +51,20 @@ internal sealed class PgFunctions
 
     public static PgFunctions All => Instance.Value;
 
-    public IEnumerable<(string Name, PgForm Form)> Forms => _byName.SelectMany(named => named.Value.Select(form => (named.Key, form)));
+    public IEnumerable<(string Name, PgForm Form)> Forms =>
+        _byName.SelectMany(named => named.Value.Select(form => (named.Key, form)));
 
     public bool Has(string name) => _byName.ContainsKey(name);
 
     public bool IsTable(string name) => _byName.TryGetValue(name, out var forms) && forms[0].IsTable;
 
-    /// <param name="takesNull">Whether the body is called with null arguments. If not, a null argument makes the result null.</param>
+    /// <param name="takesNull">
+    /// Whether the body is called with null arguments. If not, a null argument makes the result null.
+    /// </param>
     /// <param name="isVolatile">Whether two calls with the same arguments in one statement may differ.</param>
-    /// <param name="result">Computes the type of the result from those of the arguments, where the signature cannot say it.</param>
+    /// <param name="result">
+    /// Computes the type of the result from those of the arguments, where the signature cannot say it.
+    /// </param>
     public void Define(
         string signature,
         Func<PgCall, object?[], object?> body,
@@ -75,7 +83,8 @@ internal sealed class PgFunctions
             result = _ => row;
         }
 
-        var typeNames = parameters.TrimEnd('.').Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var typeNames = parameters.TrimEnd('.')
+            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         var form = new PgForm(
             Parameters: [.. typeNames.Select(ParseType)],
             IsVariadic: parameters.EndsWith('.'),
@@ -93,9 +102,11 @@ internal sealed class PgFunctions
         }
     }
 
-    public void Add<T>(string signature, Func<T, object?> body) => Define(signature, (_, values) => body((T)values[0]!));
+    public void Add<T>(string signature, Func<T, object?> body) =>
+        Define(signature, (_, values) => body((T)values[0]!));
 
-    public void Add<T1, T2>(string signature, Func<T1, T2, object?> body) => Define(signature, (_, values) => body((T1)values[0]!, (T2)values[1]!));
+    public void Add<T1, T2>(string signature, Func<T1, T2, object?> body) =>
+        Define(signature, (_, values) => body((T1)values[0]!, (T2)values[1]!));
 
     public void Add<T1, T2, T3>(string signature, Func<T1, T2, T3, object?> body) =>
         Define(signature, (_, values) => body((T1)values[0]!, (T2)values[1]!, (T3)values[2]!));
@@ -103,10 +114,14 @@ internal sealed class PgFunctions
     public void Add<T1, T2, T3, T4>(string signature, Func<T1, T2, T3, T4, object?> body) =>
         Define(signature, (_, values) => body((T1)values[0]!, (T2)values[1]!, (T3)values[2]!, (T4)values[3]!));
 
-    /// <summary>Finds the overload that needs the fewest casts. Of equal ones, the first that was defined wins.</summary>
+    /// <summary>
+    /// Finds the overload that needs the fewest casts. Of equal ones, the first that was defined wins.
+    /// </summary>
     /// <remarks>The calls of the returned overload reserve their memory.</remarks>
     /// <param name="arguments">Their types; null for an untyped literal or parameter.</param>
-    /// <returns>The overload, the types that the arguments must be cast to and that of the result; null if none fits.</returns>
+    /// <returns>
+    /// The overload, the types that the arguments must be cast to and that of the result; null if none fits.
+    /// </returns>
     public (PgForm Form, SqlType[] Parameters, SqlType Result)? Find(string name, SqlType?[] arguments)
     {
         // An untyped operand of a binary operator prefers the type of the other operand.
@@ -121,16 +136,19 @@ internal sealed class PgFunctions
                 continue;
             }
 
-            var declared = arguments.Select((_, index) => form.Parameters[Math.Min(index, form.Parameters.Length - 1)]).ToArray();
+            var declared = arguments.Select((_, index) => form.Parameters[Math.Min(index, form.Parameters.Length - 1)])
+                .ToArray();
             if (InferElementType(declared, arguments) is not { } element)
             {
                 continue;
             }
 
-            var types = declared.Zip(arguments, (type, argument) => ResolvePolymorphicType(type, argument, element)).ToArray();
+            var types = declared.Zip(arguments, (type, argument) => ResolvePolymorphicType(type, argument, element))
+                .ToArray();
             if (GetOverloadCost(arguments, declared, types, operandType) is { } cost && cost < lowestCost)
             {
-                var resultType = form.ResultOf?.Invoke(types) ?? ResolvePolymorphicType(form.Result, argument: null, element);
+                var resultType = form.ResultOf?.Invoke(types)
+                    ?? ResolvePolymorphicType(form.Result, argument: null, element);
                 best = (form, types, resultType);
                 lowestCost = cost;
             }
@@ -222,7 +240,8 @@ internal sealed class PgFunctions
     }
 
     /// <returns>Null if any argument needs an explicit cast.</returns>
-    private static int? GetOverloadCost(SqlType?[] arguments, SqlType[] declared, SqlType[] resolved, SqlType? operandType)
+    private static int? GetOverloadCost(
+        SqlType?[] arguments, SqlType[] declared, SqlType[] resolved, SqlType? operandType)
     {
         var total = 0;
         for (var i = 0; i < arguments.Length; i++)

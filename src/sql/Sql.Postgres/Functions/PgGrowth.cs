@@ -1,14 +1,20 @@
 namespace Milena.Sql.Postgres.Functions;
 
-/// <summary>The functions of PostgreSQL's dialect that allocate more or less than usual. A test measures every function against this table.</summary>
+/// <summary>
+/// The functions of PostgreSQL's dialect that allocate more or less than usual. A test measures every function against
+/// this table.
+/// </summary>
 internal static class PgGrowth
 {
     public static Growth Of(string name, SqlType[] parameters) => name switch
     {
-        "LENGTH" or "CHAR_LENGTH" or "CHARACTER_LENGTH" or "OCTET_LENGTH" or "BIT_LENGTH" or "ASCII" or "POSITION" or "STRPOS" or "STARTS_WITH"
-            or "^@" or "~~" or "!~~" or "GET_BYTE" or "CARDINALITY" or "ARRAY_LENGTH" or "ARRAY_NDIMS" or "ARRAY_LOWER" or "ARRAY_UPPER"
+        "LENGTH" or "CHAR_LENGTH" or "CHARACTER_LENGTH" or "OCTET_LENGTH" or "BIT_LENGTH" or "ASCII" or "POSITION"
+            or "STRPOS" or "STARTS_WITH"
+            or "^@" or "~~" or "!~~" or "GET_BYTE" or "CARDINALITY" or "ARRAY_LENGTH" or "ARRAY_NDIMS" or "ARRAY_LOWER"
+            or "ARRAY_UPPER"
             or "UNNEST" or "ABS" => Growth.None,
-        "LOWER" or "UPPER" or "LEFT" or "RIGHT" or "SUBSTR" or "REPEAT" or "REPLACE" or "SPLIT_PART" or "STRING_TO_ARRAY" or "STRING_TO_TABLE"
+        "LOWER" or "UPPER" or "LEFT" or "RIGHT" or "SUBSTR" or "REPEAT" or "REPLACE" or "SPLIT_PART"
+            or "STRING_TO_ARRAY" or "STRING_TO_TABLE"
             or "MD5" or "SHA256" or "SHA512" or "~~*" or "!~~*" => Growth.Copy,
         "||" when Array.TrueForAll(parameters, type => type == SqlType.String) => Growth.Copy,
         "TRANSLATE" or "REVERSE" or "SIMILAR_TO_ESCAPE" => Growth.PerCharacter,

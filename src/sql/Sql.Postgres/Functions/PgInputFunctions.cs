@@ -12,8 +12,11 @@ internal static partial class PgInputFunctions
     public static void AddTo(PgFunctions all)
     {
         all.Define("pg_input_is_valid(text, text) bool", (call, values) => FindInputError(call, values) is null);
-        all.Define("pg_input_error_info(text, text) message:text detail:text hint:text sql_error_code:text", (call, values) =>
-            FindInputError(call, values) is { } error ? new object?[] { error.Message, null, null, error.State } : new object?[4]);
+        all.Define(
+            "pg_input_error_info(text, text) message:text detail:text hint:text sql_error_code:text", (call, values) =>
+                FindInputError(call, values) is { } error
+                    ? new object?[] { error.Message, null, null, error.State }
+                    : new object?[4]);
         all.Add("pg_size_bytes(text) int8", (string text) => ParseSizeInBytes(text));
         all.Add("pg_options_to_table(text[]) setof option_name:text option_value:text", (List<object?> options) =>
             options.OfType<string>().Select(option => option.Split('=', 2))
@@ -61,9 +64,14 @@ internal static partial class PgInputFunctions
         var parts = Size().Match(text);
         var unit = parts.Groups[2].Value.ToLowerInvariant();
         var power = unit is "" or "b" ? 0 : Array.IndexOf(SizeUnits, unit);
-        if (!parts.Success || power < 0 || !decimal.TryParse(parts.Groups[1].ValueSpan, NumberStyles.Float, CultureInfo.InvariantCulture, out var size))
+        if (!parts.Success
+            || power < 0
+            || !decimal.TryParse(
+                parts.Groups[1].ValueSpan, NumberStyles.Float, CultureInfo.InvariantCulture, out var size))
         {
-            throw SqlError.Of(SqlError.InvalidParameterValue, $"\"{text}\" is no size; write a number with bytes, kB, MB, GB, TB or PB");
+            throw SqlError.Of(
+                SqlError.InvalidParameterValue,
+                $"\"{text}\" is no size; write a number with bytes, kB, MB, GB, TB or PB");
         }
 
         return (long)Math.Round(size * (1L << (10 * power)), MidpointRounding.AwayFromZero);

@@ -11,13 +11,20 @@ internal static class PgJsonFunctions
     {
         AddSharedFunctions(all, "jsonb", isBinary: true);
         AddSharedFunctions(all, "json", isBinary: false);
-        all.Define("row_to_json|array_to_json(any) json", (call, values) => PgJson.Serialize(values[0], call.Types[0], call.Context, isBinary: false));
-        all.Add("@>(jsonb, jsonb) bool", (string whole, string part) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
-        all.Add("<@(jsonb, jsonb) bool", (string part, string whole) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
+        all.Define(
+            "row_to_json|array_to_json(any) json",
+            (call, values) => PgJson.Serialize(values[0], call.Types[0], call.Context, isBinary: false));
+        all.Add(
+            "@>(jsonb, jsonb) bool",
+            (string whole, string part) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
+        all.Add(
+            "<@(jsonb, jsonb) bool",
+            (string part, string whole) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
         all.Add("?(jsonb, text) bool", (string json, string key) => ParseKeys(json).Contains(key));
         all.Add("jsonb_exists(jsonb, text) bool", (string json, string key) => ParseKeys(json).Contains(key));
         all.Add("?|(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).Overlaps(keys.OfType<string>()));
-        all.Add("?&(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).IsSupersetOf(keys.OfType<string>()));
+        all.Add(
+            "?&(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).IsSupersetOf(keys.OfType<string>()));
         all.Add("||(jsonb, jsonb) jsonb", (string left, string right) =>
         {
             PgText.CheckLength((long)left.Length + right.Length);
@@ -40,28 +47,46 @@ internal static class PgJsonFunctions
         {
             var result = PgTypes.NameOf(resultType);
             string? ReadIfFound(JsonElement? found) => found is { } value ? read(value) : null;
-            all.Add($"-{arrow}({type}, text) {result}", (string json, string key) => ReadIfFound(FindField(PgJson.Parse(json), key)));
-            all.Add($"-{arrow}({type}, int4) {result}", (string json, int index) => ReadIfFound(FindItem(PgJson.Parse(json), index)));
-            all.Add($"#{arrow}({type}, text[]) {result}", (string json, IList path) => ReadIfFound(FollowPath(json, path)));
-            all.Define($"{type}_extract_path{suffix}({type}, text...) {result}", (_, values) => ReadIfFound(FollowPath((string)values[0]!, values[1..])));
+            all.Add(
+                $"-{arrow}({type}, text) {result}",
+                (string json, string key) => ReadIfFound(FindField(PgJson.Parse(json), key)));
+            all.Add(
+                $"-{arrow}({type}, int4) {result}",
+                (string json, int index) => ReadIfFound(FindItem(PgJson.Parse(json), index)));
+            all.Add(
+                $"#{arrow}({type}, text[]) {result}", (string json, IList path) => ReadIfFound(FollowPath(json, path)));
+            all.Define(
+                $"{type}_extract_path{suffix}({type}, text...) {result}",
+                (_, values) => ReadIfFound(FollowPath((string)values[0]!, values[1..])));
             all.Add($"{type}_array_elements{suffix}({type}) setof {result}", (string json) =>
                 ParseArrayItems(json).Select(object? (item) => read(item)).ToList());
             all.Define(
                 $"{type}_each{suffix}({type}) setof any",
-                (_, values) => ParseObjectFields((string)values[0]!).ConvertAll(object? (field) => new object?[] { field.Name, read(field.Value) }),
+                (_, values) => ParseObjectFields((string)values[0]!)
+                    .ConvertAll(object? (field) => new object?[] { field.Name, read(field.Value) }),
                 result: _ => new StructType([("key", SqlType.String), ("value", resultType)]));
         }
 
-        all.Add($"{type}_object_keys({type}) setof text", (string json) => ParseObjectFields(json).ConvertAll(object? (field) => field.Name));
+        all.Add(
+            $"{type}_object_keys({type}) setof text",
+            (string json) => ParseObjectFields(json).ConvertAll(object? (field) => field.Name));
         all.Add($"{type}_array_length({type}) int4", (string json) => ParseArrayItems(json).Count());
         all.Add($"{type}_typeof({type}) text", (string json) => PgJson.Parse(json).ValueKind switch
         {
             JsonValueKind.True or JsonValueKind.False => "boolean",
             var kind => kind.ToString().ToLowerInvariant(),
         });
-        all.Define($"to_{type}(any) {type}", (call, values) => PgJson.Serialize(values[0], call.Types[0], call.Context, isBinary));
-        all.Define($"{type}_build_array(any...) {type}", (call, values) => BuildArray(call, values, isBinary), takesNull: true);
-        all.Define($"{type}_build_object(any...) {type}", (call, values) => BuildObject(call, values, isBinary), takesNull: true);
+        all.Define(
+            $"to_{type}(any) {type}",
+            (call, values) => PgJson.Serialize(values[0], call.Types[0], call.Context, isBinary));
+        all.Define(
+            $"{type}_build_array(any...) {type}",
+            (call, values) => BuildArray(call, values, isBinary),
+            takesNull: true);
+        all.Define(
+            $"{type}_build_object(any...) {type}",
+            (call, values) => BuildObject(call, values, isBinary),
+            takesNull: true);
     }
 
     /// <summary>Removes a field from an object, or the equal strings from an array.</summary>
@@ -93,7 +118,9 @@ internal static class PgJsonFunctions
     {
         if (values.Length % 2 == 1)
         {
-            throw SqlError.Of(SqlError.InvalidParameterValue, "the arguments are pairs of a key and a value, and the last key has no value");
+            throw SqlError.Of(
+                SqlError.InvalidParameterValue,
+                "the arguments are pairs of a key and a value, and the last key has no value");
         }
 
         var fields = new List<(string Name, string Value)>(values.Length / 2);
@@ -179,7 +206,8 @@ internal static class PgJsonFunctions
         return PgJson.GetFields(value);
     }
 
-    private static IEnumerable<JsonElement> AsItems(JsonElement value) => value.ValueKind == JsonValueKind.Array ? value.EnumerateArray() : [value];
+    private static IEnumerable<JsonElement> AsItems(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Array ? value.EnumerateArray() : [value];
 
     /// <summary>The keys of an object, or the strings in an array.</summary>
     private static HashSet<string> ParseKeys(string json)
@@ -190,7 +218,12 @@ internal static class PgJsonFunctions
             return [.. PgJson.GetFields(value).Select(field => field.Name)];
         }
 
-        return [.. AsItems(value).Where(item => item.ValueKind == JsonValueKind.String).Select(item => PgJson.GetText(item)!)];
+        return
+        [
+            .. AsItems(value)
+                .Where(item => item.ValueKind == JsonValueKind.String)
+                .Select(item => PgJson.GetText(item)!),
+        ];
     }
 
     private static string FormatObject(IEnumerable<(string Name, JsonElement Value)> fields) =>
@@ -203,18 +236,23 @@ internal static class PgJsonFunctions
             return FormatObject([.. PgJson.GetFields(left), .. PgJson.GetFields(right)]);
         }
 
-        return PgJson.FormatArray(AsItems(left).Concat(AsItems(right)).Select(item => item.GetRawText()), isBinary: true);
+        return PgJson.FormatArray(
+            AsItems(left).Concat(AsItems(right)).Select(item => item.GetRawText()), isBinary: true);
     }
 
-    /// <param name="isTop">Whether these are the top-level values. Only there can an array contain a bare scalar.</param>
-    private static bool Contains(JsonElement whole, JsonElement part, bool isTop = false) => (whole.ValueKind, part.ValueKind) switch
-    {
-        (JsonValueKind.Object, JsonValueKind.Object) =>
-            PgJson.GetFields(part).TrueForAll(field => FindField(whole, field.Name) is { } own && Contains(own, field.Value)),
-        (JsonValueKind.Array, not JsonValueKind.Object) when isTop || part.ValueKind == JsonValueKind.Array =>
-            AsItems(part).All(wanted => whole.EnumerateArray().Any(item => Contains(item, wanted))),
-        _ => JsonElement.DeepEquals(whole, part),
-    };
+    /// <param name="isTop">
+    /// Whether these are the top-level values. Only there can an array contain a bare scalar.
+    /// </param>
+    private static bool Contains(JsonElement whole, JsonElement part, bool isTop = false) =>
+        (whole.ValueKind, part.ValueKind) switch
+        {
+            (JsonValueKind.Object, JsonValueKind.Object) =>
+                PgJson.GetFields(part)
+                    .TrueForAll(field => FindField(whole, field.Name) is { } own && Contains(own, field.Value)),
+            (JsonValueKind.Array, not JsonValueKind.Object) when isTop || part.ValueKind == JsonValueKind.Array =>
+                AsItems(part).All(wanted => whole.EnumerateArray().Any(item => Contains(item, wanted))),
+            _ => JsonElement.DeepEquals(whole, part),
+        };
 
     private static string StripNulls(JsonElement value) => value.ValueKind switch
     {
@@ -231,7 +269,8 @@ internal static class PgJsonFunctions
     {
         var inner = line + "    ";
         CallGuard.Reserve((int)Growth.Usual * Sizes.Of(inner));
-        string JoinLines(IEnumerable<string> parts) => PgTextFunctions.Join(",", [.. parts.Select(part => inner + part)]) + line;
+        string JoinLines(IEnumerable<string> parts) =>
+            PgTextFunctions.Join(",", [.. parts.Select(part => inner + part)]) + line;
         return value.ValueKind switch
         {
             JsonValueKind.Object =>

@@ -22,10 +22,17 @@ internal static class PgNumberFunctions
 
         all.Add<long>("pg_size_pretty(int8) text", bytes => FormatSize(bytes));
         all.Add<object>("pg_size_pretty(numeric) text", bytes => FormatSize(Decimals.Unscaled(bytes, 0)));
-        all.Add("to_char(numeric, text) text", (object number, string pattern) => PgNumberPattern.Format(number, pattern));
-        all.Add("to_char(int8, text) text", (long number, string pattern) => PgNumberPattern.Format((decimal)number, pattern));
-        all.Add("to_char(int4, text) text", (int number, string pattern) => PgNumberPattern.Format((decimal)number, pattern));
-        all.Add("to_char(float8, text) text", (double number, string pattern) => PgNumberPattern.Format(PgNumbers.FromDouble(number, 15), pattern));
+        all.Add(
+            "to_char(numeric, text) text", (object number, string pattern) => PgNumberPattern.Format(number, pattern));
+        all.Add(
+            "to_char(int8, text) text",
+            (long number, string pattern) => PgNumberPattern.Format((decimal)number, pattern));
+        all.Add(
+            "to_char(int4, text) text",
+            (int number, string pattern) => PgNumberPattern.Format((decimal)number, pattern));
+        all.Add(
+            "to_char(float8, text) text",
+            (double number, string pattern) => PgNumberPattern.Format(PgNumbers.FromDouble(number, 15), pattern));
     }
 
     private static void AddIntegerFunctions(PgFunctions all, SqlType type, int bits)
@@ -41,9 +48,12 @@ internal static class PgNumberFunctions
             return PgCasts.BoxInteger((long)number, type);
         }
 
-        void AddUnary(string sign, Func<Int128, Int128> map) => all.Add($"{sign}({name}) {name}", (object x) => NarrowToType(map(PgCasts.ToInt64(x))));
+        void AddUnary(string sign, Func<Int128, Int128> map) =>
+            all.Add($"{sign}({name}) {name}", (object x) => NarrowToType(map(PgCasts.ToInt64(x))));
         void AddBinary(string sign, string rightType, Func<long, long, Int128> map) =>
-            all.Add($"{sign}({name}, {rightType}) {name}", (object x, object y) => NarrowToType(map(PgCasts.ToInt64(x), PgCasts.ToInt64(y))));
+            all.Add(
+                $"{sign}({name}, {rightType}) {name}",
+                (object x, object y) => NarrowToType(map(PgCasts.ToInt64(x), PgCasts.ToInt64(y))));
         AddUnary("-", x => -x);
         AddUnary("~", x => ~x);
         AddUnary("@", Int128.Abs);
@@ -58,7 +68,10 @@ internal static class PgNumberFunctions
         AddBinary("<<", "int4", (x, y) => x << (int)(y & shiftMask) << unusedBits >> unusedBits);
         AddBinary(">>", "int4", (x, y) => x >> (int)(y & shiftMask));
         AddBinary("gcd", name, (x, y) => (Int128)BigInteger.GreatestCommonDivisor(x, y));
-        AddBinary("lcm", name, (x, y) => x == 0 ? 0 : Int128.Abs((Int128)x * y) / (Int128)BigInteger.GreatestCommonDivisor(x, y));
+        AddBinary(
+            "lcm",
+            name,
+            (x, y) => x == 0 ? 0 : Int128.Abs((Int128)x * y) / (Int128)BigInteger.GreatestCommonDivisor(x, y));
     }
 
     private static void AddDoubleFunctions(PgFunctions all)
@@ -112,13 +125,20 @@ internal static class PgNumberFunctions
             });
             all.Add($"{name}(numeric, numeric) numeric", (object x, object y) =>
             {
-                CheckPowerArguments(PgNumbers.SignOf(x), PgNumbers.SignOf(y) < 0, isWhole: Decimals.Compare(PgNumbers.Round(y, 0), y) == 0);
+                CheckPowerArguments(
+                    PgNumbers.SignOf(x),
+                    PgNumbers.SignOf(y) < 0,
+                    isWhole: Decimals.Compare(PgNumbers.Round(y, 0), y) == 0);
                 return PgPowers.Power(x, y);
             });
         }
 
         all.Add("width_bucket(float8, float8, float8, int4) int4", (double x, double low, double high, int count) =>
-            ComputeWidthBucket(PgNumbers.FromDouble(Math.Clamp(x, double.MinValue, double.MaxValue), 17), PgNumbers.FromDouble(low, 17), PgNumbers.FromDouble(high, 17), count));
+            ComputeWidthBucket(
+                PgNumbers.FromDouble(Math.Clamp(x, double.MinValue, double.MaxValue), 17),
+                PgNumbers.FromDouble(low, 17),
+                PgNumbers.FromDouble(high, 17),
+                count));
     }
 
     private static double ApplyDoubleFunction(string name, Func<double, double> function, double x)
@@ -146,19 +166,28 @@ internal static class PgNumberFunctions
         all.Add("round(numeric) numeric", (object x) => PgNumbers.Round(x, 0));
         all.Add("round(numeric, int4) numeric", (object x, int places) => PgNumbers.Round(x, places));
         all.Add("trunc(numeric) numeric", (object x) => PgNumbers.Round(x, 0, Rounding.TowardZero));
-        all.Add("trunc(numeric, int4) numeric", (object x, int places) => PgNumbers.Round(x, places, Rounding.TowardZero));
+        all.Add(
+            "trunc(numeric, int4) numeric", (object x, int places) => PgNumbers.Round(x, places, Rounding.TowardZero));
         all.Add("floor(numeric) numeric", (object x) => PgNumbers.Round(x, 0, Rounding.Floor));
         all.Add("ceil|ceiling(numeric) numeric", (object x) => PgNumbers.Round(x, 0, Rounding.Ceiling));
-        all.Add("div(numeric, numeric) numeric", (object x, object y) => PgNumbers.DivideToScale(x, y, 0, Rounding.TowardZero));
+        all.Add(
+            "div(numeric, numeric) numeric",
+            (object x, object y) => PgNumbers.DivideToScale(x, y, 0, Rounding.TowardZero));
         all.Add("scale(numeric) int4", (object x) => PgNumbers.ScaleOf(x));
-        all.Add("trim_scale(numeric) numeric", (object x) => PgNumbers.ScaleOf(x) > 0 ? Decimals.Parse(Decimals.Format(x, 0).TrimEnd('0')) : x);
+        all.Add(
+            "trim_scale(numeric) numeric",
+            (object x) => PgNumbers.ScaleOf(x) > 0 ? Decimals.Parse(Decimals.Format(x, 0).TrimEnd('0')) : x);
         all.Add<object>("sqrt(numeric) numeric", ComputeNumericSquareRoot);
         all.Add<object>("exp(numeric) numeric", PgPowers.Exp);
         all.Add("ln(numeric) numeric", (object x) => PgPowers.Ln(CheckLogArgument(x, PgNumbers.SignOf(x))));
-        all.Add("log|log10(numeric) numeric", (object x) => PgPowers.Log(10m, CheckLogArgument(x, PgNumbers.SignOf(x))));
+        all.Add(
+            "log|log10(numeric) numeric", (object x) => PgPowers.Log(10m, CheckLogArgument(x, PgNumbers.SignOf(x))));
         all.Add("log(numeric, numeric) numeric", (object logBase, object x) =>
-            PgPowers.Log(CheckLogArgument(logBase, PgNumbers.SignOf(logBase)), CheckLogArgument(x, PgNumbers.SignOf(x))));
-        all.Add("width_bucket(numeric, numeric, numeric, int4) int4", (object x, object low, object high, int count) => ComputeWidthBucket(x, low, high, count));
+            PgPowers.Log(
+                CheckLogArgument(logBase, PgNumbers.SignOf(logBase)), CheckLogArgument(x, PgNumbers.SignOf(x))));
+        all.Add(
+            "width_bucket(numeric, numeric, numeric, int4) int4",
+            (object x, object low, object high, int count) => ComputeWidthBucket(x, low, high, count));
     }
 
     private static object Abs(object number) => PgNumbers.SignOf(number) < 0 ? Decimals.Negate(number) : number;
@@ -183,7 +212,8 @@ internal static class PgNumberFunctions
         throw CreateNegativeRootError();
     }
 
-    private static SqlException CreateNegativeRootError() => SqlError.Of(SqlError.InvalidArgumentForPower, "a number below zero has no square root");
+    private static SqlException CreateNegativeRootError() =>
+        SqlError.Of(SqlError.InvalidArgumentForPower, "a number below zero has no square root");
 
     private static T CheckLogArgument<T>(T number, int sign)
     {
@@ -205,7 +235,8 @@ internal static class PgNumberFunctions
 
         if (sign < 0 && !isWhole)
         {
-            throw SqlError.Of(SqlError.InvalidArgumentForPower, "a number below zero can only be raised to a whole power");
+            throw SqlError.Of(
+                SqlError.InvalidArgumentForPower, "a number below zero can only be raised to a whole power");
         }
     }
 

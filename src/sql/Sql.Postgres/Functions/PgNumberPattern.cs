@@ -4,7 +4,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Sql.Postgres.Functions;
 
 /// <summary>
-/// The patterns of <c>to_char</c> for numbers: digits (9, 0), the point (., D), groups (G and a comma), signs (S, MI), FM and text.
+/// The patterns of <c>to_char</c> for numbers: digits (9, 0), the point (., D), groups (G and a comma), signs (S, MI),
+/// FM and text.
 /// </summary>
 internal static partial class PgNumberPattern
 {
@@ -34,18 +35,22 @@ internal static partial class PgNumberPattern
     private static List<string> ParsePattern(string pattern)
     {
         var parts = Part().Matches(pattern)
-            .Select(match => match.Groups["word"].Success ? match.Value.ToUpperInvariant() : $"\"{match.Value.Trim('"')}")
+            .Select(
+                match => match.Groups["word"].Success ? match.Value.ToUpperInvariant() : $"\"{match.Value.Trim('"')}")
             .ToList();
-        var unsupported = parts.Find(part => part is "EEEE" or "PR" or "PL" or "SG" or "RN" or "TH" or "V" or "L" or "B" or "C");
+        var unsupported = parts.Find(
+            part => part is "EEEE" or "PR" or "PL" or "SG" or "RN" or "TH" or "V" or "L" or "B" or "C");
         if (unsupported is not null)
         {
-            throw SqlError.Of(SqlError.FeatureNotSupported, $"\"{unsupported}\" is not supported in a pattern for numbers");
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported, $"\"{unsupported}\" is not supported in a pattern for numbers");
         }
 
         return parts;
     }
 
-    private static string RenderParts(List<string> parts, string digits, bool isNegative, bool isPadded, bool hasFraction)
+    private static string RenderParts(
+        List<string> parts, string digits, bool isNegative, bool isPadded, bool hasFraction)
     {
         var blank = isPadded ? " " : "";
         var signIndex = parts.FindIndex(part => part is "S" or "MI");
@@ -89,8 +94,12 @@ internal static partial class PgNumberPattern
 
     private static bool IsDigitPlace(string part) => part is "9" or "0";
 
-    /// <summary>A character for each place of the pattern: a digit, a space where none is shown, or # if the number is too large.</summary>
-    private static string FillDigitPlaces(string number, List<string> integerPlaces, List<string> fractionPlaces, bool isPadded)
+    /// <summary>
+    /// A character for each place of the pattern: a digit, a space where none is shown, or # if the number is too
+    /// large.
+    /// </summary>
+    private static string FillDigitPlaces(
+        string number, List<string> integerPlaces, List<string> fractionPlaces, bool isPadded)
     {
         var whole = number;
         var fraction = "";
@@ -125,6 +134,8 @@ internal static partial class PgNumberPattern
         return whole.PadLeft(integerPlaces.Count) + fraction.PadRight(fractionPlaces.Count);
     }
 
-    [GeneratedRegex("""(?<word>FM|MI|EEEE|PR|PL|SG|RN|TH|[90.,DGSVLBC])|"[^"]*"?|.""", RegexOptions.IgnoreCase | RegexOptions.Singleline)]
+    [GeneratedRegex(
+        """(?<word>FM|MI|EEEE|PR|PL|SG|RN|TH|[90.,DGSVLBC])|"[^"]*"?|.""",
+        RegexOptions.IgnoreCase | RegexOptions.Singleline)]
     private static partial Regex Part();
 }

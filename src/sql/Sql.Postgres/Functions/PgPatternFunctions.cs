@@ -12,8 +12,11 @@ internal static class PgPatternFunctions
         {
             ("~~", PgPatterns.IsLike),
             ("~~*", (text, pattern) => PgPatterns.IsLike(text.ToLowerInvariant(), pattern.ToLowerInvariant())),
-            ("~", (text, pattern) => PgPatterns.GetRegex(pattern).IsMatch(Allocations.ReserveRegexStack(text, pattern))),
-            ("~*", (text, pattern) => PgPatterns.GetRegex(pattern, "i").IsMatch(Allocations.ReserveRegexStack(text, pattern))),
+            ("~",
+                (text, pattern) => PgPatterns.GetRegex(pattern).IsMatch(Allocations.ReserveRegexStack(text, pattern))),
+            ("~*",
+                (text, pattern) =>
+                    PgPatterns.GetRegex(pattern, "i").IsMatch(Allocations.ReserveRegexStack(text, pattern))),
         };
         foreach (var (sign, test) in tests)
         {
@@ -24,14 +27,24 @@ internal static class PgPatternFunctions
         all.Add<string, string>("like_escape(text, text) text", PgPatterns.NormalizeLikeEscapes);
         all.Add("similar_to_escape(text) text", (string pattern) => PgPatterns.ConvertSimilarToRegex(pattern, @"\"));
         all.Add<string, string>("similar_to_escape(text, text) text", PgPatterns.ConvertSimilarToRegex);
-        all.Define("regexp_substr(text, text) text", (_, values) => FindMatches(values, flagsAt: 2).Select(match => match.Value).FirstOrDefault());
-        all.Define("substring(text, text) text", (_, values) => FindMatches(values, flagsAt: 2).Select(match => GetCapturedGroups(match)[0]).FirstOrDefault());
-        all.Define("regexp_count(text, text) int4", (_, values) => FindMatches(values, flagsAt: 2, isAll: true).Count());
+        all.Define(
+            "regexp_substr(text, text) text",
+            (_, values) => FindMatches(values, flagsAt: 2).Select(match => match.Value).FirstOrDefault());
+        all.Define(
+            "substring(text, text) text",
+            (_, values) =>
+                FindMatches(values, flagsAt: 2).Select(match => GetCapturedGroups(match)[0]).FirstOrDefault());
+        all.Define(
+            "regexp_count(text, text) int4", (_, values) => FindMatches(values, flagsAt: 2, isAll: true).Count());
         foreach (var flags in new[] { "", ", text" })
         {
             all.Define($"regexp_like(text, text{flags}) bool", (_, values) => FindMatches(values, flagsAt: 2).Any());
-            all.Define($"regexp_match(text, text{flags}) text[]", (_, values) => FindMatches(values, flagsAt: 2).Select(GetCapturedGroups).FirstOrDefault());
-            all.Define($"regexp_matches(text, text{flags}) setof text[]", (_, values) => FindMatches(values, flagsAt: 2).Select(GetCapturedGroups).ToList<object?>());
+            all.Define(
+                $"regexp_match(text, text{flags}) text[]",
+                (_, values) => FindMatches(values, flagsAt: 2).Select(GetCapturedGroups).FirstOrDefault());
+            all.Define(
+                $"regexp_matches(text, text{flags}) setof text[]",
+                (_, values) => FindMatches(values, flagsAt: 2).Select(GetCapturedGroups).ToList<object?>());
             all.Define($"regexp_replace(text, text, text{flags}) text", (_, values) => ReplaceMatches(values));
             all.Define($"regexp_split_to_array(text, text{flags}) text[]", (_, values) => SplitAtMatches(values));
             all.Define($"regexp_split_to_table(text, text{flags}) setof text", (_, values) => SplitAtMatches(values));

@@ -37,7 +37,9 @@ internal static class PgPatterns
     public static RegularExpression GetRegex(string pattern, string flags = "")
     {
         // Options may be embedded at the start, as in (?i)abc.
-        var optionsEnd = pattern is ['(', '?', >= 'a' and <= 'z', ..] ? pattern.IndexOf(')', StringComparison.Ordinal) : -1;
+        var optionsEnd = pattern is ['(', '?', >= 'a' and <= 'z', ..]
+            ? pattern.IndexOf(')', StringComparison.Ordinal)
+            : -1;
         if (optionsEnd > 0)
         {
             flags += pattern[2..optionsEnd];
@@ -67,7 +69,10 @@ internal static class PgPatterns
         return CompiledPatterns.Get($"{caseMode}{newlineMode}{pattern}");
     }
 
-    /// <summary>Matches with LIKE, where a backslash escapes. It backtracks only to the last %, so no pattern takes exponential time.</summary>
+    /// <summary>
+    /// Matches with LIKE, where a backslash escapes. It backtracks only to the last %, so no pattern takes exponential
+    /// time.
+    /// </summary>
     public static bool IsLike(string text, string pattern)
     {
         var textIndex = 0;
@@ -116,7 +121,9 @@ internal static class PgPatterns
         return !pattern.AsSpan(patternIndex).ContainsAnyExcept('%');
     }
 
-    /// <summary>Rewrites a pattern of LIKE that has another escape character, or none, into one with backslashes.</summary>
+    /// <summary>
+    /// Rewrites a pattern of LIKE that has another escape character, or none, into one with backslashes.
+    /// </summary>
     public static string NormalizeLikeEscapes(string pattern, string escape)
     {
         var result = new StringBuilder();
@@ -193,11 +200,15 @@ internal static class PgPatterns
             var ignoreCase = key[0] == 'i' ? "(?i)" : "";
             var dotAll = newlineMode is 's' or 'w' ? "(?s)" : "";
             var multiline = newlineMode is 'n' or 'w' ? "(?m)" : "";
-            return new RegularExpression(ignoreCase + dotAll + multiline + TranslateToJavaSyntax(key[2..], newlineMode), RegexDialect.Java);
+            return new RegularExpression(
+                ignoreCase + dotAll + multiline + TranslateToJavaSyntax(key[2..], newlineMode), RegexDialect.Java);
         }
         catch (FormatException e)
         {
-            throw new SqlException($"invalid regular expression: {e.Message}", e) { State = SqlError.InvalidRegularExpression };
+            throw new SqlException($"invalid regular expression: {e.Message}", e)
+            {
+                State = SqlError.InvalidRegularExpression,
+            };
         }
     }
 
@@ -222,8 +233,12 @@ internal static class PgPatterns
         _ => throw SqlError.Of(SqlError.InvalidEscapeSequence, "invalid escape string"),
     };
 
-    /// <summary>Rewrites what PostgreSQL writes differently from Java: classes, the ends of words and texts, and sets.</summary>
-    /// <param name="newlineMode">With n or p, a negated set takes no line break. With n or w, anchors also match at line breaks.</param>
+    /// <summary>
+    /// Rewrites what PostgreSQL writes differently from Java: classes, the ends of words and texts, and sets.
+    /// </summary>
+    /// <param name="newlineMode">
+    /// With n or p, a negated set takes no line break. With n or w, anchors also match at line breaks.
+    /// </param>
     private static string TranslateToJavaSyntax(string pattern, char newlineMode)
     {
         var result = new StringBuilder();
@@ -266,7 +281,9 @@ internal static class PgPatterns
             }
             else if (rest.StartsWith("[:") && rest.IndexOf(":]") is > 1 and var end)
             {
-                result.Append(PosixClasses.GetValueOrDefault(rest[2..end].ToString()) ?? throw new FormatException("invalid character class"));
+                result.Append(
+                    PosixClasses.GetValueOrDefault(rest[2..end].ToString())
+                        ?? throw new FormatException("invalid character class"));
                 i += end + 1;
             }
             else

@@ -5,39 +5,61 @@ internal static class PgSessionFunctions
 {
     public static void AddTo(PgFunctions all)
     {
-        all.Define("current_user|current_role|session_user|user|getpgusername() name", (call, _) => call.Context.Session.User);
+        all.Define(
+            "current_user|current_role|session_user|user|getpgusername() name", (call, _) => call.Context.Session.User);
         all.Define("pg_backend_pid() int4", (call, _) => call.Context.Session.ProcessId);
         all.Define("inet_client_addr() inet", (call, _) => call.Context.Session.ClientEndpoint?.Address);
         all.Define("inet_client_port() int4", (call, _) => call.Context.Session.ClientEndpoint?.Port);
         all.Define("inet_server_addr() inet", (call, _) => call.Context.Session.ServerEndpoint?.Address);
         all.Define("inet_server_port() int4", (call, _) => call.Context.Session.ServerEndpoint?.Port);
-        all.Define("current_setting(text) text", (call, values) => GetSetting(call, (string)values[0]!, allowMissing: false));
-        all.Define("current_setting(text, bool) text", (call, values) => GetSetting(call, (string)values[0]!, (bool)values[1]!));
+        all.Define(
+            "current_setting(text) text", (call, values) => GetSetting(call, (string)values[0]!, allowMissing: false));
+        all.Define(
+            "current_setting(text, bool) text",
+            (call, values) => GetSetting(call, (string)values[0]!, (bool)values[1]!));
         all.Define("set_config(text, text, bool) text", SetConfig, isVolatile: true);
         all.Define("current_query() text", (call, _) => call.Context.Session.Query);
         all.Define("pg_settings_get_flags(text) text[]", (call, values) =>
             GetSetting(call, (string)values[0]!, allowMissing: true) is null ? null : new List<object?>());
         all.Define("pg_sleep(float8) void", (call, values) => Sleep(call, (double)values[0]!), isVolatile: true);
-        all.Define("pg_sleep_for(interval) void", (call, values) => Sleep(call, (double)((Interval)values[0]!).Span / 1e6), isVolatile: true);
-        all.Define("pg_sleep_until(timestamptz) void", (call, values) => SleepUntil(call, values[0]!), isVolatile: true);
+        all.Define(
+            "pg_sleep_for(interval) void",
+            (call, values) => Sleep(call, (double)((Interval)values[0]!).Span / 1e6),
+            isVolatile: true);
+        all.Define(
+            "pg_sleep_until(timestamptz) void", (call, values) => SleepUntil(call, values[0]!), isVolatile: true);
         all.Define("gen_random_uuid() uuid", (_, _) => Guid.NewGuid().ToString(), isVolatile: true);
-        all.Define("now|current_timestamp|transaction_timestamp() timestamptz", (call, _) => PgTimes.BoxTimestamp(GetTransactionStart(call)));
-        all.Define("current_timestamp(int4) timestamptz", (call, values) => PgTimes.BoxTimestamp(RoundToPrecision(GetTransactionStart(call), values)));
+        all.Define(
+            "now|current_timestamp|transaction_timestamp() timestamptz",
+            (call, _) => PgTimes.BoxTimestamp(GetTransactionStart(call)));
+        all.Define(
+            "current_timestamp(int4) timestamptz",
+            (call, values) => PgTimes.BoxTimestamp(RoundToPrecision(GetTransactionStart(call), values)));
         all.Define("localtimestamp() timestamp", (call, _) => PgTimes.BoxTimestamp(GetLocalTransactionStart(call)));
-        all.Define("localtimestamp(int4) timestamp", (call, values) => PgTimes.BoxTimestamp(RoundToPrecision(GetLocalTransactionStart(call), values)));
+        all.Define(
+            "localtimestamp(int4) timestamp",
+            (call, values) => PgTimes.BoxTimestamp(RoundToPrecision(GetLocalTransactionStart(call), values)));
         all.Define("localtime() time", (call, _) => PgTimes.BoxTime(PgTimes.TimeOf(GetLocalTransactionStart(call))));
-        all.Define("localtime(int4) time", (call, values) => PgTimes.BoxTime(RoundToPrecision(PgTimes.TimeOf(GetLocalTransactionStart(call)), values)));
+        all.Define(
+            "localtime(int4) time",
+            (call, values) =>
+                PgTimes.BoxTime(RoundToPrecision(PgTimes.TimeOf(GetLocalTransactionStart(call)), values)));
         all.Define("current_date() date", (call, _) => PgTimes.DateOf(GetLocalTransactionStart(call)));
         all.Define("statement_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(call.Context.StatementStart));
-        all.Define("clock_timestamp() timestamptz", (_, _) => PgTimes.Timestamp(TimeProvider.System.GetUtcNow()), isVolatile: true);
+        all.Define(
+            "clock_timestamp() timestamptz",
+            (_, _) => PgTimes.Timestamp(TimeProvider.System.GetUtcNow()),
+            isVolatile: true);
     }
 
     /// <summary>The start of the transaction as a local time of the session's zone, in microseconds.</summary>
     public static long GetLocalTransactionStart(PgCall call) => PgZones.ToLocal(GetTransactionStart(call), call.Zone);
 
-    private static long GetTransactionStart(PgCall call) => PgTimes.MicrosOf(PgTimes.Timestamp(call.Context.Session.TransactionStart));
+    private static long GetTransactionStart(PgCall call) =>
+        PgTimes.MicrosOf(PgTimes.Timestamp(call.Context.Session.TransactionStart));
 
-    private static long RoundToPrecision(long micros, object?[] arguments) => PgTimes.Round(micros, Math.Clamp((int)arguments[0]!, 0, 6));
+    private static long RoundToPrecision(long micros, object?[] arguments) =>
+        PgTimes.Round(micros, Math.Clamp((int)arguments[0]!, 0, 6));
 
     private static string? GetSetting(PgCall call, string name, bool allowMissing)
     {
@@ -64,7 +86,8 @@ internal static class PgSessionFunctions
     }
 
     /// <summary>
-    /// Expressions are evaluated synchronously, so this holds a thread. The limit keeps a forgotten statement from holding it for good.
+    /// Expressions are evaluated synchronously, so this holds a thread. The limit keeps a forgotten statement from
+    /// holding it for good.
     /// </summary>
     private static string Sleep(PgCall call, double requestedSeconds)
     {

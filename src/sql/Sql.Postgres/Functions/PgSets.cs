@@ -10,18 +10,28 @@ internal static class PgSets
         all.Add("unnest(anyarray) setof anyelement", (IList items) => items.Cast<object?>());
         foreach (var hasStep in new[] { false, true })
         {
-            all.Define(GetSeriesSignature("int4", hasStep), (_, values) => GenerateIntegerSeries(values).Select(number => (object?)(int)number));
-            all.Define(GetSeriesSignature("int8", hasStep), (_, values) => GenerateIntegerSeries(values).Select(number => (object?)number));
+            all.Define(
+                GetSeriesSignature("int4", hasStep),
+                (_, values) => GenerateIntegerSeries(values).Select(number => (object?)(int)number));
+            all.Define(
+                GetSeriesSignature("int8", hasStep),
+                (_, values) => GenerateIntegerSeries(values).Select(number => (object?)number));
             all.Define(GetSeriesSignature("numeric", hasStep), (_, values) => GenerateNumericSeries(values));
         }
 
-        all.Define("generate_series(timestamptz, timestamptz, interval) setof timestamptz", (call, values) => GenerateTimeSeries(values, call.Zone));
-        all.Define("generate_series(timestamp, timestamp, interval) setof timestamp", (_, values) => GenerateTimeSeries(values, null));
+        all.Define(
+            "generate_series(timestamptz, timestamptz, interval) setof timestamptz",
+            (call, values) => GenerateTimeSeries(values, call.Zone));
+        all.Define(
+            "generate_series(timestamp, timestamp, interval) setof timestamp",
+            (_, values) => GenerateTimeSeries(values, null));
         all.Define("generate_subscripts(any, int4) setof int4", (call, values) => GenerateSubscripts(call, values));
-        all.Define("generate_subscripts(any, int4, bool) setof int4", (call, values) => GenerateSubscripts(call, values));
+        all.Define(
+            "generate_subscripts(any, int4, bool) setof int4", (call, values) => GenerateSubscripts(call, values));
         all.Define(
             "_PG_EXPANDARRAY(anyarray) setof any",
-            (_, values) => ((IList)values[0]!).Cast<object?>().Select((item, index) => (object?)new[] { item, index + 1 }),
+            (_, values) =>
+                ((IList)values[0]!).Cast<object?>().Select((item, index) => (object?)new[] { item, index + 1 }),
             result: types => new StructType([("x", PgTypes.ItemOf(types[0])!), ("n", SqlType.Integer)]));
     }
 
@@ -31,7 +41,8 @@ internal static class PgSets
         return $"generate_series({type}, {type}{stepParameter}) setof {type}";
     }
 
-    private static SqlException CreateZeroStepError() => SqlError.Of(SqlError.InvalidParameterValue, "a series with the step 0 would never end");
+    private static SqlException CreateZeroStepError() =>
+        SqlError.Of(SqlError.InvalidParameterValue, "a series with the step 0 would never end");
 
     private static IEnumerable<long> GenerateIntegerSeries(object?[] values)
     {
@@ -56,7 +67,8 @@ internal static class PgSets
     }
 
     private static IEnumerable<object?> GenerateTimeSeries(object?[] values, TimeZoneInfo? zone) =>
-        GenerateSeries(values, Int128.Sign(((Interval)values[2]!).Span), time => PgTimes.Add(time, (Interval)values[2]!, zone));
+        GenerateSeries(
+            values, Int128.Sign(((Interval)values[2]!).Span), time => PgTimes.Add(time, (Interval)values[2]!, zone));
 
     /// <param name="values">Begin with the first and the last value.</param>
     private static IEnumerable<object?> GenerateSeries(object?[] values, int direction, Func<object, object> next)
@@ -78,7 +90,8 @@ internal static class PgSets
         if (PgTypes.ItemOf(call.Types[0]) is null)
         {
             throw SqlError.Of(
-                SqlError.UndefinedFunction, $"function generate_subscripts({PgTypes.Display(call.Types[0])}, integer) does not exist");
+                SqlError.UndefinedFunction,
+                $"function generate_subscripts({PgTypes.Display(call.Types[0])}, integer) does not exist");
         }
 
         var items = (IList?)values[0];

@@ -22,12 +22,25 @@ internal static partial class PgTextFunctions
     private static void AddConcatenationFunctions(PgFunctions all)
     {
         all.Add("||(text, text) text", (string left, string right) => Join("", [left, right]));
-        all.Define("||(text, anynonarray) text", (call, values) => Join("", [(string)values[0]!, CastArgumentToText(call, values, 1)!]));
-        all.Define("||(anynonarray, text) text", (call, values) => Join("", [CastArgumentToText(call, values, 0)!, (string)values[1]!]));
-        all.Define("concat(any, any...) text", (call, values) => Join("", FormatNonNullArguments(call, values, 0)), takesNull: true);
         all.Define(
-            "concat_ws(text, any...) text", (call, values) => values[0] is string separator ? Join(separator, FormatNonNullArguments(call, values, 1)) : null, takesNull: true);
-        all.Define("format(text, any...) text", (call, values) => values[0] is string form ? ExpandFormatString(form, call, values) : null, takesNull: true);
+            "||(text, anynonarray) text",
+            (call, values) => Join("", [(string)values[0]!, CastArgumentToText(call, values, 1)!]));
+        all.Define(
+            "||(anynonarray, text) text",
+            (call, values) => Join("", [CastArgumentToText(call, values, 0)!, (string)values[1]!]));
+        all.Define(
+            "concat(any, any...) text",
+            (call, values) => Join("", FormatNonNullArguments(call, values, 0)),
+            takesNull: true);
+        all.Define(
+            "concat_ws(text, any...) text",
+            (call, values) =>
+                values[0] is string separator ? Join(separator, FormatNonNullArguments(call, values, 1)) : null,
+            takesNull: true);
+        all.Define(
+            "format(text, any...) text",
+            (call, values) => values[0] is string form ? ExpandFormatString(form, call, values) : null,
+            takesNull: true);
     }
 
     private static void AddCharacterFunctions(PgFunctions all)
@@ -44,10 +57,14 @@ internal static partial class PgTextFunctions
 
     private static void AddSubstringFunctions(PgFunctions all)
     {
-        all.Add("substring|substr(text, int4) text", (string text, int from) => CodePoints.Substring(text, from - 1L, long.MaxValue));
+        all.Add(
+            "substring|substr(text, int4) text",
+            (string text, int from) => CodePoints.Substring(text, from - 1L, long.MaxValue));
         all.Add("substring|substr(text, int4, int4) text", (string text, int from, int count) =>
             CodePoints.Substring(text, from - 1L, GetSubstringEnd(from, count)));
-        all.Add("overlay(text, text, int4) text", (string text, string part, int from) => Overlay(text, part, from, CodePoints.Count(part)));
+        all.Add(
+            "overlay(text, text, int4) text",
+            (string text, string part, int from) => Overlay(text, part, from, CodePoints.Count(part)));
         all.Add<string, string, int, int>("overlay(text, text, int4, int4) text", Overlay);
         all.Add("left(text, int4) text", (string text, int count) =>
         {
@@ -66,22 +83,33 @@ internal static partial class PgTextFunctions
         });
         foreach (var name in new[] { "starts_with", "^@" })
         {
-            all.Add($"{name}(text, text) bool", (string text, string start) => text.StartsWith(start, StringComparison.Ordinal));
+            all.Add(
+                $"{name}(text, text) bool",
+                (string text, string start) => text.StartsWith(start, StringComparison.Ordinal));
         }
     }
 
     private static void AddEditingFunctions(PgFunctions all)
     {
-        foreach (var (name, isLeft, isRight) in new[] { ("ltrim", true, false), ("rtrim", false, true), ("btrim", true, true) })
+        foreach (var (name, isLeft, isRight) in new[]
+        {
+            ("ltrim", true, false),
+            ("rtrim", false, true),
+            ("btrim", true, true),
+        })
         {
             all.Add($"{name}(text) text", (string text) => TrimCharacters(text, " ", isLeft, isRight));
-            all.Add($"{name}(text, text) text", (string text, string characters) => TrimCharacters(text, characters, isLeft, isRight));
+            all.Add(
+                $"{name}(text, text) text",
+                (string text, string characters) => TrimCharacters(text, characters, isLeft, isRight));
         }
 
         foreach (var (name, isLeft) in new[] { ("lpad", true), ("rpad", false) })
         {
             all.Add($"{name}(text, int4) text", (string text, int length) => PadToLength(text, length, " ", isLeft));
-            all.Add($"{name}(text, int4, text) text", (string text, int length, string fill) => PadToLength(text, length, fill, isLeft));
+            all.Add(
+                $"{name}(text, int4, text) text",
+                (string text, int length, string fill) => PadToLength(text, length, fill, isLeft));
         }
 
         all.Add<string, int>("repeat(text, int4) text", Repeat);
@@ -104,7 +132,10 @@ internal static partial class PgTextFunctions
         all.Define("array_to_string(anyarray, text, text) text", JoinItems, takesNull: true);
         all.Add<string>("quote_ident(text) text", PgNames.QuoteIfNeeded);
         all.Define("quote_literal(any) text", (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)));
-        all.Define("quote_nullable(any) text", (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)), takesNull: true);
+        all.Define(
+            "quote_nullable(any) text",
+            (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)),
+            takesNull: true);
         all.Add<string>("parse_ident(text) text[]", ParseIdentifiers);
         all.Add("to_hex(int4) text", (int number) => number.ToString("x", CultureInfo.InvariantCulture));
         all.Add("to_hex(int8) text", (long number) => number.ToString("x", CultureInfo.InvariantCulture));
@@ -138,7 +169,8 @@ internal static partial class PgTextFunctions
     {
         if (point <= 0 || !Rune.IsValid(point))
         {
-            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"{point} is not the code point of a character that a text can hold");
+            throw SqlError.Of(
+                SqlError.ProgramLimitExceeded, $"{point} is not the code point of a character that a text can hold");
         }
 
         return char.ConvertFromUtf32(point);
@@ -149,7 +181,9 @@ internal static partial class PgTextFunctions
     {
         if (number == 0)
         {
-            throw SqlError.Of(SqlError.InvalidParameterValue, "fields are counted from 1, or from -1 at the end; there is no field 0");
+            throw SqlError.Of(
+                SqlError.InvalidParameterValue,
+                "fields are counted from 1, or from -1 at the end; there is no field 0");
         }
 
         var parts = Allocations.ReserveAndSplit(text, separator);
@@ -182,7 +216,8 @@ internal static partial class PgTextFunctions
         // Null items are skipped, unless the third argument gives a text for them.
         var nullText = (string?)values.ElementAtOrDefault(2);
         var itemType = PgTypes.ItemOf(call.Types[0])!;
-        var texts = items.Cast<object?>().Select(item => item is null ? nullText : PgText.Format(item, itemType, call.Context));
+        var texts = items.Cast<object?>()
+            .Select(item => item is null ? nullText : PgText.Format(item, itemType, call.Context));
         return Join(separator, [.. texts.OfType<string>()]);
     }
 
@@ -199,7 +234,9 @@ internal static partial class PgTextFunctions
         }
 
         var nullText = values.ElementAtOrDefault(2);
-        var parts = values[1] is string separator ? Allocations.ReserveAndSplit(text, separator) : Allocations.ReserveAndSplitCharacters(text);
+        var parts = values[1] is string separator
+            ? Allocations.ReserveAndSplit(text, separator)
+            : Allocations.ReserveAndSplitCharacters(text);
         return [.. parts.Select(part => part.Equals(nullText) ? null : part)];
     }
 
@@ -269,7 +306,8 @@ internal static partial class PgTextFunctions
             replacements.TryAdd(letter, targetLetters.ElementAtOrDefault(index) ?? "");
         }
 
-        return string.Concat(text.EnumerateRunes().Select(letter => replacements.GetValueOrDefault(letter) ?? letter.ToString()));
+        return string.Concat(
+            text.EnumerateRunes().Select(letter => replacements.GetValueOrDefault(letter) ?? letter.ToString()));
     }
 
     private static string QuoteLiteral(string? text)
@@ -290,7 +328,9 @@ internal static partial class PgTextFunctions
         var endsWithName = tokens.Count % 2 == 1;
         if (!endsWithName || !tokens.Index().All(entry => IsExpectedToken(entry.Item, entry.Index)))
         {
-            throw SqlError.Of(SqlError.InvalidParameterValue, $"\"{text}\" cannot be read as a name, or as names with dots between them");
+            throw SqlError.Of(
+                SqlError.InvalidParameterValue,
+                $"\"{text}\" cannot be read as a name, or as names with dots between them");
         }
 
         return [.. tokens.Where(token => !token.Is(".")).Select(GetName)];
@@ -318,7 +358,9 @@ internal static partial class PgTextFunctions
             index = position.Success ? int.Parse(position.ValueSpan, CultureInfo.InvariantCulture) : index + 1;
             if (index < 1 || index >= values.Length)
             {
-                throw SqlError.Of(SqlError.InvalidParameterValue, "the pattern of format() has more placeholders than there are values");
+                throw SqlError.Of(
+                    SqlError.InvalidParameterValue,
+                    "the pattern of format() has more placeholders than there are values");
             }
 
             var text = values[index] is { } value ? PgText.Format(value, call.Types[index], call.Context) : null;
@@ -327,13 +369,18 @@ internal static partial class PgTextFunctions
                 "s" => text ?? "",
                 "L" => QuoteLiteral(text),
                 "I" =>
-                    PgNames.QuoteIfNeeded(text ?? throw SqlError.Of(SqlError.NullValueNotAllowed, "%I needs a name, and its argument is null")),
-                var other => throw SqlError.Of(SqlError.InvalidParameterValue, $"unrecognized format() type specifier \"{other}\""),
+                    PgNames.QuoteIfNeeded(
+                        text
+                            ?? throw SqlError.Of(
+                                SqlError.NullValueNotAllowed, "%I needs a name, and its argument is null")),
+                var other => throw SqlError.Of(
+                    SqlError.InvalidParameterValue, $"unrecognized format() type specifier \"{other}\""),
             };
             // The value is formatted again for each placeholder.
             CallGuard.Reserve(values[index] is string ? Sizes.Of(text) : (int)Growth.Usual * Sizes.Of(values[index]));
             var width = int.Parse("0" + match.Groups["width"].Value, CultureInfo.InvariantCulture);
-            text = PadToLength(text, Math.Max(width, CodePoints.Count(text)), " ", isLeft: !match.Groups["left"].Success);
+            text = PadToLength(
+                text, Math.Max(width, CodePoints.Count(text)), " ", isLeft: !match.Groups["left"].Success);
             length += text.Length;
             PgText.CheckLength(length);
             return text;

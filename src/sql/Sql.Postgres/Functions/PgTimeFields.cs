@@ -13,7 +13,8 @@ internal static class PgTimeFields
         var unit = Units.Get(field);
         if (value is Interval span)
         {
-            return ExtractTimeField(unit, span.Micros) ?? ExtractIntervalField(unit, span) ?? throw CreateInvalidUnitError(field, type);
+            return ExtractTimeField(unit, span.Micros)
+                ?? ExtractIntervalField(unit, span) ?? throw CreateInvalidUnitError(field, type);
         }
 
         var micros = type == SqlType.Date ? PgTimes.MicrosOfDate((int)value) : PgTimes.MicrosOf(value);
@@ -40,7 +41,8 @@ internal static class PgTimeFields
             return timestamp;
         }
 
-        // Units below a day keep the UTC offset, so that the repeated hour at the end of DST remains two distinct hours.
+        // Units below a day keep the UTC offset, so that the repeated hour at the end of DST remains two distinct
+        // hours.
         var local = zone is null ? micros : PgZones.ToLocal(micros, zone);
         if (GetMicrosPerUnit(unit) is { } size)
         {
@@ -162,19 +164,24 @@ internal static class PgTimeFields
         "decade" => span.Months / 120,
         "century" => span.Months / 1200,
         "millennium" => span.Months / 12_000,
-        "epoch" => (((span.Months / 12 * 365.25m) + (span.Months % 12 * 30) + span.Days) * 86_400) + (span.Micros * 0.000001m),
+        "epoch" =>
+            (((span.Months / 12 * 365.25m) + (span.Months % 12 * 30) + span.Days) * 86_400) + (span.Micros * 0.000001m),
         _ => null,
     };
 
     private static SqlException CreateInvalidUnitError(string field, SqlType type)
     {
         var unit = Units.Get(field);
-        var isKnownUnit = GetMicrosPerUnit(unit) is not null || ExtractDateField(unit, 0) is not null || unit.StartsWith("timezone", StringComparison.Ordinal);
+        var isKnownUnit = GetMicrosPerUnit(unit) is not null
+            || ExtractDateField(unit, 0) is not null
+            || unit.StartsWith("timezone", StringComparison.Ordinal);
         if (isKnownUnit)
         {
-            return SqlError.Of(SqlError.FeatureNotSupported, $"unit \"{field}\" not supported for type {PgTypes.Display(type)}");
+            return SqlError.Of(
+                SqlError.FeatureNotSupported, $"unit \"{field}\" not supported for type {PgTypes.Display(type)}");
         }
 
-        return SqlError.Of(SqlError.InvalidParameterValue, $"unit \"{field}\" not recognized for type {PgTypes.Display(type)}");
+        return SqlError.Of(
+            SqlError.InvalidParameterValue, $"unit \"{field}\" not recognized for type {PgTypes.Display(type)}");
     }
 }

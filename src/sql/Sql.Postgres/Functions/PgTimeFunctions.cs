@@ -24,12 +24,18 @@ internal static class PgTimeFunctions
 
         foreach (var type in new[] { "timestamptz", "timestamp", "time", "interval" })
         {
-            all.Define($"date_part(text, {type}) float8", (call, values) => ExtractAsDouble((string)values[0]!, values[1]!, call.Types[1], call.Zone));
+            all.Define(
+                $"date_part(text, {type}) float8",
+                (call, values) => ExtractAsDouble((string)values[0]!, values[1]!, call.Types[1], call.Zone));
         }
 
         all.Define(
             "date_part(text, date) float8",
-            (call, values) => ExtractAsDouble((string)values[0]!, PgTimes.BoxTimestamp(PgTimes.MicrosOfDate((int)values[1]!)), SqlType.Timestamp, call.Zone));
+            (call, values) => ExtractAsDouble(
+                (string)values[0]!,
+                PgTimes.BoxTimestamp(PgTimes.MicrosOfDate((int)values[1]!)),
+                SqlType.Timestamp,
+                call.Zone));
     }
 
     private static void AddTimestampFunctions(PgFunctions all)
@@ -39,11 +45,17 @@ internal static class PgTimeFunctions
             TimeZoneInfo? GetZone(PgCall call) => type == "timestamp" ? null : call.Zone;
             long ToLocalMicros(PgCall call, object? time) =>
                 GetZone(call) is { } zone ? PgZones.ToLocal(PgTimes.MicrosOf(time!), zone) : PgTimes.MicrosOf(time!);
-            all.Define($"date_trunc(text, {type}) {type}", (call, values) => PgTimeFields.Truncate((string)values[0]!, values[1]!, GetZone(call)));
+            all.Define(
+                $"date_trunc(text, {type}) {type}",
+                (call, values) => PgTimeFields.Truncate((string)values[0]!, values[1]!, GetZone(call)));
             all.Add<Interval, object, object>($"date_bin(interval, {type}, {type}) {type}", ComputeDateBin);
-            all.Define($"age({type}, {type}) interval", (call, values) => ComputeAge(ToLocalMicros(call, values[0]), ToLocalMicros(call, values[1])));
+            all.Define(
+                $"age({type}, {type}) interval",
+                (call, values) => ComputeAge(ToLocalMicros(call, values[0]), ToLocalMicros(call, values[1])));
             all.Define($"age({type}) interval", (call, values) =>
-                ComputeAge(PgTimes.DateOf(PgSessionFunctions.GetLocalTransactionStart(call)) * PgTimes.Day, ToLocalMicros(call, values[0])));
+                ComputeAge(
+                    PgTimes.DateOf(PgSessionFunctions.GetLocalTransactionStart(call)) * PgTimes.Day,
+                    ToLocalMicros(call, values[0])));
             all.Add($"isfinite({type}) bool", (object time) => !PgTimes.IsInfinite(PgTimes.MicrosOf(time)));
             all.Define($"to_char({type}, text) text", (call, values) =>
                 PgTimePattern.Format(PgTimes.MicrosOf(values[0]!), GetZone(call), (string)values[1]!));
@@ -52,7 +64,8 @@ internal static class PgTimeFunctions
         all.Add("isfinite(date) bool", (int date) => !PgTimes.IsInfiniteDate(date));
         all.Add("date_trunc(text, timestamptz, text) timestamptz", (string field, object time, string zone) =>
             PgTimeFields.Truncate(field, time, PgZones.FindPreferringAbbreviation(zone)));
-        all.Add("date_trunc(text, interval) interval", (string field, Interval span) => PgTimeFields.Truncate(field, span));
+        all.Add(
+            "date_trunc(text, interval) interval", (string field, Interval span) => PgTimeFields.Truncate(field, span));
     }
 
     private static void AddConversions(PgFunctions all)
@@ -61,8 +74,12 @@ internal static class PgTimeFunctions
             PgTimes.BoxTimestamp(PgZones.ToLocal(PgTimes.MicrosOf(time), PgZones.FindPreferringAbbreviation(zone))));
         all.Add("timezone(text, timestamp) timestamptz", (string zone, object time) =>
             PgTimes.BoxTimestamp(PgZones.ToUtc(PgTimes.MicrosOf(time), PgZones.FindPreferringAbbreviation(zone))));
-        all.Add("timezone(interval, timestamptz) timestamp", (Interval offset, object time) => PgTimes.Add(time, CheckUtcOffset(offset), null));
-        all.Add("timezone(interval, timestamp) timestamptz", (Interval offset, object time) => PgTimes.Add(time, -CheckUtcOffset(offset), null));
+        all.Add(
+            "timezone(interval, timestamptz) timestamp",
+            (Interval offset, object time) => PgTimes.Add(time, CheckUtcOffset(offset), null));
+        all.Add(
+            "timezone(interval, timestamp) timestamptz",
+            (Interval offset, object time) => PgTimes.Add(time, -CheckUtcOffset(offset), null));
         all.Add("to_char(interval, text) text", (Interval span, string pattern) => PgTimePattern.Format(span, pattern));
         all.Add<double>("to_timestamp(float8) timestamptz", ConvertEpochSeconds);
         all.Define("to_timestamp(text, text) timestamptz", (call, values) =>
@@ -70,7 +87,9 @@ internal static class PgTimeFunctions
             var (local, offset) = PgTimePattern.Parse((string)values[0]!, (string)values[1]!);
             return PgTimes.BoxTimestamp(offset is null ? PgZones.ToUtc(local, call.Zone) : local - offset.Value);
         });
-        all.Add("to_date(text, text) date", (string text, string pattern) => PgTimes.DateOf(PgTimePattern.Parse(text, pattern).Local));
+        all.Add(
+            "to_date(text, text) date",
+            (string text, string pattern) => PgTimes.DateOf(PgTimePattern.Parse(text, pattern).Local));
     }
 
     private static void AddConstructors(PgFunctions all)
@@ -78,11 +97,17 @@ internal static class PgTimeFunctions
         all.Define("make_date(int4, int4, int4) date", (_, values) => MakeDate(values));
         all.Define("make_time(int4, int4, float8) time", (_, values) => PgTimes.BoxTime(MakeTime(values)));
         const string Parts = "int4, int4, int4, int4, int4, float8";
-        all.Define($"make_timestamp({Parts}) timestamp", (_, values) => PgTimes.BoxTimestamp(MakeLocalTimestamp(values)));
-        all.Define($"make_timestamptz({Parts}) timestamptz", (call, values) => PgTimes.BoxTimestamp(PgZones.ToUtc(MakeLocalTimestamp(values), call.Zone)));
+        all.Define(
+            $"make_timestamp({Parts}) timestamp", (_, values) => PgTimes.BoxTimestamp(MakeLocalTimestamp(values)));
+        all.Define(
+            $"make_timestamptz({Parts}) timestamptz",
+            (call, values) => PgTimes.BoxTimestamp(PgZones.ToUtc(MakeLocalTimestamp(values), call.Zone)));
         all.Define(
             $"make_timestamptz({Parts}, text) timestamptz",
-            (call, values) => PgText.Parse($"{PgTimeTexts.FormatTimestamp(MakeLocalTimestamp(values), null)} {values[6]}", PgTypes.TimestampTz, call.Context));
+            (call, values) => PgText.Parse(
+                $"{PgTimeTexts.FormatTimestamp(MakeLocalTimestamp(values), null)} {values[6]}",
+                PgTypes.TimestampTz,
+                call.Context));
         all.Define($"make_interval(int4, {Parts}) interval", (_, values) => MakeInterval(values));
     }
 
@@ -163,7 +188,9 @@ internal static class PgTimeFunctions
     {
         if (stride.Months != 0)
         {
-            throw SqlError.Of(SqlError.FeatureNotSupported, "date_bin needs a stride of fixed length; for months and years use date_trunc");
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported,
+                "date_bin needs a stride of fixed length; for months and years use date_trunc");
         }
 
         if (stride.Span <= 0)

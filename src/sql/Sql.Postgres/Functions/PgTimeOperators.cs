@@ -22,14 +22,23 @@ internal static class PgTimeOperators
         DefineIntervalShift("timestamptz", "timestamptz", (call, time, span) => PgTimes.Add(time, span, call.Zone));
         DefineIntervalShift("timestamp", "timestamp", (_, time, span) => PgTimes.Add(time, span, null));
         DefineIntervalShift("date", "timestamp", (_, date, span) => PgTimes.Add(GetStartOfDay(date), span, null));
-        DefineIntervalShift("time", "time", (_, time, span) => PgTimes.BoxTime(PgTimes.TimeOf(PgTimes.MicrosOf(time) + (span.Micros % PgTimes.Day))));
+        DefineIntervalShift(
+            "time",
+            "time",
+            (_, time, span) => PgTimes.BoxTime(PgTimes.TimeOf(PgTimes.MicrosOf(time) + (span.Micros % PgTimes.Day))));
         DefineAddition("date", "int4", "date", (_, date, days) => AddDays((int)date, (int)days));
-        DefineAddition("date", "time", "timestamp", (_, date, time) => PgTimes.Add(GetStartOfDay(date), new Interval(0, 0, PgTimes.MicrosOf(time)), null));
+        DefineAddition(
+            "date",
+            "time",
+            "timestamp",
+            (_, date, time) => PgTimes.Add(GetStartOfDay(date), new Interval(0, 0, PgTimes.MicrosOf(time)), null));
         all.Add("-(date, int4) date", (int date, int days) => AddDays(date, -(long)days));
         all.Add("-(date, date) int4", (int later, int earlier) => SubtractDates(later, earlier));
         all.Add<object, object>("-(timestamptz, timestamptz) interval", SubtractTimestamps);
         all.Add<object, object>("-(timestamp, timestamp) interval", SubtractTimestamps);
-        all.Add("-(time, time) interval", (object later, object earlier) => new Interval(0, 0, PgTimes.MicrosOf(later) - PgTimes.MicrosOf(earlier)));
+        all.Add(
+            "-(time, time) interval",
+            (object later, object earlier) => new Interval(0, 0, PgTimes.MicrosOf(later) - PgTimes.MicrosOf(earlier)));
         all.Add("+(interval, interval) interval", (Interval left, Interval right) => left + right);
         all.Add("-(interval, interval) interval", (Interval left, Interval right) => left - right);
         all.Add("-(interval) interval", (Interval span) => -span);
@@ -45,7 +54,8 @@ internal static class PgTimeOperators
 
     private static object GetStartOfDay(object date) => PgTimes.BoxTimestamp(PgTimes.MicrosOfDate((int)date));
 
-    private static int AddDays(int date, long days) => PgTimes.IsInfiniteDate(date) ? date : PgTimes.CheckDateRange(date + days);
+    private static int AddDays(int date, long days) =>
+        PgTimes.IsInfiniteDate(date) ? date : PgTimes.CheckDateRange(date + days);
 
     private static int SubtractDates(int later, int earlier)
     {
@@ -69,7 +79,9 @@ internal static class PgTimeOperators
         return JustifyInterval(new Interval(0, 0, checked(to - from)), hasMonths: false);
     }
 
-    /// <summary>Carries each 24 hours into a day and, with <paramref name="hasMonths"/>, each 30 days into a month.</summary>
+    /// <summary>
+    /// Carries each 24 hours into a day and, with <paramref name="hasMonths"/>, each 30 days into a month.
+    /// </summary>
     private static Interval JustifyInterval(Interval span, bool hasMonths)
     {
         var (days, micros) = Int128.DivRem(span.Span, PgTimes.Day);

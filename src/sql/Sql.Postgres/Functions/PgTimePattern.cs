@@ -4,7 +4,10 @@ using Milena.Sql.Functions;
 
 namespace Milena.Sql.Postgres.Functions;
 
-/// <summary>The patterns of <c>to_char</c>, <c>to_date</c> and <c>to_timestamp</c>, such as <c>YYYY-MM-DD HH24:MI</c>, with English names.</summary>
+/// <summary>
+/// The patterns of <c>to_char</c>, <c>to_date</c> and <c>to_timestamp</c>, such as <c>YYYY-MM-DD HH24:MI</c>, with
+/// English names.
+/// </summary>
 internal static partial class PgTimePattern
 {
     private const long JulianDayOfUnixEpoch = 2_440_588;
@@ -15,7 +18,8 @@ internal static partial class PgTimePattern
     /// <summary>The length of "September" and "Wednesday".</summary>
     private const int LongestNameLength = 9;
 
-    private static readonly Cache<Part[]> ParsedPatterns = new(pattern => [.. Parts().Matches(pattern).Select(CreatePart)]);
+    private static readonly Cache<Part[]> ParsedPatterns =
+        new(pattern => [.. Parts().Matches(pattern).Select(CreatePart)]);
 
     /// <param name="zone">Null for a timestamp without time zone.</param>
     /// <returns>Null for an infinite time or an empty pattern.</returns>
@@ -65,7 +69,9 @@ internal static partial class PgTimePattern
         int GetField(string key, int otherwise = 0) => fields.GetValueOrDefault(key, otherwise);
         if (GetField("HH12", 1) is < 1 or > 12)
         {
-            throw SqlError.Of(SqlError.InvalidDatetimeFormat, $"HH12 reads the hours 1 to 12, and not \"{GetField("HH12")}\"; HH24 reads all hours");
+            throw SqlError.Of(
+                SqlError.InvalidDatetimeFormat,
+                $"HH12 reads the hours 1 to 12, and not \"{GetField("HH12")}\"; HH24 reads all hours");
         }
 
         var hour = GetField("HH24");
@@ -89,7 +95,8 @@ internal static partial class PgTimePattern
             days += GetField("DDD", 1) - 1;
         }
 
-        var local = (days * PgTimes.Day) + (hour * PgTimes.Hour) + (minute * PgTimes.Minute) + (second * PgTimes.Second) + micros;
+        var local = (days * PgTimes.Day) + (hour * PgTimes.Hour) + (minute * PgTimes.Minute)
+            + (second * PgTimes.Second) + micros;
         if (!fields.TryGetValue("sign", out var offsetSign))
         {
             return (local, null);
@@ -103,7 +110,11 @@ internal static partial class PgTimePattern
         var key = match.Groups["key"];
         if (key.Success)
         {
-            return new Part(key.Value.ToUpperInvariant(), key.Value, IsFilled: !match.Groups["fm"].Success, Suffix: match.Groups["th"].Value);
+            return new Part(
+                key.Value.ToUpperInvariant(),
+                key.Value,
+                IsFilled: !match.Groups["fm"].Success,
+                Suffix: match.Groups["th"].Value);
         }
 
         var literal = match.Value is ['\\', '"'] ? "\"" : match.Value.Trim('"');
@@ -146,7 +157,8 @@ internal static partial class PgTimePattern
 
     /// <summary>Reads one field.</summary>
     /// <param name="isFixedWidth">
-    /// Whether another field follows without a separator, so that this one has no more digits than its name has letters.
+    /// Whether another field follows without a separator, so that this one has no more digits than its name has
+    /// letters.
     /// </param>
     /// <returns>How many characters were read.</returns>
     private static int ReadField(string key, string text, int at, bool isFixedWidth, Dictionary<string, int> fields)
@@ -163,7 +175,8 @@ internal static partial class PgTimePattern
             "DDD" or "MS" => 3,
             "US" => 6,
             "YY" or "MM" or "DD" or "HH24" or "HH12" or "HH" or "MI" or "SS" or "TZH" or "TZM" => 2,
-            _ => throw SqlError.Of(SqlError.FeatureNotSupported, $"the pattern \"{key}\" can be written by to_char, but not read"),
+            _ => throw SqlError.Of(
+                SqlError.FeatureNotSupported, $"the pattern \"{key}\" can be written by to_char, but not read"),
         };
         var maxDigits = isFixedWidth ? width : MaxFieldDigits;
         var digits = string.Concat(text.Skip(at + signLength).Take(maxDigits).TakeWhile(char.IsAsciiDigit));
@@ -200,7 +213,8 @@ internal static partial class PgTimePattern
             names = Array.ConvertAll(names, name => name[..3]);
         }
 
-        var index = Array.FindIndex(names, name => text.AsSpan(at).StartsWith(name, StringComparison.OrdinalIgnoreCase));
+        var index = Array.FindIndex(
+            names, name => text.AsSpan(at).StartsWith(name, StringComparison.OrdinalIgnoreCase));
         if (index < 0)
         {
             throw CreateInvalidValueError(key, text, at);
@@ -221,7 +235,8 @@ internal static partial class PgTimePattern
             return null;
         }
 
-        var texts = Array.ConvertAll(ParsedPatterns.Get(pattern), part => part.Key.Length == 0 ? part.Text : formatField(part));
+        var texts = Array.ConvertAll(
+            ParsedPatterns.Get(pattern), part => part.Key.Length == 0 ? part.Text : formatField(part));
         return PgTextFunctions.Join("", texts);
     }
 
@@ -241,7 +256,8 @@ internal static partial class PgTimePattern
         ['F', 'F', var digit] => FormatFraction(time, digits: digit - '0'),
         "AM" or "PM" => part.ApplyCase(IsBeforeNoon(time) ? "AM" : "PM"),
         "A.M." or "P.M." => part.ApplyCase(IsBeforeNoon(time) ? "A.M." : "P.M."),
-        _ => throw SqlError.Of(SqlError.InvalidDatetimeFormat, $"the field \"{part.Text}\" is not supported for this value"),
+        _ => throw SqlError.Of(
+            SqlError.InvalidDatetimeFormat, $"the field \"{part.Text}\" is not supported for this value"),
     };
 
     private static long GetHourOfHalfDay(long time)

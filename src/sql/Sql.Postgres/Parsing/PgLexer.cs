@@ -43,7 +43,8 @@ internal sealed class PgLexer(string text)
         while (token.Kind != TokenKind.End);
     }
 
-    public static bool IsOperator(Token token) => token.Kind == TokenKind.Symbol && OperatorCharacters.Contains(token.Text[0], StringComparison.Ordinal);
+    public static bool IsOperator(Token token) =>
+        token.Kind == TokenKind.Symbol && OperatorCharacters.Contains(token.Text[0], StringComparison.Ordinal);
 
     private static bool IsWordStart(char first) => char.IsAsciiLetter(first) || first is '_' or > '\x7F';
 
@@ -289,7 +290,9 @@ internal sealed class PgLexer(string text)
     private int ReadHexDigits(int digits)
     {
         _position += digits;
-        if (_position > text.Length || !int.TryParse(text.AsSpan(_position - digits, digits), NumberStyles.AllowHexSpecifier, null, out var number))
+        if (_position > text.Length
+            || !int.TryParse(
+                text.AsSpan(_position - digits, digits), NumberStyles.AllowHexSpecifier, null, out var number))
         {
             throw SqlError.Of(SqlError.InvalidEscapeSequence, "invalid Unicode escape");
         }
@@ -341,7 +344,8 @@ internal sealed class PgLexer(string text)
 
         if (IsWordStart(Peek()))
         {
-            throw CreateSyntaxError($"trailing junk after numeric literal at or near \"{text[start..(_position + 1)]}\"");
+            throw CreateSyntaxError(
+                $"trailing junk after numeric literal at or near \"{text[start..(_position + 1)]}\"");
         }
 
         var kind = _position == integerEnd ? TokenKind.Integer : TokenKind.Decimal;
@@ -384,13 +388,18 @@ internal sealed class PgLexer(string text)
             return text[start.._position];
         }
 
-        while (_position - start < MaxOperatorLength && OperatorCharacters.Contains(Peek(), StringComparison.Ordinal) && !IsAtComment())
+        while (_position - start < MaxOperatorLength
+            && OperatorCharacters.Contains(Peek(), StringComparison.Ordinal)
+            && !IsAtComment())
         {
             _position++;
         }
 
-        // An operator of the SQL standard's signs does not end with + or -, so that a<-1 compares with a negative number.
-        while (_position - start > 1 && text[_position - 1] is '+' or '-' && !text.AsSpan(start, _position - start).ContainsAny("~!@#%^&|`?"))
+        // An operator of the SQL standard's signs does not end with + or -, so that a<-1 compares with a negative
+        // number.
+        while (_position - start > 1
+            && text[_position - 1] is '+' or '-'
+            && !text.AsSpan(start, _position - start).ContainsAny("~!@#%^&|`?"))
         {
             _position--;
         }
@@ -403,5 +412,6 @@ internal sealed class PgLexer(string text)
         };
     }
 
-    private SqlException CreateSyntaxError(string message) => new(message) { State = SqlError.SyntaxError, Position = Math.Min(_position, text.Length) + 1 };
+    private SqlException CreateSyntaxError(string message) =>
+        new(message) { State = SqlError.SyntaxError, Position = Math.Min(_position, text.Length) + 1 };
 }

@@ -2,7 +2,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Postgres.Parsing;
 
-/// <summary>Calls of functions, with the keywords that the SQL standard puts between some arguments, and with windows.</summary>
+/// <summary>
+/// Calls of functions, with the keywords that the SQL standard puts between some arguments, and with windows.
+/// </summary>
 internal partial class PgParser
 {
     private static readonly string[] IntervalParts = ["years", "months", "weeks", "days", "hours", "mins", "secs"];
@@ -63,7 +65,11 @@ internal partial class PgParser
             throw CreateUnsupportedError($"a named argument of {name.ToLowerInvariant()}");
         }
 
-        return new Call(name, arguments) { IsDistinct = isDistinct, OrderBy = TryTake("ORDER", "BY") ? ReadSeparated(ParseOrdering) : [] };
+        return new Call(name, arguments)
+        {
+            IsDistinct = isDistinct,
+            OrderBy = TryTake("ORDER", "BY") ? ReadSeparated(ParseOrdering) : [],
+        };
     }
 
     private Call ParseExtractArguments()
@@ -160,8 +166,13 @@ internal partial class PgParser
         return arguments;
     }
 
-    /// <summary>Reads the WINDOW clause of the SELECT that has just begun, because the calls that name its windows come before it.</summary>
-    /// <returns>The indexes of the clause's first token and of the token after it; -1 if there is no such clause.</returns>
+    /// <summary>
+    /// Reads the WINDOW clause of the SELECT that has just begun, because the calls that name its windows come before
+    /// it.
+    /// </summary>
+    /// <returns>
+    /// The indexes of the clause's first token and of the token after it; -1 if there is no such clause.
+    /// </returns>
     private (int Start, int End) ParseWindowClauseAhead()
     {
         var resumeAt = At;
@@ -195,7 +206,8 @@ internal partial class PgParser
     }
 
     private Over GetNamedWindow(string name) =>
-        _windows.GetValueOrDefault(name) ?? throw CreateError(SqlError.UndefinedObject, $"window \"{name}\" does not exist");
+        _windows.GetValueOrDefault(name)
+        ?? throw CreateError(SqlError.UndefinedObject, $"window \"{name}\" does not exist");
 
     private Over ParseWindow()
     {
@@ -255,7 +267,9 @@ internal partial class PgParser
             throw CreateUnsupportedError("EXCLUDE");
         }
 
-        if (start.Kind == BoundKind.UnboundedFollowing || end.Kind == BoundKind.UnboundedPreceding || start.Kind > end.Kind)
+        if (start.Kind == BoundKind.UnboundedFollowing
+            || end.Kind == BoundKind.UnboundedPreceding
+            || start.Kind > end.Kind)
         {
             throw CreateError(SqlError.WindowingError, "the frame of a window ends before it starts");
         }

@@ -6,7 +6,10 @@ namespace Milena.Sql.Postgres.Parsing;
 /// <summary>Operators and values.</summary>
 internal partial class PgParser
 {
-    /// <summary>A chain of operators becomes a nested tree that is evaluated recursively, so longer chains would overflow the stack.</summary>
+    /// <summary>
+    /// A chain of operators becomes a nested tree that is evaluated recursively, so longer chains would overflow the
+    /// stack.
+    /// </summary>
     private const int MaxOperators = 2000;
 
     private static readonly string[] IntervalFields = ["YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND"];
@@ -34,7 +37,8 @@ internal partial class PgParser
 
     protected Expression ParseExpression() => ParseTighterThan(Binding.None);
 
-    private static Expression NegateIf(bool isNegated, Expression expression) => isNegated ? new Unary("NOT", expression) : expression;
+    private static Expression NegateIf(bool isNegated, Expression expression) =>
+        isNegated ? new Unary("NOT", expression) : expression;
 
     /// <summary>Reads an expression whose operators bind more tightly than <paramref name="outerBinding"/>.</summary>
     private Expression ParseTighterThan(Binding outerBinding) => ReadNested(() =>
@@ -67,7 +71,8 @@ internal partial class PgParser
     {
         if (_operatorCount >= MaxOperators)
         {
-            throw Wrong($"more than {MaxOperators} operators are in one expression; IN compares a value with many others");
+            throw Wrong(
+                $"more than {MaxOperators} operators are in one expression; IN compares a value with many others");
         }
 
         _operatorCount++;
@@ -82,7 +87,8 @@ internal partial class PgParser
         "=" or "<>" or "<" or "<=" or ">" or ">=" => Binding.Comparison,
         "BETWEEN" or "IN" or "LIKE" or "ILIKE" => Binding.Like,
         "SIMILAR" when Peek().Is("TO") => Binding.Like,
-        "NOT" when Peek() is { Kind: TokenKind.Word, Text: "BETWEEN" or "IN" or "LIKE" or "ILIKE" or "SIMILAR" } => Binding.Like,
+        "NOT" when Peek() is { Kind: TokenKind.Word, Text: "BETWEEN" or "IN" or "LIKE" or "ILIKE" or "SIMILAR" } =>
+            Binding.Like,
         "+" or "-" => Binding.Sum,
         "*" or "/" or "%" => Binding.Product,
         "^" => Binding.Power,
@@ -168,7 +174,9 @@ internal partial class PgParser
         return ParseSubquery(SubQueryKind.In, left);
     }
 
-    /// <summary>Reads a query as an array of what can be compared with <paramref name="left"/>: values, or rows.</summary>
+    /// <summary>
+    /// Reads a query as an array of what can be compared with <paramref name="left"/>: values, or rows.
+    /// </summary>
     private SubQuery ParseSubqueryAsArray(Expression left)
     {
         var query = ParseSubquery(SubQueryKind.Array, null);
@@ -180,14 +188,19 @@ internal partial class PgParser
         var items = query.Query.Branches[0].First.Items;
         if (items.Count != row.Items.Count && !items.Any(item => item.IsAll))
         {
-            throw CreateError(SqlError.SyntaxError, $"subquery has too {(items.Count > row.Items.Count ? "many" : "few")} columns");
+            throw CreateError(
+                SqlError.SyntaxError, $"subquery has too {(items.Count > row.Items.Count ? "many" : "few")} columns");
         }
 
         // Wrap the query in one that combines its columns into a row: SELECT ROW(#0, #1, …) FROM (query).
         var names = row.Items.Select((_, index) => $"#{index}").ToList();
         var rows = CreateSelectAll(new SourceReference("", "#") { Query = query.Query, ColumnAliases = names }) with
         {
-            Items = [new SelectItem(new RowOf([.. names.Select(name => new ColumnReference("#", name))]), "row", IsAll: false, null)],
+            Items =
+            [
+                new SelectItem(
+                    new RowOf([.. names.Select(name => new ColumnReference("#", name))]), "row", IsAll: false, null),
+            ],
         };
         return query with { Query = ToQueryExpression(rows), Text = $"ROWS {query.Text}" };
     }
@@ -249,7 +262,10 @@ internal partial class PgParser
 
         if (TryTake("IN"))
         {
-            return NegateIf(isNot, ParseInParentheses(() => IsQuery ? ParseInSubquery(left) : new In(left, ReadSeparated(ParseExpression))));
+            return NegateIf(
+                isNot,
+                ParseInParentheses(
+                    () => IsQuery ? ParseInSubquery(left) : new In(left, ReadSeparated(ParseExpression))));
         }
 
         var isSimilar = TryTake("SIMILAR", "TO");
@@ -371,7 +387,8 @@ internal partial class PgParser
                 var name = ReadSeparated(ParseLabel, ".")[^1];
                 if (name is not ("default" or "C" or "POSIX" or "ucs_basic" or "C.utf8"))
                 {
-                    throw CreateError(SqlError.UndefinedObject, $"collation \"{name}\" for encoding \"UTF8\" does not exist");
+                    throw CreateError(
+                        SqlError.UndefinedObject, $"collation \"{name}\" for encoding \"UTF8\" does not exist");
                 }
             }
             else

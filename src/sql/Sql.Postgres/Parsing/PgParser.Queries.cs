@@ -10,13 +10,16 @@ internal partial class PgParser
 
     private const int MaxGroupingSets = 4096;
 
-    private static readonly string[] TokensAfterQuery = ["UNION", "INTERSECT", "EXCEPT", "ORDER", "LIMIT", "OFFSET", "FETCH", ")", ";"];
+    private static readonly string[] TokensAfterQuery =
+        ["UNION", "INTERSECT", "EXCEPT", "ORDER", "LIMIT", "OFFSET", "FETCH", ")", ";"];
 
     private List<SourceReference> _relations = [];
     private int[]? _closingParentheses;
     private int _sourceCount;
 
-    /// <summary>Whether a query comes next, and not an expression or a join that begins with a query in parentheses.</summary>
+    /// <summary>
+    /// Whether a query comes next, and not an expression or a join that begins with a query in parentheses.
+    /// </summary>
     protected bool IsQuery
     {
         get
@@ -54,7 +57,8 @@ internal partial class PgParser
             return new Select(first) { Expression = query, Relations = _relations, Text = GetTextFrom(start) };
         }
 
-        if (query is not { With: [], Branches: [{ Select: { IsDistinct: false, DistinctOn: [] } }], OrderBy: [] } || HasLimits(query))
+        if (query is not { With: [], Branches: [{ Select: { IsDistinct: false, DistinctOn: [] } }], OrderBy: [] }
+            || HasLimits(query))
         {
             throw CreateUnsupportedError("EMIT with WITH, DISTINCT, UNION, ORDER BY or OFFSET, or behind LIMIT,");
         }
@@ -73,14 +77,18 @@ internal partial class PgParser
         };
     }
 
-    private static bool HasLimits(QueryExpression query) => query is not { Limit: null, Offset: null, LimitValue: null, OffsetValue: null };
+    private static bool HasLimits(QueryExpression query) =>
+        query is not { Limit: null, Offset: null, LimitValue: null, OffsetValue: null };
 
     private static Query CreateSelectAll(SourceReference source) =>
         new([new SelectItem(null, null, IsAll: true, null)], source, [], null, null, [], [], null, null, null);
 
-    private static QueryExpression ToQueryExpression(Query select) => new([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
+    private static QueryExpression ToQueryExpression(Query select) =>
+        new([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
 
-    /// <summary>The index of the parenthesis that closes the one at an index; that of the end if there is none.</summary>
+    /// <summary>
+    /// The index of the parenthesis that closes the one at an index; that of the end if there is none.
+    /// </summary>
     private int FindClosingParenthesis(int opening)
     {
         if (_closingParentheses is null)
@@ -120,7 +128,8 @@ internal partial class PgParser
         }
 
         var orderBy = TryTake("ORDER", "BY") ? ReadSeparated(ParseOrdering) : [];
-        var query = ParseLimitAndOffset(new QueryExpression(with, branches, orderBy, null, null) { IsRecursive = isRecursive });
+        var query = ParseLimitAndOffset(
+            new QueryExpression(with, branches, orderBy, null, null) { IsRecursive = isRecursive });
         _windows = outerWindows;
         if (Current.Is("FOR"))
         {
@@ -141,7 +150,8 @@ internal partial class PgParser
         return ParseSetQuantifier(SetOperator.Except, SetOperator.ExceptAll);
     }
 
-    private SetOperator ParseSetQuantifier(SetOperator distinct, SetOperator all) => !TryTake("DISTINCT") && TryTake("ALL") ? all : distinct;
+    private SetOperator ParseSetQuantifier(SetOperator distinct, SetOperator all) =>
+        !TryTake("DISTINCT") && TryTake("ALL") ? all : distinct;
 
     private QueryExpression ParseLimitAndOffset(QueryExpression query)
     {
@@ -203,7 +213,8 @@ internal partial class PgParser
         var query = ParseInParentheses(ParseQueryExpression);
         if (columns.Count > 0)
         {
-            query = ToQueryExpression(CreateSelectAll(new SourceReference("", name) { Query = query, ColumnAliases = columns }));
+            query = ToQueryExpression(
+                CreateSelectAll(new SourceReference("", name) { Query = query, ColumnAliases = columns }));
         }
 
         return (name, query);
@@ -259,7 +270,8 @@ internal partial class PgParser
 
     private SourceReference ParseValuesRows()
     {
-        var rows = ReadSeparated<IReadOnlyList<Expression>>(() => ParseInParentheses(() => ReadSeparated(ParseExpression)));
+        var rows = ReadSeparated<IReadOnlyList<Expression>>(
+            () => ParseInParentheses(() => ReadSeparated(ParseExpression)));
         if (!rows.TrueForAll(row => row.Count == rows[0].Count))
         {
             throw CreateError(SqlError.SyntaxError, "the rows of VALUES differ in their number of values");
@@ -277,13 +289,17 @@ internal partial class PgParser
         // EXISTS (SELECT FROM …) needs no column.
         var hasNoItems = Current.Is("FROM") && Peek(-1).Is("SELECT");
         var isEmptyExists = hasNoItems && At > 2 && Peek(-3).Is("EXISTS");
-        var items = isEmptyExists ? [new SelectItem(new Literal(1), "?column?", IsAll: false, null)] : ReadSeparated(ParseSelectItem);
+        var items = isEmptyExists
+            ? [new SelectItem(new Literal(1), "?column?", IsAll: false, null)]
+            : ReadSeparated(ParseSelectItem);
         if (Current.Is("INTO"))
         {
             throw CreateUnsupportedError("SELECT INTO");
         }
 
-        var from = TryTake("FROM") ? ParseFromClause() : new JoinedSources(new SourceReference("", null) { IsNone = true }, []);
+        var from = TryTake("FROM")
+            ? ParseFromClause()
+            : new JoinedSources(new SourceReference("", null) { IsNone = true }, []);
         var where = TryTake("WHERE") ? ParseExpression() : null;
         var (groupBy, sets) = TryTake("GROUP", "BY") ? ParseGroupBy() : ([], null);
         var having = TryTake("HAVING") ? ParseExpression() : null;
@@ -389,7 +405,9 @@ internal partial class PgParser
     {
         if (TryTake("GROUPING", "SETS"))
         {
-            return CollectGroupingSets(ParseInParentheses(() => ReadSeparated(() => ReadNested(ParseGroupingElement))).SelectMany(sets => sets));
+            return CollectGroupingSets(
+                ParseInParentheses(() => ReadSeparated(() => ReadNested(ParseGroupingElement)))
+                    .SelectMany(sets => sets));
         }
 
         var isRollupOrCube = Current.Is("ROLLUP") || Current.Is("CUBE");
@@ -422,7 +440,8 @@ internal partial class PgParser
         return sets;
     }
 
-    private List<Expression> ParseGroupingExpressions() => ParseExpression() switch { RowOf row => [.. row.Items], var value => [value] };
+    private List<Expression> ParseGroupingExpressions() =>
+        ParseExpression() switch { RowOf row => [.. row.Items], var value => [value] };
 
     private List<List<Expression>> CollectGroupingSets(IEnumerable<List<Expression>> sets)
     {
@@ -443,7 +462,8 @@ internal partial class PgParser
         {
             // A comma binds less tightly than JOIN. That matters only for RIGHT, FULL, NATURAL and USING joins.
             var next = ParseJoins();
-            var needsNesting = next.Joins.Any(join => join.Kind is "RIGHT" or "OUTER" || join.IsNatural || join.Using.Count > 0);
+            var needsNesting = next.Joins.Any(
+                join => join.Kind is "RIGHT" or "OUTER" || join.IsNatural || join.Using.Count > 0);
             if (needsNesting)
             {
                 joins.Add(CreateJoin("CROSS", new SourceReference("", null) { Joined = next }) with { IsComma = true });
@@ -458,7 +478,8 @@ internal partial class PgParser
         return first with { Joins = joins };
     }
 
-    private static JoinClause CreateJoin(string kind, SourceReference source) => new(kind, source, null, null, null, new Literal(true));
+    private static JoinClause CreateJoin(string kind, SourceReference source) =>
+        new(kind, source, null, null, null, new Literal(true));
 
     private JoinedSources ParseJoins()
     {
@@ -550,7 +571,11 @@ internal partial class PgParser
         {
             var call = ParsePrimary() as Call ?? throw Wrong();
             source = WindowTables.Find(call, _relations)
-                ?? new SourceReference(call.Name.ToLowerInvariant(), null) { Function = call, WithOrdinality = TryTake("WITH", "ORDINALITY") };
+                ?? new SourceReference(call.Name.ToLowerInvariant(), null)
+                {
+                    Function = call,
+                    WithOrdinality = TryTake("WITH", "ORDINALITY"),
+                };
         }
         else
         {
@@ -560,7 +585,11 @@ internal partial class PgParser
 
         if (TryTake("AS") || IsAlias)
         {
-            source = source with { Alias = ParseName(), ColumnAliases = Current.Is("(") ? ParseInParentheses(() => ReadSeparated(ParseName)) : [] };
+            source = source with
+            {
+                Alias = ParseName(),
+                ColumnAliases = Current.Is("(") ? ParseInParentheses(() => ReadSeparated(ParseName)) : [],
+            };
         }
 
         if (Current.Is("TABLESAMPLE"))
@@ -586,7 +615,9 @@ internal partial class PgParser
         return new SourceReference("", null) { Query = query };
     }
 
-    /// <summary>Reads a name with its schema. A database before the schema is ignored, because there is only one.</summary>
+    /// <summary>
+    /// Reads a name with its schema. A database before the schema is ignored, because there is only one.
+    /// </summary>
     private SourceReference ParseNamedSource()
     {
         var source = new SourceReference(ParseName(), null);

@@ -66,7 +66,8 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         return type;
     }
 
-    protected bool IsName => Current.Kind == TokenKind.QuotedName || (Current.Kind == TokenKind.Word && PgNames.IsColumnName(Current.Text));
+    protected bool IsName =>
+        Current.Kind == TokenKind.QuotedName || (Current.Kind == TokenKind.Word && PgNames.IsColumnName(Current.Text));
 
     /// <summary>PostgreSQL's syntax errors name only the token, so <paramref name="problem"/> is left out.</summary>
     protected override SqlException Wrong(string problem)
@@ -85,9 +86,11 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         return CreateError(SqlError.SyntaxError, $"syntax error at or near \"{Text[Current.Start..Current.End]}\"");
     }
 
-    protected SqlException CreateError(string state, string message) => new(message) { State = state, Position = Current.Start + 1 };
+    protected SqlException CreateError(string state, string message) =>
+        new(message) { State = state, Position = Current.Start + 1 };
 
-    protected SqlException CreateUnsupportedError(string what) => CreateError(SqlError.FeatureNotSupported, $"{what} is not supported");
+    protected SqlException CreateUnsupportedError(string what) =>
+        CreateError(SqlError.FeatureNotSupported, $"{what} is not supported");
 
     protected void ExpectEnd()
     {
@@ -132,7 +135,8 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
 
     private int ParseInteger()
     {
-        if (Current.Kind != TokenKind.Integer || !int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var number))
+        if (Current.Kind != TokenKind.Integer
+            || !int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var number))
         {
             throw Wrong();
         }
@@ -188,7 +192,11 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         }
 
         var type = PgTypes.Find(name)
-            ?? throw new SqlException($"type \"{name}\" does not exist") { State = SqlError.UndefinedObject, Position = start + 1 };
+            ?? throw new SqlException($"type \"{name}\" does not exist")
+            {
+                State = SqlError.UndefinedObject,
+                Position = start + 1,
+            };
         return ApplyTypeModifiers(type, name, sizes);
     }
 
@@ -223,7 +231,8 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
             [>= 1 and <= DoubleMantissaBits] when name == "float" => (type, null),
             [>= 1 and <= MaxCharacterLength] when hasLength => (type, sizes[0]),
             [var digits] when hasFractionalSeconds => (type, Math.Min(digits, MaxFractionDigits)),
-            _ => throw CreateError(SqlError.InvalidParameterValue, $"invalid type modifier for type {PgTypes.Display(type)}"),
+            _ => throw CreateError(
+                SqlError.InvalidParameterValue, $"invalid type modifier for type {PgTypes.Display(type)}"),
         };
     }
 }

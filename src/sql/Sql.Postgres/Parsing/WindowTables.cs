@@ -3,7 +3,10 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.Parsing;
 
-/// <summary><c>tumble(source, time, size)</c> and <c>hop(source, time, slide, size)</c> in FROM, as the subqueries that they stand for.</summary>
+/// <summary>
+/// <c>tumble(source, time, size)</c> and <c>hop(source, time, slide, size)</c> in FROM, as the subqueries that they
+/// stand for.
+/// </summary>
 internal static class WindowTables
 {
     private const string StartColumn = "window_start";
@@ -15,7 +18,9 @@ internal static class WindowTables
     {
         if (call is { Name: "SESSION", Arguments: [ColumnReference, ColumnReference, _] })
         {
-            throw SqlError.Of(SqlError.FeatureNotSupported, "session windows are not supported in FROM; use WINDOW SESSION in CREATE TABLE … AS");
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported,
+                "session windows are not supported in FROM; use WINDOW SESSION in CREATE TABLE … AS");
         }
 
         if (call.Name is not ("TUMBLE" or "HOP"))
@@ -25,7 +30,8 @@ internal static class WindowTables
 
         var isHop = call.Name == "HOP";
         var argumentCount = isHop ? 4 : 3;
-        if (call.Arguments is not [ColumnReference name, ColumnReference time, ..] || call.Arguments.Count != argumentCount)
+        if (call.Arguments is not [ColumnReference name, ColumnReference time, ..]
+            || call.Arguments.Count != argumentCount)
         {
             var usage = isHop ? "hop(source, time_column, slide, size)" : "tumble(source, time_column, size)";
             throw SqlError.Of(SqlError.UndefinedFunction, $"write {usage}, with intervals such as '1 minute'");
@@ -58,6 +64,9 @@ internal static class WindowTables
             Items = [.. QueryPlanner.Everything.Items, new SelectItem(value, column, IsAll: false, null)],
             From = source,
         };
-        return new SourceReference("", source.Known) { Query = new([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null) };
+        return new SourceReference("", source.Known)
+        {
+            Query = new([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null),
+        };
     }
 }

@@ -7,11 +7,15 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.PullQueries;
 
-/// <summary>Rows that come from no topic: those of VALUES, of functions that return sets, and the one row of a SELECT without FROM.</summary>
+/// <summary>
+/// Rows that come from no topic: those of VALUES, of functions that return sets, and the one row of a SELECT without
+/// FROM.
+/// </summary>
 internal static class ComputedRows
 {
     /// <param name="resolve">Resolves subqueries and references to other sources.</param>
-    public static Relation CreateRelation(SourceReference reference, Func<Expression, Expression> resolve, PgCompiler compiler, Run run)
+    public static Relation CreateRelation(
+        SourceReference reference, Func<Expression, Expression> resolve, PgCompiler compiler, Run run)
     {
         if (reference.Function is { } call)
         {
@@ -27,9 +31,15 @@ internal static class ComputedRows
         return Relation.Of([], () => new object?[][] { [] }.ToAsyncEnumerable());
     }
 
-    /// <summary>Evaluates the functions that return sets in a select list. Each adds a column, and a row is repeated for the longest set.</summary>
-    /// <param name="values">The expressions of the select list. Each such call in them is replaced by its column.</param>
-    public static Relation Expand(Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
+    /// <summary>
+    /// Evaluates the functions that return sets in a select list. Each adds a column, and a row is repeated for the
+    /// longest set.
+    /// </summary>
+    /// <param name="values">
+    /// The expressions of the select list. Each such call in them is replaced by its column.
+    /// </param>
+    public static Relation Expand(
+        Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
     {
         var calls = new List<Call>();
         Names.ExtractCalls(values, rows.Scope, call => PgFunctions.All.IsTable(call.Name), calls, "$T");
@@ -46,10 +56,12 @@ internal static class ComputedRows
 
     private static Relation CreateFromValues(List<List<Compiled>> rows, PgCompiler compiler)
     {
-        var columns = rows[0].Select((_, index) => compiler.Unify([.. rows.Select(row => row[index])], "VALUES")).ToArray();
+        var columns = rows[0].Select((_, index) => compiler.Unify([.. rows.Select(row => row[index])], "VALUES"))
+            .ToArray();
         return Relation.Of(
             [.. columns.Select((column, index) => new ScopeColumn(null, $"column{index + 1}", column.Type))],
-            () => rows.Select((_, row) => Array.ConvertAll(columns, column => column.Values[row].Evaluate([]))).ToAsyncEnumerable());
+            () => rows.Select((_, row) => Array.ConvertAll(columns, column => column.Values[row].Evaluate([])))
+                .ToAsyncEnumerable());
     }
 
     /// <summary>The fields of a struct become columns. A function that returns no set gives one row.</summary>
@@ -99,7 +111,10 @@ internal static class ComputedRows
     {
         if (call is { Name: "UNNEST", Arguments.Count: > 1 })
         {
-            return [.. call.Arguments.Select(array => compiler.CompileTableFunction(call with { Arguments = [array] }))];
+            return
+            [
+                .. call.Arguments.Select(array => compiler.CompileTableFunction(call with { Arguments = [array] })),
+            ];
         }
 
         if (PgFunctions.All.IsTable(call.Name))
@@ -121,7 +136,9 @@ internal static class ComputedRows
         return (object?[]?)item ?? new object?[fields.Fields.Count];
     }
 
-    /// <summary>The first items of all sets, then the second ones, and so on. A set that has ended gives nulls.</summary>
+    /// <summary>
+    /// The first items of all sets, then the second ones, and so on. A set that has ended gives nulls.
+    /// </summary>
     private static IEnumerable<object?[]> ZipSets(List<Compiled> sets, object?[] row, Run run)
     {
         var readers = sets.ConvertAll(set => ((IEnumerable<object?>?)set.Evaluate(row) ?? []).GetEnumerator());

@@ -3,7 +3,9 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.PullQueries;
 
-/// <summary>The sum or average of floating-point numbers. Its last digits depend on the order of the additions.</summary>
+/// <summary>
+/// The sum or average of floating-point numbers. Its last digits depend on the order of the additions.
+/// </summary>
 /// <param name="isSingle">Whether each addition is rounded to a <c>real</c>.</param>
 internal sealed class FloatSum(bool isSingle, bool isAverage) : Accumulator
 {

@@ -2,8 +2,13 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.PullQueries;
 
-/// <summary>The sums from which variances and regressions of doubles follow. The arguments are y, and for pairs also x.</summary>
-/// <remarks>Deviations from the running mean are added up (Youngs and Cramer), because sums of squares lose the digits that matter.</remarks>
+/// <summary>
+/// The sums from which variances and regressions of doubles follow. The arguments are y, and for pairs also x.
+/// </summary>
+/// <remarks>
+/// Deviations from the running mean are added up (Youngs and Cramer), because sums of squares lose the digits that
+/// matter.
+/// </remarks>
 /// <param name="finish">Is called only if there is a row without nulls.</param>
 internal sealed class Moments(Func<Moments, double?> finish) : Accumulator
 {

@@ -4,13 +4,15 @@ namespace Milena.Sql.Postgres.PullQueries;
 
 /// <summary>Computes an aggregate function for the successive frames of one partition.</summary>
 /// <remarks>
-/// A frame has a front, with a state for each of its suffixes, and a back, with one state that takes new rows. When the frame's start leaves the
-/// front, the whole frame becomes the new front. So each row is added at most twice, and no function needs an inverse.
-/// A function that is not associative has no front. As in PostgreSQL, it starts again whenever the start moves.
+/// A frame has a front, with a state for each of its suffixes, and a back, with one state that takes new rows. When the
+/// frame's start leaves the front, the whole frame becomes the new front. So each row is added at most twice, and no
+/// function needs an inverse. A function that is not associative has no front. As in PostgreSQL, it starts again
+/// whenever the start moves.
 /// </remarks>
 /// <param name="stateMemory">Counts the states.</param>
 /// <param name="argumentMemory">Counts the cached arguments.</param>
-internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows, Run.Holding stateMemory, Run.Holding argumentMemory, Run run)
+internal sealed class MovingAggregate(
+    Aggregation function, List<object?[]> rows, Run.Holding stateMemory, Run.Holding argumentMemory, Run run)
 {
     private static readonly object?[] FilteredOut = new object?[1];
 

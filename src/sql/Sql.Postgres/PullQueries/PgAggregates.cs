@@ -8,7 +8,9 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.PullQueries;
 
-/// <summary>PostgreSQL's aggregate functions, with its result types. All but <c>count</c> give null for no rows.</summary>
+/// <summary>
+/// PostgreSQL's aggregate functions, with its result types. All but <c>count</c> give null for no rows.
+/// </summary>
 internal sealed class PgAggregates
 {
     /// <summary>Each gives null for arguments that it does not accept.</summary>
@@ -80,15 +82,20 @@ internal sealed class PgAggregates
 
         if (isOrderedSet && !call.IsWithinGroup)
         {
-            throw SqlError.Of(SqlError.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on sorted values; add WITHIN GROUP (ORDER BY …)");
+            throw SqlError.Of(
+                SqlError.WrongObjectType,
+                $"{call.Name.ToLowerInvariant()} works on sorted values; add WITHIN GROUP (ORDER BY …)");
         }
 
         var bound = new PgAggregates(call, compiler, context);
-        return Factories[call.Name](bound) ?? throw PgCompiler.CreateUndefinedFunctionError(call.Name, bound._arguments);
+        return Factories[call.Name](bound)
+            ?? throw PgCompiler.CreateUndefinedFunctionError(call.Name, bound._arguments);
     }
 
     public static SqlException CreateNotOrderedSetError(Call call) =>
-        SqlError.Of(SqlError.WrongObjectType, $"{call.Name.ToLowerInvariant()} takes no WITHIN GROUP; an ORDER BY goes inside its parentheses");
+        SqlError.Of(
+            SqlError.WrongObjectType,
+            $"{call.Name.ToLowerInvariant()} takes no WITHIN GROUP; an ORDER BY goes inside its parentheses");
 
     /// <exception cref="SqlException">The sum does not fit.</exception>
     public static long NarrowToBigint(Int128 sum)
@@ -129,10 +136,12 @@ internal sealed class PgAggregates
         return sums.Yy == 0 ? 1 : sums.Xy * sums.Xy / (sums.Xx * sums.Yy);
     }
 
-    private static Aggregation CreateCollectingAggregate(SqlType result, Compiled[] arguments, Func<IReadOnlyCollection<object?[]>, object?> finish)
+    private static Aggregation CreateCollectingAggregate(
+        SqlType result, Compiled[] arguments, Func<IReadOnlyCollection<object?[]>, object?> finish)
     {
         var growth = PgTypes.IsJson(result) ? Growth.Usual : Growth.Copy;
-        var guarded = CallGuard.GuardConversion(new ArrayType(result), rows => finish((IReadOnlyCollection<object?[]>)rows), growth);
+        var guarded = CallGuard.GuardConversion(
+            new ArrayType(result), rows => finish((IReadOnlyCollection<object?[]>)rows), growth);
         Func<IReadOnlyCollection<object?[]>, object?> unlessEmpty = rows => rows.Count == 0 ? null : guarded(rows);
         return new Aggregation(result, arguments, () => new ListAccumulator(isDistinct: false, unlessEmpty));
     }
@@ -157,12 +166,15 @@ internal sealed class PgAggregates
         return CreateCollectingAggregate(new ArrayType(type), _arguments, rows => rows.Select(row => row[0]).ToList());
     }
 
-    private Aggregation? CreateFold(SqlType? result, Func<object, object, object> combine, Func<object, long, object?>? finish = null) =>
+    private Aggregation? CreateFold(
+        SqlType? result, Func<object, object, object> combine, Func<object, long, object?>? finish = null) =>
         result is null ? null : new Aggregation(result, _arguments, () => new FoldAccumulator(combine, finish));
 
-    private Aggregation CreateIntegerSum(SqlType result, Func<Int128, long, object?> finish) => new(result, _arguments, () => new IntegerSum(finish));
+    private Aggregation CreateIntegerSum(SqlType result, Func<Int128, long, object?> finish) =>
+        new(result, _arguments, () => new IntegerSum(finish));
 
-    private Aggregation CreateFloatSum(SqlType result, bool isAverage) => new(result, _arguments, () => new FloatSum(result == PgTypes.Real, isAverage));
+    private Aggregation CreateFloatSum(SqlType result, bool isAverage) =>
+        new(result, _arguments, () => new FloatSum(result == PgTypes.Real, isAverage));
 
     private Aggregation? CreateSum() => SingleArgumentType switch
     {
@@ -177,11 +189,15 @@ internal sealed class PgAggregates
 
     private Aggregation? CreateAverage() => SingleArgumentType switch
     {
-        var type when IsInteger(type) => CreateIntegerSum(PgTypes.Numeric, (sum, count) => PgNumbers.Divide(ToNumeric(sum), count)),
+        var type when IsInteger(type) =>
+            CreateIntegerSum(PgTypes.Numeric, (sum, count) => PgNumbers.Divide(ToNumeric(sum), count)),
         DecimalType => CreateFold(PgTypes.Numeric, PgNumbers.Add, (sum, count) => PgNumbers.Divide(sum, count)),
         var type when IsFloat(type) => CreateFloatSum(SqlType.Double, isAverage: true),
         var type when type == PgTypes.Interval =>
-            CreateFold(type, (left, right) => (Interval)left + (Interval)right, (sum, count) => ((Interval)sum).DividedBy(count)),
+            CreateFold(
+                type,
+                (left, right) => (Interval)left + (Interval)right,
+                (sum, count) => ((Interval)sum).DividedBy(count)),
         _ => null,
     };
 
@@ -255,15 +271,18 @@ internal sealed class PgAggregates
         return text?.ToString();
     }
 
-    private Compiled[] CastArguments(SqlType type) => [.. _arguments.Select(argument => _compiler.CastTo(argument, type))];
+    private Compiled[] CastArguments(SqlType type) =>
+        [.. _arguments.Select(argument => _compiler.CastTo(argument, type))];
 
     private Compiled CompileToJson(Compiled value)
     {
-        var convert = CallGuard.GuardConversion(value.Type, item => PgJson.Serialize(item, value.Type!, _context, isBinary: false));
+        var convert = CallGuard.GuardConversion(
+            value.Type, item => PgJson.Serialize(item, value.Type!, _context, isBinary: false));
         return new Compiled(PgTypes.Json, row => value.Evaluate(row) is { } item ? convert(item) : null);
     }
 
-    private object ConvertJsonText(string text, SqlType type) => type == PgTypes.Json ? text : PgText.Parse(text, type, _context);
+    private object ConvertJsonText(string text, SqlType type) =>
+        type == PgTypes.Json ? text : PgText.Parse(text, type, _context);
 
     private Aggregation? CreateJsonAgg(SqlType type)
     {
@@ -293,7 +312,8 @@ internal sealed class PgAggregates
         {
             if (rows.Any(row => row[0] is null))
             {
-                throw SqlError.Of(SqlError.NullValueNotAllowed, "a key of the JSON object is null; filter such rows out");
+                throw SqlError.Of(
+                    SqlError.NullValueNotAllowed, "a key of the JSON object is null; filter such rows out");
             }
 
             var members = rows.Select(row => $"{row[0]} : {row[1] ?? "null"}");
@@ -341,7 +361,8 @@ internal sealed class PgAggregates
     private Aggregation CreateOrderedSetAggregate(SqlType result, Compiled value, Func<List<object>, object?> finish)
     {
         RowSorter.CheckIsSortable(value.Type ?? SqlType.String, new PgDialect(_context));
-        var order = new RowOrder([new SortColumn(0, _call.OrderBy[0].IsDescending, NullsFirst: false)], PgOrder.Compare);
+        var order =
+            new RowOrder([new SortColumn(0, _call.OrderBy[0].IsDescending, NullsFirst: false)], PgOrder.Compare);
         return CreateCollectingAggregate(result, [value], rows =>
         {
             var sorted = rows.Where(row => row[0] is not null).Order(order).Select(row => row[0]!).ToList();
@@ -384,7 +405,8 @@ internal sealed class PgAggregates
 
         if (Names.GetColumnReferences(_call.Arguments[0]).Count > 0)
         {
-            throw SqlError.Of(SqlError.FeatureNotSupported, "the fraction of a percentile must be the same for all groups");
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported, "the fraction of a percentile must be the same for all groups");
         }
 
         if (interpolatesNumbers)
@@ -413,7 +435,8 @@ internal sealed class PgAggregates
         if (fraction is not (>= 0 and <= 1))
         {
             throw SqlError.Of(
-                SqlError.NumericValueOutOfRange, FormattableString.Invariant($"a percentile is a fraction from 0 to 1, and not {fraction}"));
+                SqlError.NumericValueOutOfRange,
+                FormattableString.Invariant($"a percentile is a fraction from 0 to 1, and not {fraction}"));
         }
 
         if (!isContinuous)

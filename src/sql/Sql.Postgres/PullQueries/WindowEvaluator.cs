@@ -6,13 +6,19 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.PullQueries;
 
-/// <summary>Computes the functions with OVER. All rows are held in memory, and sorted once for each different PARTITION BY and ORDER BY.</summary>
+/// <summary>
+/// Computes the functions with OVER. All rows are held in memory, and sorted once for each different PARTITION BY and
+/// ORDER BY.
+/// </summary>
 internal static class WindowEvaluator
 {
     /// <summary>Adds a column for each window function.</summary>
-    /// <param name="values">The expressions of the select list. Each such call in them is replaced by its column.</param>
+    /// <param name="values">
+    /// The expressions of the select list. Each such call in them is replaced by its column.
+    /// </param>
     /// <exception cref="SqlException">A call is invalid.</exception>
-    public static Relation AddWindowColumns(Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
+    public static Relation AddWindowColumns(
+        Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
     {
         var calls = new List<Call>();
         Names.ExtractCalls(values, rows.Scope, call => call.Over is not null, calls, "$W");
@@ -21,18 +27,26 @@ internal static class WindowEvaluator
             return rows;
         }
 
-        Results.RejectGroupCalls(calls.SelectMany(call => call.Parts), "window functions and their definitions", functions);
+        Results.RejectGroupCalls(
+            calls.SelectMany(call => call.Parts), "window functions and their definitions", functions);
         var compiler = functions.CreateCompiler(rows.Scope);
         var width = rows.Scope.Columns.Count;
-        var windowFunctions = calls.ConvertAll(call => WindowFunctions.Compile(call, rows.Scope, context, functions, run));
+        var windowFunctions = calls.ConvertAll(
+            call => WindowFunctions.Compile(call, rows.Scope, context, functions, run));
 
         // Calls whose windows differ only in their frames share one sort.
         var orders = Enumerable.Range(0, calls.Count)
-            .GroupBy(index => rows.Scope.GetCanonicalText(new Call("", []) { Over = calls[index].Over! with { Frame = null } }))
+            .GroupBy(
+                index =>
+                    rows.Scope.GetCanonicalText(new Call("", []) { Over = calls[index].Over! with { Frame = null } }))
             .Select(callIndexes => new Order(
-                calls[callIndexes.First()].Over!, compiler, functions.Dialect, [.. callIndexes.Select(index => (width + index, windowFunctions[index]))]))
+                calls[callIndexes.First()].Over!,
+                compiler,
+                functions.Dialect,
+                [.. callIndexes.Select(index => (width + index, windowFunctions[index]))]))
             .ToList();
-        var resultColumns = windowFunctions.Select((function, index) => new ScopeColumn(null, $"$W{index}", function.Type));
+        var resultColumns = windowFunctions.Select(
+            (function, index) => new ScopeColumn(null, $"$W{index}", function.Type));
         return Relation.Of([.. rows.Scope.Columns, .. resultColumns], ReadAsync) with { CountAsync = rows.CountAsync };
 
         async IAsyncEnumerable<object?[]> ReadAsync()
@@ -61,10 +75,20 @@ internal static class WindowEvaluator
         private readonly RowOrder _fullOrder;
         private readonly (int Column, WindowFunction Function)[] _functions;
 
-        public Order(Over over, IExpressionCompiler compiler, IDialect dialect, (int Column, WindowFunction Function)[] functions)
+        public Order(
+            Over over,
+            IExpressionCompiler compiler,
+            IDialect dialect,
+            (int Column, WindowFunction Function)[] functions)
         {
-            List<Ordering> orderings = [.. over.PartitionBy.Select(value => new Ordering(value, IsDescending: false, NullsFirst: false)), .. over.OrderBy];
-            var sorts = orderings.Select((ordering, index) => new SortColumn(index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
+            List<Ordering> orderings =
+            [
+                .. over.PartitionBy.Select(value => new Ordering(value, IsDescending: false, NullsFirst: false)),
+                .. over.OrderBy,
+            ];
+            var sorts = orderings.Select(
+                (ordering, index) =>
+                    new SortColumn(index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
             _keys = [.. orderings.Select(ordering => compiler.Compile(ordering.Value))];
             _functions = functions;
             _partitionOrder = new RowOrder(sorts.Take(over.PartitionBy.Count), PgOrder.Compare);
@@ -131,7 +155,9 @@ internal static class WindowEvaluator
     }
 }
 
-/// <summary>The sorted rows of one PARTITION BY value. Rows that ORDER BY does not tell apart are peers, and form a group.</summary>
+/// <summary>
+/// The sorted rows of one PARTITION BY value. Rows that ORDER BY does not tell apart are peers, and form a group.
+/// </summary>
 /// <param name="groupStarts">The index of each group's first row, and at the end the number of rows.</param>
 internal sealed class WindowPartition(List<object?[]> rows, int[] groupStarts)
 {

@@ -11,7 +11,8 @@ internal sealed class WindowFrame
     private const string InvalidOffset = "22013";
 
     private static readonly Frame DefaultFrame =
-        new(FrameUnit.Range, new FrameBound(BoundKind.UnboundedPreceding, null), new FrameBound(BoundKind.CurrentRow, null));
+        new(FrameUnit.Range, new FrameBound(BoundKind.UnboundedPreceding, null), new FrameBound(
+            BoundKind.CurrentRow, null));
 
     private readonly Func<WindowPartition, int, int> _start;
     private readonly Func<WindowPartition, int, int> _end;
@@ -22,7 +23,8 @@ internal sealed class WindowFrame
         var frame = over.Frame ?? DefaultFrame;
         if (frame.Unit == FrameUnit.Groups && over.OrderBy.Count == 0)
         {
-            throw SqlError.Of(SqlError.WindowingError, "a GROUPS frame counts rows that sort alike; add ORDER BY to the window");
+            throw SqlError.Of(
+                SqlError.WindowingError, "a GROUPS frame counts rows that sort alike; add ORDER BY to the window");
         }
 
         _start = CompileBound(over, frame.Unit, frame.Start, endShift: 0, compiler);
@@ -37,7 +39,8 @@ internal sealed class WindowFrame
     }
 
     /// <param name="endShift">1 for the end of a frame, which is exclusive; 0 for its start.</param>
-    private static Func<WindowPartition, int, int> CompileBound(Over over, FrameUnit unit, FrameBound bound, int endShift, PgCompiler compiler)
+    private static Func<WindowPartition, int, int> CompileBound(
+        Over over, FrameUnit unit, FrameBound bound, int endShift, PgCompiler compiler)
     {
         if (bound.Kind == BoundKind.UnboundedPreceding)
         {
@@ -73,11 +76,14 @@ internal sealed class WindowFrame
     }
 
     /// <summary>A bound of RANGE with an offset. The frame of a row whose value is null has its peers.</summary>
-    private static Func<WindowPartition, int, int> CompileRangeBound(Over over, FrameBound bound, Compiled offset, int endShift, PgCompiler compiler)
+    private static Func<WindowPartition, int, int> CompileRangeBound(
+        Over over, FrameBound bound, Compiled offset, int endShift, PgCompiler compiler)
     {
         if (over.OrderBy is not [var ordering])
         {
-            throw SqlError.Of(SqlError.WindowingError, "a RANGE frame measures its offset along one column; order the window by exactly one");
+            throw SqlError.Of(
+                SqlError.WindowingError,
+                "a RANGE frame measures its offset along one column; order the window by exactly one");
         }
 
         var key = compiler.Compile(ordering.Value);
@@ -93,7 +99,8 @@ internal sealed class WindowFrame
         var unified = compiler.Unify([key, compiler.CompileOperator(sign, key, offset)], "RANGE").Values;
         var rowKey = unified[0];
         var shiftedKey = unified[1];
-        var order = new RowOrder([new SortColumn(0, ordering.IsDescending, ordering.NullsFirst == true)], PgOrder.Compare);
+        var order =
+            new RowOrder([new SortColumn(0, ordering.IsDescending, ordering.NullsFirst == true)], PgOrder.Compare);
         return (partition, index) =>
         {
             CheckOffset(offset.Evaluate([]));

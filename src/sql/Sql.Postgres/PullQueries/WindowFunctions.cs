@@ -8,9 +8,11 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Postgres.PullQueries;
 
 /// <param name="Begin">
-/// Gets holdings for its states and its cached arguments. Returns a function that gives the result for each row, and is called with rising indexes.
+/// Gets holdings for its states and its cached arguments. Returns a function that gives the result for each row, and is
+/// called with rising indexes.
 /// </param>
-internal sealed record WindowFunction(SqlType Type, Func<WindowPartition, Run.Holding, Run.Holding, Func<int, object?>> Begin);
+internal sealed record WindowFunction(
+    SqlType Type, Func<WindowPartition, Run.Holding, Run.Holding, Func<int, object?>> Begin);
 
 /// <summary>The functions that take OVER: PostgreSQL's window functions, and all aggregate functions.</summary>
 internal static class WindowFunctions
@@ -22,7 +24,9 @@ internal static class WindowFunctions
         var frame = new WindowFrame(call.Over!, compiler);
         if (call.IsDistinct || call.OrderBy.Count > 0)
         {
-            throw SqlError.Of(SqlError.FeatureNotSupported, "DISTINCT, ORDER BY and WITHIN GROUP are not implemented for window functions");
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported,
+                "DISTINCT, ORDER BY and WITHIN GROUP are not implemented for window functions");
         }
 
         var callWithoutWindow = call with { Over = null };
@@ -33,7 +37,8 @@ internal static class WindowFunctions
 
         if (call.Filter is not null)
         {
-            throw SqlError.Of(SqlError.FeatureNotSupported, "FILTER works with aggregates only; remove it from this window function");
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported, "FILTER works with aggregates only; remove it from this window function");
         }
 
         var arguments = call.Arguments.Where(argument => argument is not Star).Select(compiler.Compile).ToList();
@@ -41,10 +46,14 @@ internal static class WindowFunctions
         return (call.Name, arguments.Count) switch
         {
             ("ROW_NUMBER", 0) => CreatePerRowFunction(SqlType.Bigint, (_, index) => index + 1L),
-            ("RANK", 0) => CreatePerRowFunction(SqlType.Bigint, (rows, index) => rows.GetGroupStart(rows.GetPeerGroup(index)) + 1L),
+            ("RANK", 0) => CreatePerRowFunction(
+                SqlType.Bigint, (rows, index) => rows.GetGroupStart(rows.GetPeerGroup(index)) + 1L),
             ("DENSE_RANK", 0) => CreatePerRowFunction(SqlType.Bigint, (rows, index) => rows.GetPeerGroup(index) + 1L),
-            ("PERCENT_RANK", 0) => CreatePerRowFunction(SqlType.Double, (rows, index) => rows.GetGroupStart(rows.GetPeerGroup(index)) / Math.Max(rows.Count - 1.0, 1)),
-            ("CUME_DIST", 0) => CreatePerRowFunction(SqlType.Double, (rows, index) => rows.GetGroupStart(rows.GetPeerGroup(index) + 1) / (double)rows.Count),
+            ("PERCENT_RANK", 0) => CreatePerRowFunction(
+                SqlType.Double,
+                (rows, index) => rows.GetGroupStart(rows.GetPeerGroup(index)) / Math.Max(rows.Count - 1.0, 1)),
+            ("CUME_DIST", 0) => CreatePerRowFunction(
+                SqlType.Double, (rows, index) => rows.GetGroupStart(rows.GetPeerGroup(index) + 1) / (double)rows.Count),
             ("NTILE", 1) => CreateNtile(GetIntegerArgument(0)),
             ("LAG" or "LEAD", >= 1 and <= 3) => CreateLagOrLead(call.Name, arguments, compiler),
             ("FIRST_VALUE", 1) => CreateFrameValueFunction(arguments[0], frame, (start, _, _) => start),
@@ -59,11 +68,12 @@ internal static class WindowFunctions
     private static WindowFunction CreatePerRowFunction(SqlType type, Func<WindowPartition, int, object?> valueAt) =>
         new(type, (rows, _, _) => index => valueAt(rows, index));
 
-    private static int? EvaluatePositiveArgument(Compiled number, object?[] row, string function, string state) => (int?)number.Evaluate(row) switch
-    {
-        <= 0 => throw SqlError.Of(state, $"argument of {function} must be greater than zero"),
-        var value => value,
-    };
+    private static int? EvaluatePositiveArgument(Compiled number, object?[] row, string function, string state) =>
+        (int?)number.Evaluate(row) switch
+        {
+            <= 0 => throw SqlError.Of(state, $"argument of {function} must be greater than zero"),
+            var value => value,
+        };
 
     /// <summary>The first tiles get one more row each where the rows do not divide evenly.</summary>
     private static WindowFunction CreateNtile(Compiled count) => CreatePerRowFunction(SqlType.Integer, (rows, index) =>
@@ -79,7 +89,9 @@ internal static class WindowFunctions
         return tileIndex + 1;
     });
 
-    /// <param name="arguments">The value, then optionally the distance and a default for rows outside the partition.</param>
+    /// <param name="arguments">
+    /// The value, then optionally the distance and a default for rows outside the partition.
+    /// </param>
     private static WindowFunction CreateLagOrLead(string name, List<Compiled> arguments, PgCompiler compiler)
     {
         var defaultArgument = arguments.Count > 2 ? arguments[2] : compiler.Compile(new Literal(null));
@@ -118,7 +130,8 @@ internal static class WindowFunctions
         });
 
     /// <param name="choose">Gets the frame's start and end and the current row, and returns an index.</param>
-    private static WindowFunction CreateFrameValueFunction(Compiled value, WindowFrame frame, Func<int, int, object?[], long?> choose) =>
+    private static WindowFunction CreateFrameValueFunction(
+        Compiled value, WindowFrame frame, Func<int, int, object?[], long?> choose) =>
         CreatePerRowFunction(value.Type ?? SqlType.String, (rows, index) =>
         {
             var (start, end) = frame.GetBounds(rows, index);
@@ -130,13 +143,14 @@ internal static class WindowFunctions
             return value.Evaluate(rows.Rows[(int)chosen]);
         });
 
-    private static WindowFunction CreateWindowAggregate(Aggregation function, WindowFrame frame, Run run) => new(function.Result, (rows, states, arguments) =>
-    {
-        var aggregate = new MovingAggregate(function, rows.Rows, states, arguments, run);
-        return index =>
+    private static WindowFunction CreateWindowAggregate(Aggregation function, WindowFrame frame, Run run) =>
+        new(function.Result, (rows, states, arguments) =>
         {
-            var (start, end) = frame.GetBounds(rows, index);
-            return aggregate.EvaluateFrame(start, end);
-        };
-    });
+            var aggregate = new MovingAggregate(function, rows.Rows, states, arguments, run);
+            return index =>
+            {
+                var (start, end) = frame.GetBounds(rows, index);
+                return aggregate.EvaluateFrame(start, end);
+            };
+        });
 }

@@ -9,12 +9,17 @@ namespace Milena.Sql.Postgres;
 
 /// <summary>The rows of a view as JSON that keeps every value of PostgreSQL's dialect.</summary>
 /// <remarks>
-/// It is the JSON of <see cref="JsonFormat"/>, with three additions: a numeric has all its digits, a time has a fraction of its milliseconds if it
-/// needs one, and an interval is its text. Only a view writes its topic, so fields are read by position.
+/// It is the JSON of <see cref="JsonFormat"/>, with three additions: a numeric has all its digits, a time has a
+/// fraction of its milliseconds if it needs one, and an interval is its text. Only a view writes its topic, so fields
+/// are read by position.
 /// </remarks>
 internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : RowFormat(columns)
 {
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly JsonWriterOptions Options = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        SkipValidation = true,
+    };
 
     [ThreadStatic]
     private static Utf8JsonWriter? _writer;
@@ -72,7 +77,8 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
                 return items;
             case JsonTokenType.Number when type == PgTypes.Numeric:
                 return Decimals.Parse(Encoding.UTF8.GetString(reader.ValueSpan));
-            case JsonTokenType.Number when (type == SqlType.Time || PgTypes.IsTimestamp(type)) && !reader.TryGetInt64(out _):
+            case JsonTokenType.Number when (type == SqlType.Time || PgTypes.IsTimestamp(type))
+                && !reader.TryGetInt64(out _):
                 return new PreciseTime((long)(reader.GetDecimal() * 1000));
             case JsonTokenType.String when type == PgTypes.Interval:
                 return Interval.Parse(reader.GetString()!);

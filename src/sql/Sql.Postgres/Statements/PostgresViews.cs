@@ -17,7 +17,9 @@ internal sealed class PostgresViews : IPostgresViews
 
     public static PostgresViews Instance { get; } = new();
 
-    /// <summary>The name that the catalog has for a name of this dialect: the reverse of <see cref="PgNames.ToDisplayName"/>.</summary>
+    /// <summary>
+    /// The name that the catalog has for a name of this dialect: the reverse of <see cref="PgNames.ToDisplayName"/>.
+    /// </summary>
     public static string ToStoredName(string name)
     {
         var upper = name.ToUpperInvariant();
@@ -45,7 +47,8 @@ internal sealed class PostgresViews : IPostgresViews
     public IDialect CreateDialect(ViewQuery query, Catalog catalog)
     {
         var session = new ViewSession(query);
-        return new PgDialect(new PgContext(session, new ViewCatalog(new Catalog { Sources = catalog.Sources }, session)));
+        return new PgDialect(
+            new PgContext(session, new ViewCatalog(new Catalog { Sources = catalog.Sources }, session)));
     }
 
     public Column RecordColumnOf(Column column) => new(ToStoredName(column.Name), RecordTypeOf(column.Type));
@@ -57,8 +60,10 @@ internal sealed class PostgresViews : IPostgresViews
         (PreciseTime time, _) => time.Micros / 1000,
         (Interval, _) => value.ToString(),
         _ when type == PgTypes.Numeric => Decimals.ToDouble(value),
-        (object?[] fields, StructType structType) => fields.Select((field, index) => RecordValueOf(field, structType.Fields[index].Type)).ToArray(),
-        (IList items, _) when PgTypes.ItemOf(type) is { } itemType => items.Cast<object?>().Select(element => RecordValueOf(element, itemType)).ToList(),
+        (object?[] fields, StructType structType) =>
+            fields.Select((field, index) => RecordValueOf(field, structType.Fields[index].Type)).ToArray(),
+        (IList items, _) when PgTypes.ItemOf(type) is { } itemType =>
+            items.Cast<object?>().Select(element => RecordValueOf(element, itemType)).ToList(),
         _ => value,
     };
 
@@ -76,7 +81,8 @@ internal sealed class PostgresViews : IPostgresViews
     public static SqlType RecordTypeOf(SqlType type) => type switch
     {
         _ when PgTypes.ItemOf(type) is { } item => new ArrayType(RecordTypeOf(item)),
-        StructType structType => new StructType([.. structType.Fields.Select(field => (field.Name, RecordTypeOf(field.Type)))]),
+        StructType structType =>
+            new StructType([.. structType.Fields.Select(field => (field.Name, RecordTypeOf(field.Type)))]),
         _ when type == PgTypes.Numeric || type == PgTypes.Real => SqlType.Double,
         _ when type == PgTypes.Smallint => SqlType.Integer,
         _ when type == PgTypes.TimestampTz => SqlType.Timestamp,

@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Postgres;
 
-/// <summary>The clauses of other streaming databases that a materialized view lacks, and what to write instead.</summary>
+/// <summary>
+/// The clauses of other streaming databases that a materialized view lacks, and what to write instead.
+/// </summary>
 /// <remarks>Asked only after a statement has failed, so no word here is reserved.</remarks>
 internal static partial class StreamingSyntax
 {
@@ -12,9 +14,12 @@ internal static partial class StreamingSyntax
         { Success: false } => null,
         var match when match.Groups["window"].Success =>
             "For windows, write FROM tumble(source, time_column, '1 minute') or hop(source, time_column, slide, size), and GROUP BY window_start.",
-        var match when match.Groups["session"].Success => "For session windows, use WINDOW SESSION in CREATE TABLE … AS.",
-        var match when match.Groups["final"].Success => "For one result when a window closes, use WINDOW and EMIT FINAL in CREATE TABLE … AS.",
-        var match when match.Groups["lookup"].Success => "To look a table up as of each record, join the stream with it in CREATE STREAM … AS.",
+        var match when match.Groups["session"].Success =>
+            "For session windows, use WINDOW SESSION in CREATE TABLE … AS.",
+        var match when match.Groups["final"].Success =>
+            "For one result when a window closes, use WINDOW and EMIT FINAL in CREATE TABLE … AS.",
+        var match when match.Groups["lookup"].Success =>
+            "To look a table up as of each record, join the stream with it in CREATE STREAM … AS.",
         _ => "In place of QUALIFY, compute the window function in a subquery, and filter its result with WHERE.",
     };
 

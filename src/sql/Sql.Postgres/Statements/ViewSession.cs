@@ -7,7 +7,9 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres;
 
-/// <summary>The session of a view's query. It outlives its connection, and keeps only the time zone and the search path.</summary>
+/// <summary>
+/// The session of a view's query. It outlives its connection, and keeps only the time zone and the search path.
+/// </summary>
 internal sealed class ViewSession(ViewQuery query) : IPgSession
 {
     private const string TimeZone = "TimeZone";
@@ -38,10 +40,13 @@ internal sealed class ViewSession(ViewQuery query) : IPgSession
         return name.Equals(SearchPath, StringComparison.OrdinalIgnoreCase) ? query.SearchPath : null;
     }
 
-    public void Set(string name, string value, bool isLocal) => throw CreateDependencyError("the settings of a session");
+    public void Set(string name, string value, bool isLocal) =>
+        throw CreateDependencyError("the settings of a session");
 }
 
-/// <summary>The names that such a query can use: streams, tables and views. The columns of topics are guesses, which may change.</summary>
+/// <summary>
+/// The names that such a query can use: streams, tables and views. The columns of topics are guesses, which may change.
+/// </summary>
 internal sealed class ViewCatalog : IPgCatalog, ICatalogHost
 {
     private readonly PgCatalog _catalog;

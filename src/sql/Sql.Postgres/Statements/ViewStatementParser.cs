@@ -37,7 +37,8 @@ internal sealed class ViewStatementParser : PgParser
     {
         if (Current.Is("ALTER") || Peek().Is("OR"))
         {
-            throw CreateUnsupportedViewError("a materialized view cannot be altered or replaced; drop it, and create it again");
+            throw CreateUnsupportedViewError(
+                "a materialized view cannot be altered or replaced; drop it, and create it again");
         }
 
         var verb = Take().Text;
@@ -76,7 +77,11 @@ internal sealed class ViewStatementParser : PgParser
 
         ParseWithDataClause();
         var properties = new Dictionary<string, object?>(options, StringComparer.OrdinalIgnoreCase);
-        return new CreateView(name, IsTable: null, ifNotExists, properties, new ViewQuery(select.Text, IsPostgres: true)) { Columns = columns };
+        return new CreateView(
+            name, IsTable: null, ifNotExists, properties, new ViewQuery(select.Text, IsPostgres: true))
+        {
+            Columns = columns,
+        };
     }
 
     private DropSource ParseDropView()
@@ -109,7 +114,8 @@ internal sealed class ViewStatementParser : PgParser
     {
         if (!TryTake("WITH", "DATA") && Current.Is("WITH") && Peek().Is("NO"))
         {
-            throw CreateUnsupportedViewError("WITH NO DATA is not supported: a materialized view is always kept current");
+            throw CreateUnsupportedViewError(
+                "WITH NO DATA is not supported: a materialized view is always kept current");
         }
     }
 
@@ -145,7 +151,8 @@ internal sealed class ViewStatementParser : PgParser
         var interval = Interval.Parse(text);
         if (interval.Months != 0 || interval.Span < 0)
         {
-            throw CreateError(SqlError.InvalidParameterValue, "grace_period must not be negative, and takes no months or years");
+            throw CreateError(
+                SqlError.InvalidParameterValue, "grace_period must not be negative, and takes no months or years");
         }
 
         var (days, micros) = Int128.DivRem(interval.Span, PgTimes.Day);
@@ -160,5 +167,6 @@ internal sealed class ViewStatementParser : PgParser
         return items;
     }
 
-    private SqlException CreateUnsupportedViewError(string message) => CreateError(SqlError.FeatureNotSupported, message);
+    private SqlException CreateUnsupportedViewError(string message) =>
+        CreateError(SqlError.FeatureNotSupported, message);
 }

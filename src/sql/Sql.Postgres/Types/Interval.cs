@@ -5,7 +5,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Sql.Postgres.Types;
 
 /// <summary>
-/// PostgreSQL's interval. Its parts are kept apart, because months and days differ in length. It compares as if months had 30 days.
+/// PostgreSQL's interval. Its parts are kept apart, because months and days differ in length. It compares as if months
+/// had 30 days.
 /// </summary>
 internal sealed partial record Interval(int Months, int Days, long Micros) : IComparable
 {
@@ -30,9 +31,11 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
     public Int128 Span => ((((Int128)Months * 30) + Days) * PgTimes.Day) + Micros;
 
     public static Interval operator +(Interval left, Interval right) =>
-        CreateChecked((decimal)left.Months + right.Months, (decimal)left.Days + right.Days, (decimal)left.Micros + right.Micros);
+        CreateChecked(
+            (decimal)left.Months + right.Months, (decimal)left.Days + right.Days, (decimal)left.Micros + right.Micros);
 
-    public static Interval operator -(Interval value) => CreateChecked(-(decimal)value.Months, -(decimal)value.Days, -(decimal)value.Micros);
+    public static Interval operator -(Interval value) =>
+        CreateChecked(-(decimal)value.Months, -(decimal)value.Days, -(decimal)value.Micros);
 
     public static Interval operator -(Interval left, Interval right) => left + -right;
 
@@ -100,7 +103,8 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
                     unit = "mon";
                 }
 
-                var unitSize = Array.Find(Units, entry => entry.Names.Contains(unit)).Size ?? throw CreateSyntaxError(text);
+                var unitSize = Array.Find(Units, entry => entry.Names.Contains(unit)).Size
+                    ?? throw CreateSyntaxError(text);
                 sum += MultiplyUnit(unitSize, GetSign(part) * GetNumber(part, "number"));
             }
         }
@@ -166,7 +170,9 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
     private static decimal GetNumber(Match part, string group) =>
         decimal.Parse(part.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
 
-    /// <summary>Reads <c>h:m:s</c> or <c>h:m</c>. Two numbers with a fraction, <c>m:s.f</c>, are minutes and seconds.</summary>
+    /// <summary>
+    /// Reads <c>h:m:s</c> or <c>h:m</c>. Two numbers with a fraction, <c>m:s.f</c>, are minutes and seconds.
+    /// </summary>
     private static Interval ParseClockTime(Match part, string text)
     {
         var hours = GetNumber(part, "number");
@@ -232,12 +238,15 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         return new Interval((int)months, (int)days, (long)Math.Round(micros));
     }
 
-    /// <summary>Fractional years are rounded to months. Fractional months carry into days, and fractional days into the time.</summary>
+    /// <summary>
+    /// Fractional years are rounded to months. Fractional months carry into days, and fractional days into the time.
+    /// </summary>
     private static Interval MultiplyUnit(Interval unit, decimal count)
     {
         var months = unit.Months > 1 ? Math.Round(unit.Months * count) : unit.Months * count;
         var days = (unit.Days * count) + (months % 1 * 30);
-        return CreateChecked(Math.Truncate(months), Math.Truncate(days), (unit.Micros * count) + (days % 1 * PgTimes.Day));
+        return CreateChecked(
+            Math.Truncate(months), Math.Truncate(days), (unit.Micros * count) + (days % 1 * PgTimes.Day));
     }
 
     private Interval ScaleParts(Func<double, double> scale)

@@ -22,7 +22,9 @@ internal static partial class IntervalTexts
         _ => value.ToString(),
     };
 
-    /// <summary>In the SQL standard's style, a minus at the start counts for all fields, unless another field has a sign.</summary>
+    /// <summary>
+    /// In the SQL standard's style, a minus at the start counts for all fields, unless another field has a sign.
+    /// </summary>
     public static Interval Parse(string text, string style)
     {
         if (style == Standard && text.TrimStart() is ['-', .. var rest] && !LaterSign().IsMatch(rest))
@@ -33,7 +35,9 @@ internal static partial class IntervalTexts
         return Interval.Parse(text);
     }
 
-    /// <summary>Reads a literal such as <c>'1 2:03' DAY TO MINUTE</c>. What is smaller than the last field is cut off.</summary>
+    /// <summary>
+    /// Reads a literal such as <c>'1 2:03' DAY TO MINUTE</c>. What is smaller than the last field is cut off.
+    /// </summary>
     /// <returns>A text that means this interval in every style.</returns>
     public static string NormalizeQualifiedLiteral(string text, string first, string last)
     {
@@ -68,7 +72,11 @@ internal static partial class IntervalTexts
     /// <summary>Years, months, days, hours, minutes and seconds, each with its sign.</summary>
     private static decimal[] SplitIntoFields(Interval value) =>
     [
-        value.Months / 12, value.Months % 12, value.Days, value.Micros / PgTimes.Hour, value.Micros / PgTimes.Minute % 60,
+        value.Months / 12,
+        value.Months % 12,
+        value.Days,
+        value.Micros / PgTimes.Hour,
+        value.Micros / PgTimes.Minute % 60,
         (decimal)(value.Micros % PgTimes.Minute) / PgTimes.Second,
     ];
 
@@ -76,7 +84,9 @@ internal static partial class IntervalTexts
 
     private static string FormatIso(Interval value)
     {
-        var parts = SplitIntoFields(value).Zip("YMDHMS", (count, unit) => count == 0 ? "" : FormatNumber(count) + unit).ToArray();
+        var parts = SplitIntoFields(value)
+            .Zip("YMDHMS", (count, unit) => count == 0 ? "" : FormatNumber(count) + unit)
+            .ToArray();
         var date = string.Concat(parts[..3]);
         var time = string.Concat(parts[3..]);
         if (time.Length > 0)
@@ -90,7 +100,10 @@ internal static partial class IntervalTexts
     /// <summary>If the first field is negative, all fields are negated and "ago" follows.</summary>
     private static string FormatVerbose(Interval value)
     {
-        var fields = SplitIntoFields(value).Zip(["year", "mon", "day", "hour", "min", "sec"]).Where(field => field.First != 0).ToList();
+        var fields = SplitIntoFields(value)
+            .Zip(["year", "mon", "day", "hour", "min", "sec"])
+            .Where(field => field.First != 0)
+            .ToList();
         if (fields.Count == 0)
         {
             return "@ 0";
@@ -109,7 +122,10 @@ internal static partial class IntervalTexts
         return $"{FormatNumber(count)} {unit}{plural}";
     }
 
-    /// <summary>The standard has intervals of years and months, and of days and a time, with one sign. Others get a sign on each part.</summary>
+    /// <summary>
+    /// The standard has intervals of years and months, and of days and a time, with one sign. Others get a sign on each
+    /// part.
+    /// </summary>
     private static string FormatSqlStandard(Interval value)
     {
         var sizes = Array.ConvertAll(SplitIntoFields(value), field => FormatNumber(Math.Abs(field)));

@@ -128,7 +128,8 @@ internal static class PgCasts
 
     public static long ToInt64(object value) => value is int number ? number : (long)value;
 
-    public static SqlException CreateOutOfRangeError(SqlType type) => SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} out of range");
+    public static SqlException CreateOutOfRangeError(SqlType type) =>
+        SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} out of range");
 
     /// <exception cref="SqlException">The number has more digits before the point than the type.</exception>
     public static object Fit(object number, DecimalType type)
@@ -230,8 +231,10 @@ internal static class PgCasts
 
     private static Func<object, object?> CreateNumberCast(SqlType from, SqlType to) => to switch
     {
-        DecimalType digits when from == PgTypes.Real => value => Fit(PgNumbers.FromDouble((double)value, RealDigits), digits),
-        DecimalType digits when from == SqlType.Double => value => Fit(PgNumbers.FromDouble((double)value, DoubleDigits), digits),
+        DecimalType digits when from == PgTypes.Real =>
+            value => Fit(PgNumbers.FromDouble((double)value, RealDigits), digits),
+        DecimalType digits when from == SqlType.Double =>
+            value => Fit(PgNumbers.FromDouble((double)value, DoubleDigits), digits),
         DecimalType digits => value => Fit(value, digits),
         _ when to == SqlType.Double => value => ToDouble(value),
         _ when to == PgTypes.Real => value => RoundToReal(ToDouble(value)),
@@ -262,7 +265,10 @@ internal static class PgCasts
         return BoxInteger((long)rounded, type);
     }
 
-    /// <summary>The nearest double. .NET's conversion of a decimal is exact only for few digits, so others are parsed from their text.</summary>
+    /// <summary>
+    /// The nearest double. .NET's conversion of a decimal is exact only for few digits, so others are parsed from their
+    /// text.
+    /// </summary>
     public static double ToDouble(object value) => value switch
     {
         double number => number,
@@ -290,7 +296,8 @@ internal static class PgCasts
             return null;
         }
 
-        return value => ((object?[])value).Select((field, index) => field is null ? null : casts[index]!(field)).ToArray();
+        return value =>
+            ((object?[])value).Select((field, index) => field is null ? null : casts[index]!(field)).ToArray();
     }
 
     private static Func<object, object?>? FindJsonCast(SqlType from, SqlType to, PgContext context)
@@ -316,11 +323,13 @@ internal static class PgCasts
         {
             JsonValueKind.Number when numberCast is not null => numberCast(Decimals.Parse((string)value)),
             JsonValueKind.True or JsonValueKind.False when numberCast is null => (string)value == "true",
-            _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"cannot cast jsonb {value} to type {PgTypes.Display(to)}"),
+            _ => throw SqlError.Of(
+                SqlError.InvalidParameterValue, $"cannot cast jsonb {value} to type {PgTypes.Display(to)}"),
         };
     }
 
-    private static object? ToTimeOfDay(long micros) => PgTimes.IsInfinite(micros) ? null : PgTimes.BoxTime(PgTimes.TimeOf(micros));
+    private static object? ToTimeOfDay(long micros) =>
+        PgTimes.IsInfinite(micros) ? null : PgTimes.BoxTime(PgTimes.TimeOf(micros));
 
     private static Func<object, object?>? FindTimeCast(SqlType from, SqlType to, IPgSession session)
     {

@@ -7,7 +7,8 @@ using Milena.Sql.Postgres.Parsing;
 namespace Milena.Sql.Postgres.Types;
 
 /// <summary>
-/// Reads and writes the texts of json and jsonb. A jsonb has its keys once and in PostgreSQL's order, so equal values have equal texts.
+/// Reads and writes the texts of json and jsonb. A jsonb has its keys once and in PostgreSQL's order, so equal values
+/// have equal texts.
 /// </summary>
 internal static class PgJson
 {
@@ -23,14 +24,18 @@ internal static class PgJson
         }
         catch (JsonException e)
         {
-            throw new SqlException($"invalid input syntax for type json: {e.Message}", e) { State = SqlError.InvalidTextRepresentation };
+            throw new SqlException($"invalid input syntax for type json: {e.Message}", e)
+            {
+                State = SqlError.InvalidTextRepresentation,
+            };
         }
     }
 
     /// <summary>The text of a value as a jsonb.</summary>
     public static string Canonicalize(JsonElement value) => value.ValueKind switch
     {
-        JsonValueKind.Object => FormatObject(GetFields(value).Select(field => (field.Name, Canonicalize(field.Value))), isBinary: true),
+        JsonValueKind.Object =>
+            FormatObject(GetFields(value).Select(field => (field.Name, Canonicalize(field.Value))), isBinary: true),
         JsonValueKind.Array => FormatArray(value.EnumerateArray().Select(Canonicalize), isBinary: true),
         JsonValueKind.String => QuoteString(GetText(value)!),
         JsonValueKind.Number => Decimals.Format(Decimals.Parse(value.GetRawText()), 0),
@@ -40,7 +45,9 @@ internal static class PgJson
     public static List<(string Name, JsonElement Value)> GetFields(JsonElement value) =>
         ReadCheckingSurrogates(() => value.EnumerateObject().Select(field => (field.Name, field.Value)).ToList());
 
-    /// <summary>The value of <c>->></c>: a string without its quotes, null for null, and anything else as JSON.</summary>
+    /// <summary>
+    /// The value of <c>->></c>: a string without its quotes, null for null, and anything else as JSON.
+    /// </summary>
     public static string? GetText(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Null => null,
@@ -63,9 +70,15 @@ internal static class PgJson
         _ when type == SqlType.Timestamp => FormatTimestamp(value, zone: null),
         _ when type == PgTypes.TimestampTz => FormatTimestamp(value, context.Session.Zone),
         object?[] values when type is StructType row => FormatObject(
-            row.Fields.Select((field, index) => (PgNames.ToDisplayName(field.Name), Serialize(values[index], field.Type, context, isBinary))), isBinary),
+            row.Fields.Select(
+                (field, index) =>
+                    (PgNames.ToDisplayName(field.Name), Serialize(values[index], field.Type, context, isBinary))),
+            isBinary),
         IDictionary<object, object?> entries when type is MapType map => FormatObject(
-            entries.Select(entry => (PgText.Format(entry.Key, map.Key, context), Serialize(entry.Value, map.Value, context, isBinary))), isBinary),
+            entries.Select(
+                entry =>
+                    (PgText.Format(entry.Key, map.Key, context), Serialize(entry.Value, map.Value, context, isBinary))),
+            isBinary),
         IList items when PgTypes.ItemOf(type) is { } item =>
             FormatArray(items.Cast<object?>().Select(entry => Serialize(entry, item, context, isBinary)), isBinary),
         _ => QuoteString(PgText.Format(value, type, context)),
@@ -100,7 +113,8 @@ internal static class PgJson
 
                 return values;
             case (_, ArrayType or MapType or StructType):
-                throw SqlError.Of(SqlError.InvalidTextRepresentation, $"invalid input syntax for type {type}: {json.GetRawText()}");
+                throw SqlError.Of(
+                    SqlError.InvalidTextRepresentation, $"invalid input syntax for type {type}: {json.GetRawText()}");
             default:
                 return PgText.Parse(PgTypes.IsJson(type) ? json.GetRawText() : GetText(json)!, type, context);
         }
@@ -126,7 +140,8 @@ internal static class PgJson
     }
 
     /// <param name="items">As JSON.</param>
-    public static string FormatArray(IEnumerable<string> items, bool isBinary) => $"[{string.Join(isBinary ? ", " : ",", items)}]";
+    public static string FormatArray(IEnumerable<string> items, bool isBinary) =>
+        $"[{string.Join(isBinary ? ", " : ",", items)}]";
 
     /// <param name="fields">The values are JSON.</param>
     public static string FormatObject(IEnumerable<(string Name, string Value)> fields, bool isBinary)
@@ -183,7 +198,10 @@ internal static class PgJson
         }
         catch (InvalidOperationException e)
         {
-            throw new SqlException($"invalid input syntax for type json: {e.Message}", e) { State = SqlError.InvalidTextRepresentation };
+            throw new SqlException($"invalid input syntax for type json: {e.Message}", e)
+            {
+                State = SqlError.InvalidTextRepresentation,
+            };
         }
     }
 }

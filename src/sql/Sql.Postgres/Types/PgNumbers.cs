@@ -3,7 +3,9 @@ using System.Numerics;
 
 namespace Milena.Sql.Postgres.Types;
 
-/// <summary>Calculates with numerics as PostgreSQL does: exactly, and a quotient with at least 16 significant digits.</summary>
+/// <summary>
+/// Calculates with numerics as PostgreSQL does: exactly, and a quotient with at least 16 significant digits.
+/// </summary>
 /// <remarks>Methods take the values of <see cref="Decimals"/>, ints and longs.</remarks>
 internal static class PgNumbers
 {
@@ -67,7 +69,9 @@ internal static class PgNumbers
     public static object DivideToScale(object left, object right, int scale, Rounding rounding)
     {
         var (dividend, divisor) = AlignForDivision(left, right, out _);
-        return FromUnscaled(Decimals.Divide(dividend * Decimals.PowerOfTen(scale) * divisor.Sign, BigInteger.Abs(divisor), rounding), scale);
+        return FromUnscaled(
+            Decimals.Divide(dividend * Decimals.PowerOfTen(scale) * divisor.Sign, BigInteger.Abs(divisor), rounding),
+            scale);
     }
 
     public static object Remainder(object left, object right)
@@ -76,19 +80,24 @@ internal static class PgNumbers
         return FromUnscaled(dividend % divisor, scale);
     }
 
-    /// <summary>Rounds to a number of places, and pads to them with zeros. A negative number rounds before the point.</summary>
+    /// <summary>
+    /// Rounds to a number of places, and pads to them with zeros. A negative number rounds before the point.
+    /// </summary>
     public static object Round(object value, int places, Rounding rounding = Rounding.HalfAway)
     {
         var scale = Math.Clamp(places, 0, Decimals.MaxDigits);
         return FromUnscaled(Decimals.Unscaled(Decimals.Round(value, places, rounding), scale), scale);
     }
 
-    public static int ScaleOf(object value) => value switch { decimal narrow => narrow.Scale, WideDecimal wide => wide.Scale, _ => 0 };
+    public static int ScaleOf(object value) =>
+        value switch { decimal narrow => narrow.Scale, WideDecimal wide => wide.Scale, _ => 0 };
 
-    public static int SignOf(object value) => value is decimal narrow ? Math.Sign(narrow) : Decimals.Decompose(value).Unscaled.Sign;
+    public static int SignOf(object value) =>
+        value is decimal narrow ? Math.Sign(narrow) : Decimals.Decompose(value).Unscaled.Sign;
 
     /// <summary>Makes a numeric of an int or long.</summary>
-    public static object ToNumeric(object value) => value switch { int number => (decimal)number, long number => (decimal)number, _ => value };
+    public static object ToNumeric(object value) =>
+        value switch { int number => (decimal)number, long number => (decimal)number, _ => value };
 
     public static object FromUnscaled(BigInteger unscaled, int scale)
     {
@@ -112,7 +121,10 @@ internal static class PgNumbers
         return Decimals.Parse(text);
     }
 
-    /// <summary>The first group of four digits that is not zero, and its place from the point. PostgreSQL chooses scales by these.</summary>
+    /// <summary>
+    /// The first group of four digits that is not zero, and its place from the point. PostgreSQL chooses scales by
+    /// these.
+    /// </summary>
     public static (int Weight, int Group) GetLeadingGroup(object value)
     {
         var (unscaled, scale) = Decimals.Decompose(value);

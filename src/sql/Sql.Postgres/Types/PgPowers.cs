@@ -4,8 +4,8 @@ namespace Milena.Sql.Postgres.Types;
 
 /// <summary>Roots, powers and logarithms of numerics, with at least 16 significant digits as in PostgreSQL.</summary>
 /// <remarks>
-/// They are calculated in fixed point, with <see cref="GuardDigits"/> more decimal places than the result; <c>one</c> is 1 in
-/// that representation. Callers check the domains.
+/// They are calculated in fixed point, with <see cref="GuardDigits"/> more decimal places than the result; <c>one</c>
+/// is 1 in that representation. Callers check the domains.
 /// </remarks>
 internal static class PgPowers
 {
@@ -14,7 +14,8 @@ internal static class PgPowers
     public static object Sqrt(object value)
     {
         var scale = ChooseResultScale((2 * PgNumbers.GetLeadingGroup(value).Weight) + 1, value);
-        return RoundToScale(IntegerSqrt(Decimals.Unscaled(value, 2 * (scale + GuardDigits))), scale + GuardDigits, scale);
+        return RoundToScale(
+            IntegerSqrt(Decimals.Unscaled(value, 2 * (scale + GuardDigits))), scale + GuardDigits, scale);
     }
 
     public static object Exp(object value)
@@ -48,8 +49,11 @@ internal static class PgPowers
             return PgNumbers.Round(PgNumbers.SignOf(exponent) == 0 ? 1m : 0m, 16);
         }
 
-        var digits = CheckDecimalExponent(Decimals.ToDouble(exponent) * (BigInteger.Log10(BigInteger.Abs(unscaled)) - valueScale));
-        var scale = isIntegerExponent ? ChooseResultScale(Math.Min(digits, 0), value) : ChooseResultScale(digits, value, exponent);
+        var digits = CheckDecimalExponent(
+            Decimals.ToDouble(exponent) * (BigInteger.Log10(BigInteger.Abs(unscaled)) - valueScale));
+        var scale = isIntegerExponent
+            ? ChooseResultScale(Math.Min(digits, 0), value)
+            : ChooseResultScale(digits, value, exponent);
         var places = scale + Math.Max(digits, 0) + GuardDigits + (int)(integerExponent.GetBitLength() / 3);
 
         // |x|^y = exp(y ln |x|)
@@ -58,13 +62,15 @@ internal static class PgPowers
         var magnitude = Exp(logarithm * Decimals.Unscaled(exponent, places) / one, one);
 
         // Round twice, so that an exact half which the series has missed in its last digits is still a half.
-        magnitude = Decimals.Divide(magnitude, Decimals.PowerOfTen(places - scale - (GuardDigits / 2)), Rounding.HalfAway);
+        magnitude = Decimals.Divide(
+            magnitude, Decimals.PowerOfTen(places - scale - (GuardDigits / 2)), Rounding.HalfAway);
         var isNegative = unscaled.Sign < 0 && !integerExponent.IsEven;
         return RoundToScale(isNegative ? -magnitude : magnitude, scale + (GuardDigits / 2), scale);
     }
 
     private static int ChooseResultScale(int digits, params object[] values) =>
-        Math.Clamp(Math.Max(PgNumbers.MinSignificantDigits - digits, values.Max(PgNumbers.ScaleOf)), 0, Decimals.MaxDigits);
+        Math.Clamp(
+            Math.Max(PgNumbers.MinSignificantDigits - digits, values.Max(PgNumbers.ScaleOf)), 0, Decimals.MaxDigits);
 
     private static int CheckDecimalExponent(double log10)
     {

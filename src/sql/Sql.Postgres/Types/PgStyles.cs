@@ -4,7 +4,9 @@ namespace Milena.Sql.Postgres.Types;
 
 /// <summary>The settings of a session that change the text forms of values.</summary>
 /// <param name="IsDayFirst">Whether 01/02/2026 is the first of February.</param>
-/// <param name="FloatDigits">Above 0 for the shortest exact digits. Otherwise it is added to the 15 digits of a double, or the 6 of a real.</param>
+/// <param name="FloatDigits">
+/// Above 0 for the shortest exact digits. Otherwise it is added to the 15 digits of a double, or the 6 of a real.
+/// </param>
 internal sealed record PgStyles(bool IsDayFirst, string Intervals, bool EscapesBytes, int FloatDigits)
 {
     public const string DateStyle = "DateStyle";
@@ -12,7 +14,8 @@ internal sealed record PgStyles(bool IsDayFirst, string Intervals, bool EscapesB
     public const string ByteaOutput = "bytea_output";
     public const string ExtraFloatDigits = "extra_float_digits";
 
-    public static PgStyles Default { get; } = new(IsDayFirst: false, IntervalTexts.Postgres, EscapesBytes: false, FloatDigits: 1);
+    public static PgStyles Default { get; } =
+        new(IsDayFirst: false, IntervalTexts.Postgres, EscapesBytes: false, FloatDigits: 1);
 
     /// <param name="setting">Gives values as <see cref="NormalizeSetting"/> returns them.</param>
     public static PgStyles FromSettings(Func<string, string> setting) => new(
@@ -68,7 +71,8 @@ internal sealed record PgStyles(bool IsDayFirst, string Intervals, bool EscapesB
         "dmy" or "euro" or "european" => "ISO, DMY",
         "ymd" => "ISO, YMD",
         "sql" or "postgres" or "german" =>
-            throw SqlError.Of(SqlError.FeatureNotSupported, "dates are shown only in the style ISO; to_char gives other forms"),
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported, "dates are shown only in the style ISO; to_char gives other forms"),
         _ => null,
     };
 }

@@ -12,7 +12,8 @@ internal static class PgText
     /// <summary>The limit on a text that a function or operator makes.</summary>
     public const int MaxLength = TextFunctions.MaxLength;
 
-    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 =
+        new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     public static string Format(object value, SqlType type, PgContext context) => value switch
     {
@@ -24,11 +25,13 @@ internal static class PgText
         byte[] bytes when context.Session.Styles.EscapesBytes => EscapeBytes(bytes),
         byte[] bytes => @"\x" + Convert.ToHexStringLower(bytes),
         Interval span => IntervalTexts.Format(span, context.Session.Styles.Intervals),
-        int or long when type == SqlType.Bigint || type == SqlType.Integer => Convert.ToString(value, CultureInfo.InvariantCulture)!,
+        int or long when type == SqlType.Bigint || type == SqlType.Integer =>
+            Convert.ToString(value, CultureInfo.InvariantCulture)!,
         _ when type == SqlType.Date => PgTimeTexts.FormatDate((int)value),
         _ when type == SqlType.Time => PgTimeTexts.FormatTime(PgTimes.MicrosOf(value)),
         _ when type == SqlType.Timestamp => PgTimeTexts.FormatTimestamp(PgTimes.MicrosOf(value), zone: null),
-        _ when type == PgTypes.TimestampTz => PgTimeTexts.FormatTimestamp(PgTimes.MicrosOf(value), context.Session.Zone),
+        _ when type == PgTypes.TimestampTz =>
+            PgTimeTexts.FormatTimestamp(PgTimes.MicrosOf(value), context.Session.Zone),
         long oid when PgTypes.IsReg(type) => oid == 0 ? "-" : context.Catalog.NameOf(type, oid),
         _ when PgTypes.IsShownAsJson(type) => PgJson.Serialize(value, type, context, isBinary: true),
         IList items when type is ArrayType array => FormatArray(items, array.Item, context),
@@ -41,25 +44,30 @@ internal static class PgText
     {
         _ when type == PgTypes.Char => GetFirstCharacter(text),
         _ when PgTypes.IsText(type) || type == PgTypes.AclItem || type == PgTypes.Void => text,
-        _ when type == SqlType.Boolean => TryParseBoolean(text.Trim().ToLowerInvariant()) ?? throw CreateInvalidInputError(text, type),
+        _ when type == SqlType.Boolean =>
+            TryParseBoolean(text.Trim().ToLowerInvariant()) ?? throw CreateInvalidInputError(text, type),
         _ when PgTypes.IsReg(type) => ParseOidOrName(text, type, context),
         _ when PgTypes.IsInteger(type) || PgTypes.IsOid(type) => ParseInteger(text, type),
         DecimalType digits => PgCasts.Fit(ParseNumeric(text), digits),
         _ when PgTypes.IsNumber(type) => ParseFloat(text, type),
         _ when type == SqlType.Bytes => ParseBytes(text),
         _ when type == PgTypes.Interval => IntervalTexts.Parse(text, context.Session.Styles.Intervals),
-        _ when type == SqlType.Date || type == SqlType.Time || PgTypes.IsTimestamp(type) => PgTimeTexts.Parse(text, type, context),
+        _ when type == SqlType.Date || type == SqlType.Time || PgTypes.IsTimestamp(type) =>
+            PgTimeTexts.Parse(text, type, context),
         _ when type == PgTypes.Uuid => ParseUuid(text),
         _ when type == PgTypes.Jsonb => PgJson.Canonicalize(PgJson.Parse(text)),
         _ when type == PgTypes.Json => PgJson.Parse(text).GetRawText(),
-        _ when PgTypes.IsShownAsJson(type) => PgJson.Deserialize(PgJson.Parse(text), type, context) ?? throw CreateInvalidInputError(text, type),
+        _ when PgTypes.IsShownAsJson(type) =>
+            PgJson.Deserialize(PgJson.Parse(text), type, context) ?? throw CreateInvalidInputError(text, type),
         _ when PgTypes.IsAbsent(type) => throw CreateUnsupportedTypeError(type),
-        ArrayType array => SplitArrayLiteral(text).ConvertAll(item => item is null ? null : Parse(item, array.Item, context)),
+        ArrayType array =>
+            SplitArrayLiteral(text).ConvertAll(item => item is null ? null : Parse(item, array.Item, context)),
         _ => ParseVector(text, type),
     };
 
     public static SqlException CreateInvalidInputError(string text, SqlType type) =>
-        SqlError.Of(SqlError.InvalidTextRepresentation, $"invalid input syntax for type {PgTypes.Display(type)}: \"{text}\"");
+        SqlError.Of(
+            SqlError.InvalidTextRepresentation, $"invalid input syntax for type {PgTypes.Display(type)}: \"{text}\"");
 
     public static SqlException CreateUnsupportedTypeError(SqlType type) =>
         SqlError.Of(SqlError.FeatureNotSupported, $"values of the type {PgTypes.Display(type)} are not supported");
@@ -89,7 +97,9 @@ internal static class PgText
     {
         if (length > MaxLength)
         {
-            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"requested length too large: a value has at most {MaxLength} characters or items");
+            throw SqlError.Of(
+                SqlError.ProgramLimitExceeded,
+                $"requested length too large: a value has at most {MaxLength} characters or items");
         }
     }
 
@@ -109,7 +119,8 @@ internal static class PgText
 
     private static string FormatArray(IList items, SqlType itemType, PgContext context)
     {
-        var texts = items.Cast<object?>().Select(item => item is null ? "NULL" : QuoteArrayItem(Format(item, itemType, context)));
+        var texts = items.Cast<object?>()
+            .Select(item => item is null ? "NULL" : QuoteArrayItem(Format(item, itemType, context)));
         return $"{{{string.Join(',', texts)}}}";
     }
 
@@ -127,9 +138,13 @@ internal static class PgText
     /// <summary>The shortest digits that read back as the same number.</summary>
     private static string FormatShortestFloat(double value, bool isSingle)
     {
-        var text = isSingle ? ((float)value).ToString(CultureInfo.InvariantCulture) : value.ToString(CultureInfo.InvariantCulture);
+        var text = isSingle
+            ? ((float)value).ToString(CultureInfo.InvariantCulture)
+            : value.ToString(CultureInfo.InvariantCulture);
         var exponentThreshold = isSingle ? 1e6 : 1e15;
-        if (!double.IsFinite(value) || Math.Abs(value) < exponentThreshold || text.Contains('E', StringComparison.Ordinal))
+        if (!double.IsFinite(value)
+            || Math.Abs(value) < exponentThreshold
+            || text.Contains('E', StringComparison.Ordinal))
         {
             return text.Replace('E', 'e');
         }
@@ -177,7 +192,8 @@ internal static class PgText
             return item;
         }
 
-        var escaped = item.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
+        var escaped = item.Replace(@"\", @"\\", StringComparison.Ordinal)
+            .Replace("\"", "\\\"", StringComparison.Ordinal);
         return $"\"{escaped}\"";
     }
 
@@ -235,7 +251,8 @@ internal static class PgText
     private static object ParseInteger(string text, SqlType type)
     {
         var digits = text.AsSpan().Trim();
-        if (long.TryParse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && PgCasts.CanHold(type, number))
+        if (long.TryParse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            && PgCasts.CanHold(type, number))
         {
             return PgCasts.BoxInteger(number, type);
         }
@@ -250,7 +267,8 @@ internal static class PgText
     }
 
     private static SqlException CreateOutOfRangeError(string text, SqlType type) =>
-        SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range");
+        SqlError.Of(
+            SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range");
 
     private static object ParseNumeric(string text)
     {
@@ -370,7 +388,9 @@ internal static class PgText
         return items;
     }
 
-    /// <param name="rest">Starts at the opening quote, and is advanced past the item and the white space after it.</param>
+    /// <param name="rest">
+    /// Starts at the opening quote, and is advanced past the item and the white space after it.
+    /// </param>
     private static string ReadQuotedItem(ref ReadOnlySpan<char> rest, string literal)
     {
         var item = new StringBuilder();

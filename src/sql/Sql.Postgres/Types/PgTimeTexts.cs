@@ -6,7 +6,8 @@ namespace Milena.Sql.Postgres.Types;
 /// <summary>Dates and times as PostgreSQL writes and reads them with the date style <c>ISO</c>.</summary>
 internal static partial class PgTimeTexts
 {
-    private const string TimePattern = @"(?<hour>[0-9]{1,2}):(?<minute>[0-9]{1,2})(?::(?<second>[0-9]{1,2}(?:\.[0-9]*)?))?(?:\s*(?<half>[ap])m\b)?";
+    private const string TimePattern =
+        @"(?<hour>[0-9]{1,2}):(?<minute>[0-9]{1,2})(?::(?<second>[0-9]{1,2}(?:\.[0-9]*)?))?(?:\s*(?<half>[ap])m\b)?";
     private const string ZonePattern = @"(?:\s*(?:(?<sign>[+-])(?<east>[0-9]{1,2})(?::?(?<east>[0-9]{2})){0,2}"
         + "|(?!(?:bc|ad)$)(?<zone>[a-z][a-z0-9_/+:-]*)))?";
 
@@ -16,17 +17,23 @@ internal static partial class PgTimeTexts
         + @"|(?<month>[a-z]{3,9})[- ](?<day>[0-9]{1,2}),?[- ](?<year>[0-9]{4})"
         + @"|(?<day>[0-9]{1,2})[- ](?<month>[a-z]{3,9}),?[- ](?<year>[0-9]{4}))";
 
-    public static string FormatDate(int days) => PgTimes.IsInfiniteDate(days) ? FormatInfinity(days) : FormatDateWithTime(days, "");
+    public static string FormatDate(int days) =>
+        PgTimes.IsInfiniteDate(days) ? FormatInfinity(days) : FormatDateWithTime(days, "");
 
     public static string FormatTime(long micros)
     {
         var (seconds, fraction) = Math.DivRem(micros, PgTimes.Second);
-        var text = string.Create(CultureInfo.InvariantCulture, $"{seconds / 3600:00}:{seconds / 60 % 60:00}:{seconds % 60:00}");
-        return fraction == 0 ? text : string.Create(CultureInfo.InvariantCulture, $"{text}.{fraction:000000}").TrimEnd('0');
+        var text = string.Create(
+            CultureInfo.InvariantCulture, $"{seconds / 3600:00}:{seconds / 60 % 60:00}:{seconds % 60:00}");
+        return fraction == 0
+            ? text
+            : string.Create(CultureInfo.InvariantCulture, $"{text}.{fraction:000000}").TrimEnd('0');
     }
 
     /// <param name="zone">Null for a timestamp without time zone.</param>
-    /// <param name="isIso">Whether it is written as in JSON: with a T, and always with the minutes of the offset.</param>
+    /// <param name="isIso">
+    /// Whether it is written as in JSON: with a T, and always with the minutes of the offset.
+    /// </param>
     public static string FormatTimestamp(long micros, TimeZoneInfo? zone, bool isIso = false)
     {
         if (PgTimes.IsInfinite(micros))
@@ -103,12 +110,15 @@ internal static partial class PgTimeTexts
         return PgTimes.BoxTimestamp(ConvertToUtc(local, parts, zone, text));
     }
 
-    /// <summary>The number of the month with this English name or its first three letters; -1 if there is none.</summary>
+    /// <summary>
+    /// The number of the month with this English name or its first three letters; -1 if there is none.
+    /// </summary>
     public static int FindMonthByName(string name)
     {
         var index = Array.FindIndex(
             DateTimeFormatInfo.InvariantInfo.MonthNames,
-            month => month.StartsWith(name, StringComparison.OrdinalIgnoreCase) && (name.Length == 3 || name.Length == month.Length));
+            month => month.StartsWith(name, StringComparison.OrdinalIgnoreCase)
+                && (name.Length == 3 || name.Length == month.Length));
         return index < 0 ? -1 : index + 1;
     }
 
@@ -240,7 +250,9 @@ internal static partial class PgTimeTexts
         return SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid input syntax for type {typeName}: \"{text}\"");
     }
 
-    [GeneratedRegex($@"^{DatePattern}(?:\s+(?<bc>bc))?(?:(?:t|\s+){TimePattern})?{ZonePattern}(?:\s+(?:(?<bc>bc)|ad))?$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        $@"^{DatePattern}(?:\s+(?<bc>bc))?(?:(?:t|\s+){TimePattern})?{ZonePattern}(?:\s+(?:(?<bc>bc)|ad))?$",
+        RegexOptions.IgnoreCase)]
     private static partial Regex Timestamp();
 
     [GeneratedRegex($"^{TimePattern}{ZonePattern}$", RegexOptions.IgnoreCase)]

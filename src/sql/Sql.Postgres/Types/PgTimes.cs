@@ -8,8 +8,9 @@ internal sealed record PreciseTime(long Micros) : ExtendedValue
 
 /// <summary>The calendar of PostgreSQL's dialect, whose times have microseconds.</summary>
 /// <remarks>
-/// A value is the int or long of milliseconds that records have whenever that holds it exactly, and otherwise a <see cref="PreciseTime"/>. So columns
-/// need no conversion, and each time has one form. The largest and smallest numbers are the infinities. Years are astronomical: 0 is 1 BC.
+/// A value is the int or long of milliseconds that records have whenever that holds it exactly, and otherwise a
+/// <see cref="PreciseTime"/>. So columns need no conversion, and each time has one form. The largest and smallest
+/// numbers are the infinities. Years are astronomical: 0 is 1 BC.
 /// </remarks>
 internal static class PgTimes
 {
@@ -18,7 +19,10 @@ internal static class PgTimes
     public const long Hour = 60 * Minute;
     public const long Day = 24 * Hour;
 
-    /// <summary>The days from 1970 to the first and last dates: 24 November 4714 BC, as in PostgreSQL, and a day of the year 294,000.</summary>
+    /// <summary>
+    /// The days from 1970 to the first and last dates: 24 November 4714 BC, as in PostgreSQL, and a day of the year
+    /// 294,000.
+    /// </summary>
     private const long FirstDay = -2_440_588, LastDay = 106_660_000;
 
     private const long MaxTimestampMs = LastDay * (Day / 1000);
@@ -39,7 +43,8 @@ internal static class PgTimes
 
     public static object BoxTime(long micros) => micros % 1000 == 0 ? (int)(micros / 1000) : new PreciseTime(micros);
 
-    public static object Timestamp(DateTimeOffset time) => BoxTimestamp((time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+    public static object Timestamp(DateTimeOffset time) =>
+        BoxTimestamp((time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
 
     public static bool IsInfinite(long micros) => micros is long.MaxValue or long.MinValue;
 
@@ -97,7 +102,8 @@ internal static class PgTimes
         return (year, ((thursday - DateOf(year, 1, 1)) / 7) + 1);
     }
 
-    public static int GetDaysInMonth(long year, int month) => DateTime.DaysInMonth(2000 + (int)Modulo(year, EraYears), month);
+    public static int GetDaysInMonth(long year, int month) =>
+        DateTime.DaysInMonth(2000 + (int)Modulo(year, EraYears), month);
 
     /// <exception cref="SqlException">There is no such day.</exception>
     public static int DateOf(long year, int month, int day)
@@ -108,10 +114,13 @@ internal static class PgTimes
         }
 
         var (eras, rest) = Math.DivRem(year - 2000, EraYears);
-        return CheckDateRange((eras * EraDays) + (new DateTime(2000 + (int)rest, month, day) - DateTime.UnixEpoch).Days);
+        return CheckDateRange(
+            (eras * EraDays) + (new DateTime(2000 + (int)rest, month, day) - DateTime.UnixEpoch).Days);
     }
 
-    /// <summary>Adds months, then days, then the time. Months and days keep the time of day that a zone's clocks show.</summary>
+    /// <summary>
+    /// Adds months, then days, then the time. Months and days keep the time of day that a zone's clocks show.
+    /// </summary>
     /// <param name="zone">Null for a timestamp without time zone.</param>
     public static object Add(object timestamp, Interval interval, TimeZoneInfo? zone)
     {
@@ -144,7 +153,8 @@ internal static class PgTimes
         return IsInfinite(micros) ? micros : checked((long)Decimals.Divide(micros, unit, Rounding.HalfAway) * unit);
     }
 
-    public static SqlException CreateOutOfRangeError(string type) => SqlError.Of(SqlError.DatetimeFieldOverflow, $"{type} out of range");
+    public static SqlException CreateOutOfRangeError(string type) =>
+        SqlError.Of(SqlError.DatetimeFieldOverflow, $"{type} out of range");
 
     private static long ConvertTimestampToMicros(long ms)
     {

@@ -2,12 +2,15 @@ namespace Milena.Sql.Postgres.Types;
 
 /// <summary>The types that only PostgreSQL's dialect has, and PostgreSQL's names for all types.</summary>
 /// <remarks>
-/// A smallint is held as an int, a real as a double, an oid and its kinds as a long, and a vector as a list. A uuid and JSON are held as their
-/// text, for jsonb in the one form that <see cref="PgJson"/> writes. <see cref="PgTimes"/> describes times. MAP and STRUCT are shown as jsonb.
+/// A smallint is held as an int, a real as a double, an oid and its kinds as a long, and a vector as a list. A uuid and
+/// JSON are held as their text, for jsonb in the one form that <see cref="PgJson"/> writes. <see cref="PgTimes"/>
+/// describes times. MAP and STRUCT are shown as jsonb.
 /// </remarks>
 internal static class PgTypes
 {
-    /// <summary>A numeric without limits. Each value has its own scale, so it must not be fitted to this type.</summary>
+    /// <summary>
+    /// A numeric without limits. Each value has its own scale, so it must not be fitted to this type.
+    /// </summary>
     public static readonly DecimalType Numeric = new(2 * Decimals.MaxDigits, Decimals.MaxDigits);
 
     public static readonly SqlType Smallint = new Own("int2");
@@ -38,24 +41,48 @@ internal static class PgTypes
     /// <summary>The types whose values are oids that are shown as the names of their objects.</summary>
     public static readonly IReadOnlyList<SqlType> RegTypes =
     [
-        RegClass, RegType, RegProc, RegProcedure, RegNamespace, RegRole, new Own("regoper"), new Own("regoperator"), new Own("regconfig"),
+        RegClass, RegType, RegProc, RegProcedure, RegNamespace, RegRole, new Own("regoper"), new Own("regoperator"),
+        new Own("regconfig"),
         new Own("regdictionary"), new Own("regcollation"),
     ];
 
-    /// <summary>The names of each type: first its name in the catalogue, then its name in messages if that differs, then aliases.</summary>
+    /// <summary>
+    /// The names of each type: first its name in the catalogue, then its name in messages if that differs, then
+    /// aliases.
+    /// </summary>
     private static readonly (SqlType Type, string[] Names)[] NamesByType =
     [
-        (SqlType.Boolean, ["bool", "boolean"]), (Smallint, ["int2", "smallint"]), (SqlType.Integer, ["int4", "integer", "int"]),
-        (SqlType.Bigint, ["int8", "bigint"]), (Real, ["float4", "real"]), (SqlType.Double, ["float8", "double precision", "float"]),
-        (Numeric, ["numeric", "numeric", "decimal", "dec"]), (SqlType.String, ["text"]), (Varchar, ["varchar", "character varying"]),
-        (Bpchar, ["bpchar", "character"]), (Char, ["char", "\"char\""]), (Name, ["name", "name", "sql_identifier"]), (SqlType.Bytes, ["bytea"]),
-        (SqlType.Date, ["date"]), (SqlType.Time, ["time", "time without time zone"]),
-        (SqlType.Timestamp, ["timestamp", "timestamp without time zone"]), (TimestampTz, ["timestamptz", "timestamp with time zone"]),
-        (Interval, ["interval"]), (Oid, ["oid"]), (Xid, ["xid"]), (Uuid, ["uuid"]),
-        (Json, ["json"]), (Jsonb, ["jsonb"]), (NodeTree, ["pg_node_tree"]), (AclItem, ["aclitem"]), (Void, ["void"]),
-        (Int2Vector, ["int2vector"]), (OidVector, ["oidvector"]),
+        (SqlType.Boolean, ["bool", "boolean"]),
+        (Smallint, ["int2", "smallint"]),
+        (SqlType.Integer, ["int4", "integer", "int"]),
+        (SqlType.Bigint, ["int8", "bigint"]),
+        (Real, ["float4", "real"]),
+        (SqlType.Double, ["float8", "double precision", "float"]),
+        (Numeric, ["numeric", "numeric", "decimal", "dec"]),
+        (SqlType.String, ["text"]),
+        (Varchar, ["varchar", "character varying"]),
+        (Bpchar, ["bpchar", "character"]),
+        (Char, ["char", "\"char\""]),
+        (Name, ["name", "name", "sql_identifier"]),
+        (SqlType.Bytes, ["bytea"]),
+        (SqlType.Date, ["date"]),
+        (SqlType.Time, ["time", "time without time zone"]),
+        (SqlType.Timestamp, ["timestamp", "timestamp without time zone"]),
+        (TimestampTz, ["timestamptz", "timestamp with time zone"]),
+        (Interval, ["interval"]),
+        (Oid, ["oid"]),
+        (Xid, ["xid"]),
+        (Uuid, ["uuid"]),
+        (Json, ["json"]),
+        (Jsonb, ["jsonb"]),
+        (NodeTree, ["pg_node_tree"]),
+        (AclItem, ["aclitem"]),
+        (Void, ["void"]),
+        (Int2Vector, ["int2vector"]),
+        (OidVector, ["oidvector"]),
         .. RegTypes.Select(type => (type, new[] { ((Own)type).TypeName })),
-        .. Catalogs.AbsentTypes.All.Select(entry => ((SqlType)new Own(entry.Name) { IsAbsent = true }, new[] { entry.Name, entry.Shown })),
+        .. Catalogs.AbsentTypes.All.Select(
+            entry => ((SqlType)new Own(entry.Name) { IsAbsent = true }, new[] { entry.Name, entry.Shown })),
     ];
 
     /// <summary>Finds a type by one of its names in lower case. An underscore before a name means an array.</summary>
@@ -84,14 +111,19 @@ internal static class PgTypes
         _ => GetNames(type).Take(2).Last(),
     };
 
-    /// <summary>Whether PostgreSQL has no such type. Its arrays are rectangular, so arrays of arrays are among these.</summary>
-    public static bool IsShownAsJson(SqlType type) => type is MapType or StructType or ArrayType { Item: MapType or StructType or ArrayType };
+    /// <summary>
+    /// Whether PostgreSQL has no such type. Its arrays are rectangular, so arrays of arrays are among these.
+    /// </summary>
+    public static bool IsShownAsJson(SqlType type) =>
+        type is MapType or StructType or ArrayType { Item: MapType or StructType or ArrayType };
 
     public static bool IsInteger(SqlType type) => RankOf(type) is >= 0 and <= 2;
 
     public static bool IsNumber(SqlType type) => RankOf(type) >= 0;
 
-    /// <summary>Orders the numeric types: each converts implicitly to those of a higher rank. Other types have -1.</summary>
+    /// <summary>
+    /// Orders the numeric types: each converts implicitly to those of a higher rank. Other types have -1.
+    /// </summary>
     public static int RankOf(SqlType type) => type switch
     {
         _ when type == Smallint => 0,
@@ -131,7 +163,9 @@ internal static class PgTypes
     /// <summary>The index of the first item.</summary>
     public static int FirstIndexOf(SqlType? type) => type == Int2Vector || type == OidVector ? 0 : 1;
 
-    /// <summary>The type without limits on digits. A literal or parameter keeps all its digits beside a column that has fewer.</summary>
+    /// <summary>
+    /// The type without limits on digits. A literal or parameter keeps all its digits beside a column that has fewer.
+    /// </summary>
     public static SqlType WithoutLimits(SqlType type) => type switch
     {
         DecimalType => Numeric,

@@ -17,16 +17,23 @@ internal static partial class PgZones
             + "AEDT=660 NZST=720 NZDT=780 BRT=-180 AST=-240 EST=-300 EDT=-240 CST=-360 CDT=-300 MST=-420 MDT=-360 PST=-480 PDT=-420 HST=-600")
         .Split(' ')
         .Select(text => text.Split('='))
-        .ToDictionary(items => items[0], items => int.Parse(items[1], CultureInfo.InvariantCulture), StringComparer.OrdinalIgnoreCase);
+        .ToDictionary(
+            items => items[0],
+            items => int.Parse(items[1], CultureInfo.InvariantCulture),
+            StringComparer.OrdinalIgnoreCase);
 
     private static readonly Cache<TimeZoneInfo?> ZoneCache = new(LoadZone);
 
-    /// <summary>Finds the zone of a session. As in POSIX, <c>UTC+2</c> and <c>+02:00</c> are west of Greenwich.</summary>
+    /// <summary>
+    /// Finds the zone of a session. As in POSIX, <c>UTC+2</c> and <c>+02:00</c> are west of Greenwich.
+    /// </summary>
     /// <exception cref="SqlException">There is no such zone.</exception>
     public static TimeZoneInfo Find(string name) => ZoneCache.Get(name) ?? FindByAbbreviation(name)
         ?? throw SqlError.Of(SqlError.InvalidParameterValue, $"time zone \"{name}\" not recognized");
 
-    /// <summary>The value of the setting <c>TimeZone</c>. A number of hours and <c>interval '…'</c> count east of Greenwich.</summary>
+    /// <summary>
+    /// The value of the setting <c>TimeZone</c>. A number of hours and <c>interval '…'</c> count east of Greenwich.
+    /// </summary>
     /// <exception cref="SqlException">There is no such zone.</exception>
     public static string NormalizeSetting(string value)
     {
@@ -56,9 +63,13 @@ internal static partial class PgZones
         return zone.GetUtcOffset(DateTime.UnixEpoch.AddTicks(ticks)).Ticks / TimeSpan.TicksPerMicrosecond;
     }
 
-    public static long ToLocal(long utc, TimeZoneInfo zone) => PgTimes.IsInfinite(utc) ? utc : utc + OffsetAt(utc, zone);
+    public static long ToLocal(long utc, TimeZoneInfo zone) =>
+        PgTimes.IsInfinite(utc) ? utc : utc + OffsetAt(utc, zone);
 
-    /// <summary>When clocks change, a skipped local time uses the earlier offset, and an ambiguous local time uses the later offset.</summary>
+    /// <summary>
+    /// When clocks change, a skipped local time uses the earlier offset, and an ambiguous local time uses the later
+    /// offset.
+    /// </summary>
     public static long ToUtc(long local, TimeZoneInfo zone)
     {
         if (PgTimes.IsInfinite(local))
@@ -94,7 +105,9 @@ internal static partial class PgZones
         var isBelowOneDay = offset is { Months: 0, Days: 0, Micros: > -PgTimes.Day and < PgTimes.Day };
         if (!isBelowOneDay || offset.Micros % PgTimes.Minute != 0)
         {
-            throw SqlError.Of(SqlError.InvalidParameterValue, $"the offset of a time zone has only hours and minutes, and not {offset}");
+            throw SqlError.Of(
+                SqlError.InvalidParameterValue,
+                $"the offset of a time zone has only hours and minutes, and not {offset}");
         }
 
         var isoOffset = PgTimeTexts.FormatOffset(offset.Micros);
@@ -102,7 +115,8 @@ internal static partial class PgZones
         return $"<{isoOffset}>{posixSign}{isoOffset[1..]}";
     }
 
-    private static TimeZoneInfo? FindByAbbreviation(string name) => Abbreviations.TryGetValue(name, out var minutes) ? CreateFixedOffsetZone(name, minutes) : null;
+    private static TimeZoneInfo? FindByAbbreviation(string name) =>
+        Abbreviations.TryGetValue(name, out var minutes) ? CreateFixedOffsetZone(name, minutes) : null;
 
     private static TimeZoneInfo? CreateFixedOffsetZone(string name, int minutes) => Math.Abs(minutes) switch
     {
@@ -133,7 +147,8 @@ internal static partial class PgZones
         }
         catch (FormatException)
         {
-            return TimeZoneInfo.GetSystemTimeZones().FirstOrDefault(zone => zone.Id.Equals(name, StringComparison.OrdinalIgnoreCase));
+            return TimeZoneInfo.GetSystemTimeZones()
+                .FirstOrDefault(zone => zone.Id.Equals(name, StringComparison.OrdinalIgnoreCase));
         }
     }
 

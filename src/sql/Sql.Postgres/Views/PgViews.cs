@@ -17,13 +17,16 @@ internal sealed class PgViews(PgContext context) : IViewDialect
 {
     private const long MsPerHour = 3_600_000;
 
-    /// <summary>An upper bound for the difference between two time zones, and for the length of a day with a DST change.</summary>
+    /// <summary>
+    /// An upper bound for the difference between two time zones, and for the length of a day with a DST change.
+    /// </summary>
     private const long ZoneMarginMs = 26 * MsPerHour;
 
     private static readonly FrozenSet<string> VolatileFunctions = ("NOW TRANSACTION_TIMESTAMP STATEMENT_TIMESTAMP CLOCK_TIMESTAMP TIMEOFDAY LOCALTIME "
         + "LOCALTIMESTAMP GEN_RANDOM_UUID USER SESSION_USER SYSTEM_USER SET_CONFIG VERSION").Split(' ').ToFrozenSet();
 
-    private static readonly string[] VolatilePrefixes = ["CURRENT_", "PG_", "HAS_", "TXID_", "INET_", "TO_REG", "RANDOM"];
+    private static readonly string[] VolatilePrefixes =
+        ["CURRENT_", "PG_", "HAS_", "TXID_", "INET_", "TO_REG", "RANDOM"];
 
     public void Write(object value, IBufferWriter<byte> to, bool isKey)
     {
@@ -75,7 +78,8 @@ internal sealed class PgViews(PgContext context) : IViewDialect
             && Array.Exists(VolatilePrefixes, prefix => call.Name.StartsWith(prefix, StringComparison.Ordinal));
     }
 
-    public bool IsRelativeTime(string text) => text.Trim().ToUpperInvariant() is "NOW" or "TODAY" or "TOMORROW" or "YESTERDAY";
+    public bool IsRelativeTime(string text) =>
+        text.Trim().ToUpperInvariant() is "NOW" or "TODAY" or "TOMORROW" or "YESTERDAY";
 
     public (Expression Time, long EarlierMs)? FindShift(Expression expression, Scope scope)
     {
@@ -85,10 +89,14 @@ internal sealed class PgViews(PgContext context) : IViewDialect
         switch (expression)
         {
             case Call { Name: "DATE_BIN", Arguments: [var stride, var time, _] } when IsTimestamp(time, compiler):
-                return FindConstantInterval(stride, compiler) is { } size ? (time, GetMaxDurationMs(size) + zoneMs) : null;
-            case Call { Name: "DATE_TRUNC", Arguments: [Literal { Value: string unit }, var time] } when IsTimestamp(time, compiler):
+                return FindConstantInterval(stride, compiler) is { } size
+                    ? (time, GetMaxDurationMs(size) + zoneMs)
+                    : null;
+            case Call { Name: "DATE_TRUNC", Arguments: [Literal { Value: string unit }, var time] } when IsTimestamp(
+                time, compiler):
                 return GetMaxDurationMs(unit) is { } unitMs ? (time, unitMs + zoneMs) : null;
-            case Call { Name: "GENERATE_SERIES", Arguments: [var first, _, var step] } when IsTimestamp(first, compiler):
+            case Call { Name: "GENERATE_SERIES", Arguments: [var first, _, var step] } when IsTimestamp(
+                first, compiler):
                 var isAscending = FindConstantInterval(step, compiler) is { } interval && interval.Span >= 0;
                 return isAscending ? (first, 0) : null;
             case Cast cast when IsTimestamp(cast.Value, compiler):
@@ -102,7 +110,8 @@ internal sealed class PgViews(PgContext context) : IViewDialect
 
     public bool IsSet(Call call) => PgFunctions.All.IsTable(call.Name);
 
-    public Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) => new PgCompiler(scope, context, functions).CompileTableFunction(call);
+    public Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) =>
+        new PgCompiler(scope, context, functions).CompileTableFunction(call);
 
     public RunningAggregate? FindRunning(Call call, Aggregation aggregation, AggregateSlot slot)
     {
@@ -172,14 +181,16 @@ internal sealed class PgViews(PgContext context) : IViewDialect
     {
         foreach (var call in expression.All.OfType<Call>())
         {
-            if (call is not { Name: "DATE_BIN" or "DATE_TRUNC", Arguments: [var unit, var time, ..] } || !IsTimestamp(time, compiler))
+            if (call is not { Name: "DATE_BIN" or "DATE_TRUNC", Arguments: [var unit, var time, ..] }
+                || !IsTimestamp(time, compiler))
             {
                 continue;
             }
 
             var sample = new Cast(new Literal("2000-01-01"), FindType(time, compiler)!);
             var sampleCall = call with { Arguments = [unit, sample, .. call.Arguments.Skip(2)] };
-            if (FindType(sampleCall, compiler) is not null && compiler.Compile(sampleCall) is { IsConstant: true } constant)
+            if (FindType(sampleCall, compiler) is not null
+                && compiler.Compile(sampleCall) is { IsConstant: true } constant)
             {
                 constant.Evaluate([]);
             }
@@ -234,7 +245,8 @@ internal sealed class PgViews(PgContext context) : IViewDialect
 
     private static long? GetMaxDurationMs(string unit) => Interval.NormalizeUnit(unit) switch
     {
-        "second" or "minute" or "hour" or "day" or "week" or "month" or "year" => GetMaxDurationMs(Interval.Parse($"1 {unit}")),
+        "second" or "minute" or "hour" or "day" or "week" or "month" or "year" =>
+            GetMaxDurationMs(Interval.Parse($"1 {unit}")),
         "quarter" => GetMaxDurationMs(new Interval(3, 0, 0)),
         _ => null,
     };

@@ -9,9 +9,14 @@ using Milena.Streams;
 
 namespace Milena.Sql.Postgres.Views;
 
-/// <summary>Plans window functions for views. They reuse the functions of pull queries, on the rows that a change affects.</summary>
-/// <remarks>A running total continues from the previous row's value, so it reads no earlier rows than its peers.</remarks>
-internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgContext context, FunctionCatalog functions, Run run)
+/// <summary>
+/// Plans window functions for views. They reuse the functions of pull queries, on the rows that a change affects.
+/// </summary>
+/// <remarks>
+/// A running total continues from the previous row's value, so it reads no earlier rows than its peers.
+/// </remarks>
+internal sealed class PgWindowSteps(
+    IComparer<object?[]> order, Scope scope, PgContext context, FunctionCatalog functions, Run run)
 {
     private static readonly RowReach<object?[]> WholePartition = (_, _, _) => true;
     private static readonly ColumnReference PreviousTotal = new(null, "before"), OwnTotal = new(null, "own");
@@ -20,18 +25,21 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
 
     private RowReach<object?[]> Peers => (row, other, _) => order.Compare(row, other) == 0;
 
-    public IEnumerable<WindowStep> Plan(IReadOnlyList<Call> calls) => calls.Index().GroupBy(call => IsRunningTotal(call.Item))
-        .Select(group => group.Key ? PlanRunningStep([.. group]) : PlanFramedStep([.. group]));
+    public IEnumerable<WindowStep> Plan(IReadOnlyList<Call> calls) =>
+        calls.Index().GroupBy(call => IsRunningTotal(call.Item))
+            .Select(group => group.Key ? PlanRunningStep([.. group]) : PlanFramedStep([.. group]));
 
-    private static RowReach<object?[]>? CombineReaches(IEnumerable<RowReach<object?[]>?> reaches) => reaches.OfType<RowReach<object?[]>>().ToList() switch
-    {
-        [] => null,
-        var all when all.Contains(WholePartition) => WholePartition,
-        [var only] => only,
-        var all => (row, other, distance) => all.Exists(reach => reach(row, other, distance)),
-    };
+    private static RowReach<object?[]>? CombineReaches(IEnumerable<RowReach<object?[]>?> reaches) =>
+        reaches.OfType<RowReach<object?[]>>().ToList() switch
+        {
+            [] => null,
+            var all when all.Contains(WholePartition) => WholePartition,
+            [var only] => only,
+            var all => (row, other, distance) => all.Exists(reach => reach(row, other, distance)),
+        };
 
-    private static Expression AddIgnoringNulls(Expression left, Expression right) => new Call("COALESCE", [new Binary("+", left, right), left, right]);
+    private static Expression AddIgnoringNulls(Expression left, Expression right) =>
+        new Call("COALESCE", [new Binary("+", left, right), left, right]);
 
     private bool IsRunningTotal(Call call)
     {
@@ -40,7 +48,8 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
             return true;
         }
 
-        var isCumulativeFrame = call.Over!.Frame is null or { Start.Kind: BoundKind.UnboundedPreceding, End.Kind: BoundKind.CurrentRow };
+        var isCumulativeFrame =
+            call.Over!.Frame is null or { Start.Kind: BoundKind.UnboundedPreceding, End.Kind: BoundKind.CurrentRow };
         if (!isCumulativeFrame)
         {
             return false;
@@ -68,10 +77,15 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
             Following = following,
         };
         return new WindowStep(
-            [.. calls.Zip(compiled, (call, function) => (call.Index, function.Type))], window, value => value, preceding == WholePartition || following == WholePartition);
+            [.. calls.Zip(compiled, (call, function) => (call.Index, function.Type))],
+            window,
+            value => value,
+            preceding == WholePartition || following == WholePartition);
     }
 
-    /// <summary>A value has the row's number, and then the totals: one for each call, and a sum and a count for an average.</summary>
+    /// <summary>
+    /// A value has the row's number, and then the totals: one for each call, and a sum and a count for an average.
+    /// </summary>
     private WindowStep PlanRunningStep(List<(int Index, Call Call)> calls)
     {
         List<Call> totals =
@@ -124,10 +138,13 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
         _ => call.Over!.Frame?.Unit != FrameUnit.Rows,
     };
 
-    /// <summary>Compiles the result of each call as an expression of the totals, which are named by their indexes.</summary>
+    /// <summary>
+    /// Compiles the result of each call as an expression of the totals, which are named by their indexes.
+    /// </summary>
     private List<Compiled> CompileResults(IEnumerable<Call> calls, List<WindowFunction> totals)
     {
-        var columns = new Scope([.. totals.Select((function, index) => new ScopeColumn(null, $"{index}", function.Type))]);
+        var columns =
+            new Scope([.. totals.Select((function, index) => new ScopeColumn(null, $"{index}", function.Type))]);
         var results = new List<Compiled>();
         var nextTotal = 1;
         foreach (var call in calls)
@@ -178,7 +195,8 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
             return WholePartition;
         }
 
-        var frame = call.Over!.Frame ?? new Frame(FrameUnit.Range, new(BoundKind.UnboundedPreceding, null), new(BoundKind.CurrentRow, null));
+        var frame = call.Over!.Frame
+            ?? new Frame(FrameUnit.Range, new(BoundKind.UnboundedPreceding, null), new(BoundKind.CurrentRow, null));
         var bound = direction < 0 ? frame.Start : frame.End;
         if (bound.Kind is BoundKind.UnboundedPreceding or BoundKind.UnboundedFollowing)
         {
@@ -199,9 +217,12 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
         };
     }
 
-    private static RowReach<object?[]>? CreateRowCountReach(long rows) => rows > 0 ? (_, _, distance) => distance <= rows : null;
+    private static RowReach<object?[]>? CreateRowCountReach(long rows) =>
+        rows > 0 ? (_, _, distance) => distance <= rows : null;
 
-    /// <summary>Tests whether a row's frame contains another row, by evaluating it on a partition of only these two.</summary>
+    /// <summary>
+    /// Tests whether a row's frame contains another row, by evaluating it on a partition of only these two.
+    /// </summary>
     private static RowReach<object?[]> CreateRangeReach(WindowFrame frame, int direction)
     {
         if (direction < 0)

@@ -50,7 +50,9 @@ internal sealed class RunningNumericSum(bool isAverage) : RunningAggregate
 }
 
 /// <summary>The sum or average of doubles.</summary>
-/// <remarks>If rows can be removed, the sum is exact: otherwise a large value would leave its rounding behind.</remarks>
+/// <remarks>
+/// If rows can be removed, the sum is exact: otherwise a large value would leave its rounding behind.
+/// </remarks>
 internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : RunningAggregate
 {
     private const int FractionBits = 52, ExponentBias = 1075;
@@ -135,6 +137,7 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
         }
 
         var finite = Math.ScaleB(sum.Sign * (double)kept, (int)state[ExponentIndex]! + droppedBits);
-        return NonFiniteValues.Where((_, kind) => state[NonFiniteCountsIndex + kind] is not 0L).Aggregate(finite, (total, value) => total + value);
+        return NonFiniteValues.Where((_, kind) => state[NonFiniteCountsIndex + kind] is not 0L)
+            .Aggregate(finite, (total, value) => total + value);
     }
 }

@@ -10,7 +10,8 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Postgres.Catalogs;
 
 /// <summary>The topics that SHOW TOPICS shows to a user, for one statement in PostgreSQL's dialect.</summary>
-internal sealed class UserTopics(TopicSampler sampler, UserPermissions rights, SqlSettings settings, CancellationToken cancellation) : ICatalogHost
+internal sealed class UserTopics(
+    TopicSampler sampler, UserPermissions rights, SqlSettings settings, CancellationToken cancellation) : ICatalogHost
 {
     private readonly Lazy<Regex> _hiddenTopics = new(() => TopicResponses.CreateHiddenTopicsPattern(settings));
 
@@ -20,12 +21,14 @@ internal sealed class UserTopics(TopicSampler sampler, UserPermissions rights, S
 
     public bool MayWrite(string topic) => IsAllowed(Operation.Write, topic);
 
-    public async Task<IReadOnlyList<string>> ListTopicsAsync() => [.. (await sampler.ListAsync(cancellation)).Where(IsVisible)];
+    public async Task<IReadOnlyList<string>> ListTopicsAsync() =>
+        [.. (await sampler.ListAsync(cancellation)).Where(IsVisible)];
 
     public Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(IReadOnlyCollection<string> topics) =>
         sampler.GuessAsync([.. topics.Where(IsVisible)], MayRead, cancellation);
 
     private bool IsVisible(string topic) => rights.MaySee(topic) && !_hiddenTopics.Value.IsMatch(topic);
 
-    private bool IsAllowed(Operation operation, string topic) => rights.Caller?.WouldAllow(operation, Resource.Topic(topic)) != false;
+    private bool IsAllowed(Operation operation, string topic) =>
+        rights.Caller?.WouldAllow(operation, Resource.Topic(topic)) != false;
 }

@@ -6,7 +6,8 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>
-/// Converts values to and from the JSON of ksqlDB's clients: dates and times are strings, and all other values are written as in records.
+/// Converts values to and from the JSON of ksqlDB's clients: dates and times are strings, and all other values are
+/// written as in records.
 /// </summary>
 internal static class ApiValues
 {
@@ -61,21 +62,30 @@ internal static class ApiValues
             return Read(json, column.Type);
         }
         catch (Exception e)
-            when (e is FormatException or ArithmeticException or InvalidCastException or ArgumentException or InvalidOperationException)
+            when (e is FormatException or ArithmeticException or InvalidCastException or ArgumentException
+                or InvalidOperationException)
         {
             throw new ApiException(
-                ApiException.BadRequest, $"Can't coerce the value {json.GetRawText()} of column `{column.Name}` to {column.Type}: {e.Message}", e);
+                ApiException.BadRequest,
+                $"Can't coerce the value {json.GetRawText()} of column `{column.Name}` to {column.Type}: {e.Message}",
+                e);
         }
     }
 
     private static object? Read(JsonElement json, SqlType type) => (type, json.ValueKind) switch
     {
         (StructType row, JsonValueKind.Object) =>
-            row.Fields.Select(field => SqlJsonCodec.FindProperty(json, field.Name) is { } value ? Read(value, field.Type) : null).ToArray(),
+            row.Fields.Select(
+                field => SqlJsonCodec.FindProperty(json, field.Name) is { } value
+                    ? Read(value, field.Type)
+                    : null).ToArray(),
         (ArrayType array, JsonValueKind.Array) => json.EnumerateArray().Select(item => Read(item, array.Item)).ToList(),
         (MapType map, JsonValueKind.Object) =>
-            json.EnumerateObject().ToDictionary(entry => Casts.Find(SqlType.String, map.Key)!(entry.Name)!, entry => Read(entry.Value, map.Value)),
-        (_, JsonValueKind.String) when IsTime(type) => Casts.Find(SqlType.String, type)!(SqlJsonCodec.Read(json, SqlType.String)!),
+            json.EnumerateObject()
+                .ToDictionary(
+                    entry => Casts.Find(SqlType.String, map.Key)!(entry.Name)!, entry => Read(entry.Value, map.Value)),
+        (_, JsonValueKind.String) when IsTime(type) =>
+            Casts.Find(SqlType.String, type)!(SqlJsonCodec.Read(json, SqlType.String)!),
         // Record formats cut a number that does not fit, as ksqlDB does, but a client that inserts must get an error.
         (_, JsonValueKind.Number) when IsExactNumber(type) || IsTime(type) => ReadExactNumber(json, type),
         _ => SqlJsonCodec.Read(json, type),
@@ -96,5 +106,6 @@ internal static class ApiValues
 
     private static bool IsExactNumber(SqlType type) => type.IsNumber && type != SqlType.Double;
 
-    private static bool IsTime(SqlType type) => type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp;
+    private static bool IsTime(SqlType type) =>
+        type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp;
 }

@@ -8,7 +8,8 @@ namespace Milena.Sql.Server.Api;
 
 /// <summary>Tells the client of a query over HTTP that records were dropped.</summary>
 /// <remarks>
-/// ksqlDB's Java client takes any unknown object among the rows for an error. So only a client that asks for warnings gets them there.
+/// ksqlDB's Java client takes any unknown object among the rows for an error. So only a client that asks for warnings
+/// gets them there.
 /// </remarks>
 internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
 {

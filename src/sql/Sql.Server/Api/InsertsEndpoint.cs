@@ -15,7 +15,8 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>
-/// <c>POST /inserts-stream</c>: a line that names the stream, then a line for each row. Each row is acknowledged when it is written.
+/// <c>POST /inserts-stream</c>: a line that names the stream, then a line for each row. Each row is acknowledged when
+/// it is written.
 /// </summary>
 internal static class InsertsEndpoint
 {
@@ -35,13 +36,16 @@ internal static class InsertsEndpoint
         context.Features.Get<IHttpMinRequestBodyDataRateFeature>()?.MinDataRate = null;
         var lines = context.Request.BodyReader;
         var first = await ReadLineAsync(lines, memory, context.RequestAborted)
-            ?? throw new ApiException(ApiException.BadRequest, "The first line must name the target, as in {\"target\":\"orders\"}.");
+            ?? throw new ApiException(
+                ApiException.BadRequest, "The first line must name the target, as in {\"target\":\"orders\"}.");
         var target = ParseTargetName(first);
         var sink = node.Engine.Catalog.Sources.GetValueOrDefault(target)
-            ?? throw new ApiException(ApiException.BadStatement, $"There is no stream or table `{target}` to insert into.");
+            ?? throw new ApiException(
+                ApiException.BadStatement, $"There is no stream or table `{target}` to insert into.");
         var rights = context.Rights();
         rights.Require(Operation.Write, sink);
-        var isArray = context.Request.Headers.Accept.ToString().Contains("application/json", StringComparison.OrdinalIgnoreCase);
+        var isArray = context.Request.Headers.Accept.ToString()
+            .Contains("application/json", StringComparison.OrdinalIgnoreCase);
         context.Response.ContentType = isArray ? "application/json" : ResponseFormat.Lines.MediaType;
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         await context.Response.StartAsync(context.RequestAborted);
@@ -54,11 +58,13 @@ internal static class InsertsEndpoint
             while (await ReadLineAsync(lines, memory, context.RequestAborted) is { } line
                 && await rowsInFlight.Writer.WaitToWriteAsync(context.RequestAborted))
             {
-                var row = await RowWriters.StartAsync(sink, () => InsertWithReservationAsync(line), context.RequestAborted);
+                var row =
+                    await RowWriters.StartAsync(sink, () => InsertWithReservationAsync(line), context.RequestAborted);
                 rowsInFlight.Writer.TryWrite(row);
                 if (row.IsFaulted)
                 {
-                    // Later rows would be written without an acknowledgement, and again when the client resumes at this row.
+                    // Later rows would be written without an acknowledgement, and again when the client resumes at this
+                    // row.
                     break;
                 }
 
@@ -96,7 +102,8 @@ internal static class InsertsEndpoint
         }
     }
 
-    private static async Task InsertRowAsync(SqlNode node, Source sink, UserPermissions rights, byte[] line, CancellationToken cancellation)
+    private static async Task InsertRowAsync(
+        SqlNode node, Source sink, UserPermissions rights, byte[] line, CancellationToken cancellation)
     {
         rights.Reauthorize(Operation.Write, sink.Topic);
         await node.InsertAsync(ParseRecord(sink, line), cancellation);
@@ -120,7 +127,9 @@ internal static class InsertsEndpoint
         {
             if (row.RootElement.ValueKind != JsonValueKind.Object)
             {
-                throw new ApiException(ApiException.BadRequest, "Invalid JSON in inserts stream: a row is an object with a member for each column.");
+                throw new ApiException(
+                    ApiException.BadRequest,
+                    "Invalid JSON in inserts stream: a row is an object with a member for each column.");
             }
 
             var values = new Dictionary<string, JsonElement>();
@@ -128,17 +137,20 @@ internal static class InsertsEndpoint
             {
                 if (!values.TryAdd(NormalizeName(member.Name), member.Value))
                 {
-                    throw new ApiException(ApiException.BadRequest, $"The row has two values for column `{NormalizeName(member.Name)}`.");
+                    throw new ApiException(
+                        ApiException.BadRequest, $"The row has two values for column `{NormalizeName(member.Name)}`.");
                 }
             }
 
-            object? ReadColumnValue(Column column) => values.TryGetValue(column.Name, out var value) ? ApiValues.Read(value, column) : null;
+            object? ReadColumnValue(Column column) =>
+                values.TryGetValue(column.Name, out var value) ? ApiValues.Read(value, column) : null;
             return RowInsertion.RecordOf(sink, values.Keys, ReadColumnValue);
         }
     }
 
     /// <summary>Acknowledges the rows in order. The first row that fails ends the response.</summary>
-    private static async Task AcknowledgeRowsAsync(HttpContext context, Channel<Task> rowsInFlight, PipeReader lines, bool isArray)
+    private static async Task AcknowledgeRowsAsync(
+        HttpContext context, Channel<Task> rowsInFlight, PipeReader lines, bool isArray)
     {
         var output = context.Response.BodyWriter;
         if (isArray)
@@ -164,7 +176,8 @@ internal static class InsertsEndpoint
                 }
                 catch (Exception e)
                 {
-                    // Stop reading rows, and cancel the pending read: the client may send nothing more until it has the end of the response.
+                    // Stop reading rows, and cancel the pending read: the client may send nothing more until it has the
+                    // end of the response.
                     rowsInFlight.Writer.TryComplete();
                     lines.CancelPendingRead();
                     error = SqlRoutes.ToApiError(e);
@@ -219,7 +232,8 @@ internal static class InsertsEndpoint
         try
         {
             using var arguments = JsonDocument.Parse(line);
-            if (!arguments.RootElement.TryGetProperty("target", out var target) || target.ValueKind != JsonValueKind.String)
+            if (!arguments.RootElement.TryGetProperty("target", out var target)
+                || target.ValueKind != JsonValueKind.String)
             {
                 throw new ApiException(ApiException.BadRequest, "No target in arguments");
             }
@@ -240,7 +254,8 @@ internal static class InsertsEndpoint
     }
 
     /// <returns>Null at the end of the body, and after a row has failed. Empty lines are skipped.</returns>
-    private static async Task<byte[]?> ReadLineAsync(PipeReader input, RequestMemory memory, CancellationToken cancellation)
+    private static async Task<byte[]?> ReadLineAsync(
+        PipeReader input, RequestMemory memory, CancellationToken cancellation)
     {
         while (true)
         {

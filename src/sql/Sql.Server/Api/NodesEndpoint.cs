@@ -52,20 +52,21 @@ internal static class NodesEndpoint
     }
 
     /// <summary>Wraps a handler so that only other nodes can call it, if clients have to log in.</summary>
-    public static Func<HttpContext, SqlNode, Task> RestrictToNodes(Func<HttpContext, SqlNode, Task> handle) => (context, node) =>
-    {
-        if (node.Options.NodeSecret is { } secret)
+    public static Func<HttpContext, SqlNode, Task> RestrictToNodes(Func<HttpContext, SqlNode, Task> handle) =>
+        (context, node) =>
         {
-            var actual = Encoding.UTF8.GetBytes(context.Request.Headers.Authorization.ToString());
-            var expected = Encoding.UTF8.GetBytes($"{PeerNodes.Scheme} {secret}");
-            if (!CryptographicOperations.FixedTimeEquals(actual, expected))
+            if (node.Options.NodeSecret is { } secret)
             {
-                throw new ApiException(ApiException.NotLoggedIn, "This path is for other nodes of the cluster.");
+                var actual = Encoding.UTF8.GetBytes(context.Request.Headers.Authorization.ToString());
+                var expected = Encoding.UTF8.GetBytes($"{PeerNodes.Scheme} {secret}");
+                if (!CryptographicOperations.FixedTimeEquals(actual, expected))
+                {
+                    throw new ApiException(ApiException.NotLoggedIn, "This path is for other nodes of the cluster.");
+                }
             }
-        }
 
-        return handle(context, node);
-    };
+            return handle(context, node);
+        };
 
     /// <summary><c>POST /heartbeat</c>: another node checks whether this node is alive.</summary>
     public static async Task HeartbeatAsync(HttpContext context, SqlNode node)
@@ -89,15 +90,25 @@ internal static class NodesEndpoint
         await RespondOkAsync(context);
     }
 
-    /// <summary><c>GET /queryErrors</c>: the errors of this node's queries. Other nodes show them when they describe a query.</summary>
+    /// <summary>
+    /// <c>GET /queryErrors</c>: the errors of this node's queries. Other nodes show them when they describe a query.
+    /// </summary>
     public static Task GetQueryErrorsAsync(HttpContext context, SqlNode node) =>
-        ApiJson.RespondAsync(context, JsonSerializer.SerializeToUtf8Bytes(node.Failures, ErrorsJson.Default.IReadOnlyDictionaryStringQueryError));
+        ApiJson.RespondAsync(
+            context,
+            JsonSerializer.SerializeToUtf8Bytes(node.Failures, ErrorsJson.Default.IReadOnlyDictionaryStringQueryError));
 
-    /// <summary><c>GET /topicStatistics</c>: what this node's queries have read and written. Other nodes show it in DESCRIBE EXTENDED.</summary>
+    /// <summary>
+    /// <c>GET /topicStatistics</c>: what this node's queries have read and written. Other nodes show it in DESCRIBE
+    /// EXTENDED.
+    /// </summary>
     public static Task GetTopicStatisticsAsync(HttpContext context, SqlNode node) =>
-        ApiJson.RespondAsync(context, JsonSerializer.SerializeToUtf8Bytes(node.Statistics, ErrorsJson.Default.Statistics));
+        ApiJson.RespondAsync(
+            context, JsonSerializer.SerializeToUtf8Bytes(node.Statistics, ErrorsJson.Default.Statistics));
 
-    /// <summary><c>GET /droppedRecords</c>: what this node's queries have dropped. Other nodes add it to their own counts.</summary>
+    /// <summary>
+    /// <c>GET /droppedRecords</c>: what this node's queries have dropped. Other nodes add it to their own counts.
+    /// </summary>
     public static Task GetDroppedRecordsAsync(HttpContext context, SqlNode node) =>
         ApiJson.RespondAsync(context, JsonSerializer.SerializeToUtf8Bytes(node.Dropped, ErrorsJson.Default.Dropped));
 
@@ -112,7 +123,8 @@ internal static class NodesEndpoint
         writer.WriteEndArray();
     }
 
-    private static Task RespondOkAsync(HttpContext context) => ServerEndpoints.RespondAsync(context, writer => writer.WriteBoolean("isOk", true));
+    private static Task RespondOkAsync(HttpContext context) =>
+        ServerEndpoints.RespondAsync(context, writer => writer.WriteBoolean("isOk", true));
 
     private static ApiException CreateMissingHostError(string member) =>
         new(ApiException.BadRequest, $"The request does not say which node sends it. That is the member \"{member}\" of the body, as host:port.");

@@ -15,7 +15,11 @@ internal static class QueryEndpoint
     {
         var request = await KsqlRequest.ReadAsync(context);
         await SendQueryResultAsync(
-            context, node, request.Text, request.Settings, NegotiateFormat(context, ResponseFormat.Objects, ResponseFormat.Lines));
+            context,
+            node,
+            request.Text,
+            request.Settings,
+            NegotiateFormat(context, ResponseFormat.Objects, ResponseFormat.Lines));
     }
 
     /// <summary><c>POST /query-stream</c></summary>
@@ -40,7 +44,11 @@ internal static class QueryEndpoint
     /// <exception cref="ApiException">The text is not a valid query.</exception>
     /// <exception cref="RejectedException">The user may not read a topic that the query reads.</exception>
     public static async Task<RowStream> StartQueryAsync(
-        SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation,
+        SqlNode node,
+        string? text,
+        IReadOnlyDictionary<string, string> settings,
+        UserPermissions rights,
+        CancellationToken cancellation,
         Select? parsed = null)
     {
         try
@@ -49,7 +57,8 @@ internal static class QueryEndpoint
             if (statements.Count != 1)
             {
                 throw new ApiException(
-                    ApiException.BadRequest, $"A query request takes one statement, and this one has {statements.Count}.");
+                    ApiException.BadRequest,
+                    $"A query request takes one statement, and this one has {statements.Count}.");
             }
 
             if (statements[0] is not Select select)
@@ -96,7 +105,8 @@ internal static class QueryEndpoint
         SqlNode node, PrintTopic print, UserPermissions rights, CancellationToken cancellation)
     {
         rights.Require(Operation.Read, print.Topic);
-        return new ReadAccess(rights, print.Topic).Guard(await node.Printer.PrintAsync(print, rights.MaySee, cancellation));
+        return new ReadAccess(rights, print.Topic)
+            .Guard(await node.Printer.PrintAsync(print, rights.MaySee, cancellation));
     }
 
     /// <summary>Sends the records as lines of text, and flushes after each line.</summary>
@@ -123,7 +133,11 @@ internal static class QueryEndpoint
     }
 
     private static async Task SendQueryResultAsync(
-        HttpContext context, SqlNode node, string? text, IReadOnlyDictionary<string, string> settings, ResponseFormat format)
+        HttpContext context,
+        SqlNode node,
+        string? text,
+        IReadOnlyDictionary<string, string> settings,
+        ResponseFormat format)
     {
         if (TryParsePrint(node, text) is { } print)
         {
@@ -133,7 +147,8 @@ internal static class QueryEndpoint
 
         // Use another thread, because planning may block on a lookup in the schema registry.
         var stream = await ServiceThreads.Run(
-            () => StartQueryAsync(node, text, settings, context.Rights(), context.RequestAborted), context.RequestAborted);
+            () => StartQueryAsync(node, text, settings, context.Rights(), context.RequestAborted),
+            context.RequestAborted);
         try
         {
             await RowResponse.SendAsync(context, stream, format);
@@ -148,6 +163,7 @@ internal static class QueryEndpoint
     private static ResponseFormat NegotiateFormat(HttpContext context, params ResponseFormat[] formats)
     {
         var accept = context.Request.Headers.Accept.ToString();
-        return formats.FirstOrDefault(format => accept.Contains(format.MediaType, StringComparison.OrdinalIgnoreCase)) ?? formats[0];
+        return formats.FirstOrDefault(format => accept.Contains(format.MediaType, StringComparison.OrdinalIgnoreCase))
+            ?? formats[0];
     }
 }

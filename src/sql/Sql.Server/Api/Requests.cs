@@ -8,7 +8,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>
-/// The body of <c>POST /ksql</c>, <c>/query</c> and <c>/query-stream</c>. The last path has other member names; every path accepts both sets.
+/// The body of <c>POST /ksql</c>, <c>/query</c> and <c>/query-stream</c>. The last path has other member names; every
+/// path accepts both sets.
 /// </summary>
 /// <param name="Ksql">One or more statements.</param>
 /// <param name="Sql">Another name for <c>ksql</c>.</param>
@@ -31,27 +32,32 @@ internal sealed record KsqlRequest(
 
     /// <exception cref="ApiException">There is no statement.</exception>
     public string Given => Ksql ?? Sql
-        ?? throw new ApiException(ApiException.BadRequest, "The request has no statement. It is the member \"ksql\" of the body, or \"sql\".");
+        ?? throw new ApiException(
+            ApiException.BadRequest,
+            "The request has no statement. It is the member \"ksql\" of the body, or \"sql\".");
 
     public static Dictionary<string, string> ToStringValues(IReadOnlyDictionary<string, JsonElement>? values) =>
         (values ?? new Dictionary<string, JsonElement>())
             .Where(pair => pair.Value.ValueKind != JsonValueKind.Null)
             .ToDictionary(pair => pair.Key, pair => pair.Value.ToString(), StringComparer.OrdinalIgnoreCase);
 
-    public static Task<KsqlRequest> ReadAsync(HttpContext context) => Requests.ReadAsync(context, RequestJson.Default.KsqlRequest);
+    public static Task<KsqlRequest> ReadAsync(HttpContext context) =>
+        Requests.ReadAsync(context, RequestJson.Default.KsqlRequest);
 }
 
 /// <summary>The body of <c>POST /close-query</c>.</summary>
 internal sealed record CloseRequest([property: JsonPropertyName("queryId")] string? QueryId)
 {
-    public static Task<CloseRequest> ReadAsync(HttpContext context) => Requests.ReadAsync(context, RequestJson.Default.CloseRequest);
+    public static Task<CloseRequest> ReadAsync(HttpContext context) =>
+        Requests.ReadAsync(context, RequestJson.Default.CloseRequest);
 }
 
 /// <summary>The body of <c>POST /ksql/terminate</c>.</summary>
 /// <param name="Topics">Patterns for the names of topics to delete as well.</param>
 internal sealed record TerminateRequest([property: JsonPropertyName("deleteTopicList")] IReadOnlyList<string>? Topics)
 {
-    public static Task<TerminateRequest> ReadAsync(HttpContext context) => Requests.ReadAsync(context, RequestJson.Default.TerminateRequest);
+    public static Task<TerminateRequest> ReadAsync(HttpContext context) =>
+        Requests.ReadAsync(context, RequestJson.Default.TerminateRequest);
 }
 
 internal static class Requests
@@ -62,11 +68,13 @@ internal static class Requests
         try
         {
             return await JsonSerializer.DeserializeAsync(context.Request.Body, type, context.RequestAborted)
-                ?? throw new ApiException(ApiException.BadRequest, "The request's body is null. It must be a JSON object.");
+                ?? throw new ApiException(
+                    ApiException.BadRequest, "The request's body is null. It must be a JSON object.");
         }
         catch (JsonException e)
         {
-            throw new ApiException(ApiException.BadRequest, $"The request's body cannot be read: {e.InWords(type)}.", e);
+            throw new ApiException(
+                ApiException.BadRequest, $"The request's body cannot be read: {e.InWords(type)}.", e);
         }
     }
 }

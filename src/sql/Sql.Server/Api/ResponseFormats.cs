@@ -131,7 +131,8 @@ internal abstract class ResponseFormat
 
         public override void WriteHeader(Utf8JsonWriter writer, RowStream stream) => WriteColumns(writer, stream);
 
-        public override void WriteRow(Utf8JsonWriter writer, RowStream stream, ResultRow row) => WriteValues(writer, stream, row);
+        public override void WriteRow(Utf8JsonWriter writer, RowStream stream, ResultRow row) =>
+            WriteValues(writer, stream, row);
     }
 
     private sealed class ArrayFormat : ResponseFormat
@@ -140,6 +141,7 @@ internal abstract class ResponseFormat
 
         public override void WriteHeader(Utf8JsonWriter writer, RowStream stream) => WriteColumns(writer, stream);
 
-        public override void WriteRow(Utf8JsonWriter writer, RowStream stream, ResultRow row) => WriteValues(writer, stream, row);
+        public override void WriteRow(Utf8JsonWriter writer, RowStream stream, ResultRow row) =>
+            WriteValues(writer, stream, row);
     }
 }

@@ -15,7 +15,11 @@ internal static class RowResponse
     /// <summary>Rows that follow each other closely go out together.</summary>
     private const int FlushBytes = 16 << 10;
 
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly JsonWriterOptions Options = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        SkipValidation = true,
+    };
 
     public static async Task SendAsync(HttpContext context, RowStream stream, ResponseFormat format)
     {
@@ -26,7 +30,8 @@ internal static class RowResponse
         {
             if (!stream.IsPushQuery)
             {
-                // Compute the first row of a pull query before sending the headers, so that an error in it still gets its own HTTP status.
+                // Compute the first row of a pull query before sending the headers, so that an error in it still gets
+                // its own HTTP status.
                 await MoveNextAsync();
             }
 
@@ -52,7 +57,12 @@ internal static class RowResponse
     /// <param name="next">The pending move to the first row, if it was already started.</param>
     /// <param name="moveNext">Moves to the next row.</param>
     private static async Task WriteResponseAsync(
-        HttpContext context, RowStream stream, ResponseFormat format, Task<bool>? next, Func<Task<bool>> moveNext, Func<ResultRow> getCurrentRow)
+        HttpContext context,
+        RowStream stream,
+        ResponseFormat format,
+        Task<bool>? next,
+        Func<Task<bool>> moveNext,
+        Func<ResultRow> getCurrentRow)
     {
         var cancellation = context.RequestAborted;
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();

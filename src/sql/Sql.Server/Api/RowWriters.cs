@@ -4,8 +4,8 @@ namespace Milena.Sql.Server.Api;
 
 /// <summary>Bounds how many requests turn a row with a schema into a record at the same time.</summary>
 /// <remarks>
-/// That blocks a thread until the registry responds. Many requests at once would block all threads of the pool, which the node's own registry needs
-/// for its responses.
+/// That blocks a thread until the registry responds. Many requests at once would block all threads of the pool, which
+/// the node's own registry needs for its responses.
 /// </remarks>
 internal static class RowWriters
 {

@@ -35,7 +35,8 @@ internal static class ServerEndpoints
         {
             if (node.Options.QueriesFile is null)
             {
-                await node.Client.Admin.DescribeTopicAsync(node.Options.CommandTopic, cancellation: context.RequestAborted);
+                await node.Client.Admin.DescribeTopicAsync(
+                    node.Options.CommandTopic, cancellation: context.RequestAborted);
             }
             else
             {
@@ -53,7 +54,12 @@ internal static class ServerEndpoints
             {
                 writer.WriteBoolean("isHealthy", isClusterReachable);
                 writer.WriteStartObject("details");
-                foreach (var (name, isHealthy) in new[] { ("metastore", true), ("kafka", isClusterReachable), ("commandRunner", true) })
+                foreach (var (name, isHealthy) in new[]
+                {
+                    ("metastore", true),
+                    ("kafka", isClusterReachable),
+                    ("commandRunner", true),
+                })
                 {
                     writer.WriteStartObject(name);
                     writer.WriteBoolean("isHealthy", isHealthy);
@@ -104,8 +110,9 @@ internal static class ServerEndpoints
         var type = context.PathValue("type");
         var entity = context.PathValue("entity");
         var action = context.PathValue("action");
-        var outcome = node.Outcomes.GetValueOrDefault($"{type}/{entity}/{action}") ?? node.Outcomes.GetValueOrDefault($"{type}/`{entity}`/{action}")
-            ?? throw new ApiException(ApiException.NotFound, "Command not found");
+        var outcome = node.Outcomes.GetValueOrDefault($"{type}/{entity}/{action}")
+            ?? node.Outcomes.GetValueOrDefault($"{type}/`{entity}`/{action}")
+                ?? throw new ApiException(ApiException.NotFound, "Command not found");
         return RespondAsync(context, writer => StatementsEndpoint.WriteStatus(writer, outcome));
     }
 
@@ -116,7 +123,8 @@ internal static class ServerEndpoints
         if (!KnownSettings.Has(name))
         {
             var hint = KnownSettings.Session.Nearest(name) is { } nearest ? $" Did you mean '{nearest}'?" : "";
-            throw new ApiException(ApiException.BadRequest, $"'{name}' is not a known property. SHOW PROPERTIES lists them.{hint}");
+            throw new ApiException(
+                ApiException.BadRequest, $"'{name}' is not a known property. SHOW PROPERTIES lists them.{hint}");
         }
 
         // ksqlDB's clients expect a boolean, so only a client that asks for it gets the warning.

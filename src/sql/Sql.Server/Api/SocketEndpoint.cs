@@ -7,7 +7,10 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary><c>GET /ws/query</c>: a SELECT in the parameter <c>request</c>. The first message has the columns, and each further one a row.</summary>
+/// <summary>
+/// <c>GET /ws/query</c>: a SELECT in the parameter <c>request</c>. The first message has the columns, and each further
+/// one a row.
+/// </summary>
 internal static class SocketEndpoint
 {
     /// <summary>The maximum length of a close reason (RFC 6455).</summary>
@@ -28,7 +31,8 @@ internal static class SocketEndpoint
         using var budget = StatementBudget.Begin(ending.Token);
         try
         {
-            var request = JsonSerializer.Deserialize(context.Request.Query["request"].ToString(), RequestJson.Default.KsqlRequest);
+            var request = JsonSerializer.Deserialize(
+                context.Request.Query["request"].ToString(), RequestJson.Default.KsqlRequest);
             if (QueryEndpoint.TryParsePrint(node, request?.Text) is { } print)
             {
                 await foreach (var line in await QueryEndpoint.PrintAsync(node, print, context.Rights(), ending.Token))
@@ -42,7 +46,9 @@ internal static class SocketEndpoint
             }
 
             var stream = await ServiceThreads.Run(
-                () => QueryEndpoint.StartQueryAsync(node, request?.Text, request?.Settings ?? [], context.Rights(), ending.Token), ending.Token);
+                () => QueryEndpoint.StartQueryAsync(
+                    node, request?.Text, request?.Settings ?? [], context.Rights(), ending.Token),
+                ending.Token);
             await SendRowsAsync(socket, stream, ending.Token);
             await SendCloseFrameAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
         }
@@ -53,12 +59,15 @@ internal static class SocketEndpoint
         }
         catch (JsonException e)
         {
-            await SendCloseFrameAsync(socket, WebSocketCloseStatus.InvalidMessageType, $"Error parsing request: {e.Message}");
+            await SendCloseFrameAsync(
+                socket, WebSocketCloseStatus.InvalidMessageType, $"Error parsing request: {e.Message}");
         }
         catch (Exception e) when (SqlRoutes.ToApiError(e) is { } error)
         {
             var isClientError = error.Code < ApiException.ServerError;
-            var status = isClientError ? WebSocketCloseStatus.InvalidMessageType : WebSocketCloseStatus.InternalServerError;
+            var status = isClientError
+                ? WebSocketCloseStatus.InvalidMessageType
+                : WebSocketCloseStatus.InternalServerError;
             await SendCloseFrameAsync(socket, status, error.Message);
         }
 
@@ -88,7 +97,10 @@ internal static class SocketEndpoint
         }
     }
 
-    /// <summary>Waits for the client to respond to the close frame. If the socket is disposed earlier, the last messages may be lost.</summary>
+    /// <summary>
+    /// Waits for the client to respond to the close frame. If the socket is disposed earlier, the last messages may be
+    /// lost.
+    /// </summary>
     private static async Task AwaitCloseHandshakeAsync(Task listening, CancellationTokenSource ending)
     {
         await Task.WhenAny(listening, Task.Delay(CloseTimeout));
@@ -102,7 +114,8 @@ internal static class SocketEndpoint
         var buffer = new byte[1024];
         try
         {
-            while ((await socket.ReceiveAsync(buffer.AsMemory(), ending.Token)).MessageType != WebSocketMessageType.Close)
+            while ((await socket.ReceiveAsync(buffer.AsMemory(), ending.Token)).MessageType
+                != WebSocketMessageType.Close)
             {
             }
         }
@@ -114,8 +127,10 @@ internal static class SocketEndpoint
         await ending.CancelAsync();
     }
 
-    private static ValueTask SendJsonAsync(WebSocket socket, Action<Utf8JsonWriter> write, CancellationToken cancellation) =>
-        socket.SendAsync(ApiJson.Serialize(write).AsMemory(), WebSocketMessageType.Text, endOfMessage: true, cancellation);
+    private static ValueTask SendJsonAsync(
+        WebSocket socket, Action<Utf8JsonWriter> write, CancellationToken cancellation) =>
+        socket.SendAsync(
+            ApiJson.Serialize(write).AsMemory(), WebSocketMessageType.Text, endOfMessage: true, cancellation);
 
     private static void WriteColumns(Utf8JsonWriter writer, RowStream stream)
     {

@@ -17,7 +17,8 @@ internal static class SqlRoutes
     /// <param name="node">Returns the node once it is ready.</param>
     public static void Map(IEndpointRouteBuilder routes, Func<CancellationToken, Task<SqlNode>> node)
     {
-        // These paths need no right on the cluster: statements check rights on their topics, and information about the server is not secret.
+        // These paths need no right on the cluster: statements check rights on their topics, and information about the
+        // server is not secret.
         var noClusterRight = new ClusterRight(null);
         routes.MapPost("/ksql", HandleWith(StatementsEndpoint.HandleAsync)).WithMetadata(noClusterRight);
         routes.MapPost("/query", HandleWith(QueryEndpoint.QueryAsync)).WithMetadata(noClusterRight);
@@ -49,8 +50,10 @@ internal static class SqlRoutes
         routes.MapPost(PeerNodes.HeartbeatPath, HandlePeerWith(NodesEndpoint.HeartbeatAsync)).WithMetadata(noLogin);
         routes.MapPost(PeerNodes.LagPath, HandlePeerWith(NodesEndpoint.ReceiveLagReportAsync)).WithMetadata(noLogin);
         routes.MapGet(PeerNodes.ErrorsPath, HandlePeerWith(NodesEndpoint.GetQueryErrorsAsync)).WithMetadata(noLogin);
-        routes.MapGet(PeerNodes.StatisticsPath, HandlePeerWith(NodesEndpoint.GetTopicStatisticsAsync)).WithMetadata(noLogin);
-        routes.MapGet(PeerNodes.DroppedPath, HandlePeerWith(NodesEndpoint.GetDroppedRecordsAsync)).WithMetadata(noLogin);
+        routes.MapGet(PeerNodes.StatisticsPath, HandlePeerWith(NodesEndpoint.GetTopicStatisticsAsync))
+            .WithMetadata(noLogin);
+        routes.MapGet(PeerNodes.DroppedPath, HandlePeerWith(NodesEndpoint.GetDroppedRecordsAsync))
+            .WithMetadata(noLogin);
 
         routes.MapGet("/is_valid_property/{property}", HandleWith(ServerEndpoints.ValidatePropertyAsync))
             .WithMetadata(noClusterRight);
@@ -62,7 +65,8 @@ internal static class SqlRoutes
             HandleWith(NodesEndpoint.RestrictToNodes(handle));
     }
 
-    private static async Task HandleRequestAsync(HttpContext context, Func<CancellationToken, Task<SqlNode>> getNode, Func<HttpContext, SqlNode, Task> handle)
+    private static async Task HandleRequestAsync(
+        HttpContext context, Func<CancellationToken, Task<SqlNode>> getNode, Func<HttpContext, SqlNode, Task> handle)
     {
         try
         {
@@ -73,12 +77,14 @@ internal static class SqlRoutes
         catch (Exception e) when (!context.Response.HasStarted && ToApiError(e) is { } error)
         {
             var httpStatus = error.Code / 100;
-            await ApiJson.RespondAsync(context, ApiJson.Serialize(writer => ApiJson.WriteError(writer, error)), httpStatus);
+            await ApiJson.RespondAsync(
+                context, ApiJson.Serialize(writer => ApiJson.WriteError(writer, error)), httpStatus);
         }
     }
 
     /// <summary>
-    /// The API error for an exception. Null if neither the request nor the cluster caused it: the host then logs it and responds with status 500.
+    /// The API error for an exception. Null if neither the request nor the cluster caused it: the host then logs it and
+    /// responds with status 500.
     /// </summary>
     internal static ApiException? ToApiError(Exception e) => e switch
     {
@@ -86,9 +92,11 @@ internal static class SqlRoutes
         RejectedException { ErrorCode: >= ApiException.BadRequest } rejected =>
             new ApiException(rejected.ErrorCode, e.Message, e),
         RejectedException rejected => new ApiException(rejected.Status * 100, e.Message, e),
-        Schemas.RegistryException { ErrorCode: HttpAccess.Forbidden } => new ApiException(ApiException.Forbidden, e.Message, e),
+        Schemas.RegistryException { ErrorCode: HttpAccess.Forbidden } =>
+            new ApiException(ApiException.Forbidden, e.Message, e),
         ClientException { Code: ErrorCode.MessageTooLarge } =>
-            new ApiException(ApiException.TooLarge, "The statement or row is larger than its topic takes (max.message.bytes).", e),
+            new ApiException(
+                ApiException.TooLarge, "The statement or row is larger than its topic takes (max.message.bytes).", e),
         _ when e.GetBaseException() is OutOfMemoryException =>
             new ApiException(ApiException.ServerError, "The node is short of memory. Try again, or ask for less.", e),
         SqlException { IsRetriable: true } => new ApiException(ApiException.Unavailable, e.Message, e),

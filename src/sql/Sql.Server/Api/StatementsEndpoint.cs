@@ -24,7 +24,8 @@ internal static class StatementsEndpoint
         if (request.CommandSequenceNumber is { } number && !await node.HasAppliedAsync(number, context.RequestAborted))
         {
             throw new ApiException(
-                ApiException.CatchUpTimeout, $"This node has not applied command {number} yet, which the request waits for. Send the request again.");
+                ApiException.CatchUpTimeout,
+                $"This node has not applied command {number} yet, which the request waits for. Send the request again.");
         }
 
         var session = new Session(request.Settings, KsqlRequest.ToStringValues(request.Variables));
@@ -61,7 +62,8 @@ internal static class StatementsEndpoint
         var doneCount = 0;
         try
         {
-            // Parse each statement only after the earlier ones have run: it may need a type or variable that they define.
+            // Parse each statement only after the earlier ones have run: it may need a type or variable that they
+            // define.
             foreach (var text in texts)
             {
                 using var budget = StatementBudget.Begin(context.RequestAborted);
@@ -80,7 +82,10 @@ internal static class StatementsEndpoint
         catch (ApiException e) when (doneCount > 0 && e.InnerException is SqlException { IsRetriable: true })
         {
             // Clients and proxies repeat a request after status 503, which would insert its first rows twice.
-            throw new ApiException(ApiException.BadStatement, $"{e.Message} Begin at statement {doneCount + 1}: the earlier ones have run.", e)
+            throw new ApiException(
+                ApiException.BadStatement,
+                $"{e.Message} Begin at statement {doneCount + 1}: the earlier ones have run.",
+                e)
             {
                 Statement = e.Statement,
                 Entities = entities,
@@ -88,7 +93,8 @@ internal static class StatementsEndpoint
         }
         finally
         {
-            // Wait for the earlier rows even if a statement was refused. If one of them fails, its error replaces the rejection.
+            // Wait for the earlier rows even if a statement was refused. If one of them fails, its error replaces the
+            // rejection.
             await AwaitRowsInFlightAsync();
         }
 
@@ -127,7 +133,8 @@ internal static class StatementsEndpoint
                 return;
             }
 
-            var entity = await ExecuteStatementAsync(statement, node, session, context.Rights(), context.RequestAborted);
+            var entity =
+                await ExecuteStatementAsync(statement, node, session, context.Rights(), context.RequestAborted);
             if (entity is not null)
             {
                 // The response copies the entity into a growing buffer. Results of changes are not counted: they are
@@ -153,11 +160,17 @@ internal static class StatementsEndpoint
             var error = SqlRoutes.ToApiError(e)!;
             var isBadStatement = e is SqlException && error.Code == ApiException.BadRequest;
             var code = isBadStatement ? ApiException.BadStatement : error.Code;
-            throw new ApiException(code, error.Message, e) { Statement = RedactedText.Of(statement), Entities = entities };
+            throw new ApiException(code, error.Message, e)
+            {
+                Statement = RedactedText.Of(statement),
+                Entities = entities,
+            };
         }
     }
 
-    /// <returns>A task that completes when the row is written. A row that does not fit its columns is refused at once.</returns>
+    /// <returns>
+    /// A task that completes when the row is written. A row that does not fit its columns is refused at once.
+    /// </returns>
     private static ValueTask<Task> StartInsertAsync(
         InsertValues insert, SqlNode node, Session session, UserPermissions rights, CancellationToken cancellation)
     {
@@ -165,27 +178,31 @@ internal static class StatementsEndpoint
         rights.Require(Operation.Write, sink);
         return RowWriters.StartAsync(
             sink,
-            () => node.InsertAsync(RowInsertion.CreateRecord(insert, sink, node.Engine.Settings.With(session.Settings)), cancellation),
+            () => node.InsertAsync(
+                RowInsertion.CreateRecord(insert, sink, node.Engine.Settings.With(session.Settings)), cancellation),
             cancellation);
     }
 
     /// <summary>
-    /// Finds syntax errors in later statements before the first one runs. Stops at a statement that changes types or variables, because later
-    /// statements may depend on it.
+    /// Finds syntax errors in later statements before the first one runs. Stops at a statement that changes types or
+    /// variables, because later statements may depend on it.
     /// </summary>
-    private static void CheckSyntaxInAdvance(IReadOnlyList<string> texts, SqlNode node, Session session, CancellationToken cancellation)
+    private static void CheckSyntaxInAdvance(
+        IReadOnlyList<string> texts, SqlNode node, Session session, CancellationToken cancellation)
     {
         foreach (var text in texts)
         {
             using var budget = StatementBudget.Begin(cancellation);
-            if (ParseWithVariables(node, text, session, []).Any(statement => statement is CreateType or DropType or DefineVariable))
+            if (ParseWithVariables(node, text, session, [])
+                .Any(statement => statement is CreateType or DropType or DefineVariable))
             {
                 return;
             }
         }
     }
 
-    private static IReadOnlyList<Statement> ParseWithVariables(SqlNode node, string text, Session session, List<byte[]> entities)
+    private static IReadOnlyList<Statement> ParseWithVariables(
+        SqlNode node, string text, Session session, List<byte[]> entities)
     {
         try
         {
@@ -211,7 +228,8 @@ internal static class StatementsEndpoint
                     Statement = statement.Text + ";"
                 };
             case TerminateQuery { Id: { } id }
-                when node.Readers.Running.FirstOrDefault(query => query.Id.Equals(id, StringComparison.OrdinalIgnoreCase)) is { } query:
+                when node.Readers.Running.FirstOrDefault(
+                    query => query.Id.Equals(id, StringComparison.OrdinalIgnoreCase)) is { } query:
                 rights.CheckMayCloseQuery(node.Readers.UserOf(query.Id));
                 var text = RedactedText.Of(statement);
                 var wasTerminated = node.Readers.Close(query.Id);
@@ -222,8 +240,13 @@ internal static class StatementsEndpoint
             default:
                 var outcome = await node.SubmitAsync(statement, session.Settings, rights, cancellation);
                 var warnings = outcome.Warning?.Split('\n') ?? [];
-                var systemSettingWarning = statement is AlterSystem alter ? KnownSettings.CheckSystem(alter.Name) : null;
-                return SerializeOutcome(statement, outcome, [.. warnings, systemSettingWarning, .. KnownSettings.Session.Check(session.Settings.Keys)]);
+                var systemSettingWarning = statement is AlterSystem alter
+                    ? KnownSettings.CheckSystem(alter.Name)
+                    : null;
+                return SerializeOutcome(
+                    statement,
+                    outcome,
+                    [.. warnings, systemSettingWarning, .. KnownSettings.Session.Check(session.Settings.Keys)]);
         }
     }
 

@@ -6,7 +6,10 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary><c>POST /ksql/terminate</c>: ends all queries and drops all streams and tables. The servers stay, and take new statements.</summary>
+/// <summary>
+/// <c>POST /ksql/terminate</c>: ends all queries and drops all streams and tables. The servers stay, and take new
+/// statements.
+/// </summary>
 internal static class TerminateEndpoint
 {
     private static readonly TimeSpan PatternTimeout = TimeSpan.FromMilliseconds(100);
@@ -17,7 +20,11 @@ internal static class TerminateEndpoint
         List<Regex> patterns;
         try
         {
-            patterns = [.. (request.Topics ?? []).Select(pattern => new Regex($"^(?:{pattern})$", RegexOptions.None, PatternTimeout))];
+            patterns =
+            [
+                .. (request.Topics ?? [])
+                    .Select(pattern => new Regex($"^(?:{pattern})$", RegexOptions.None, PatternTimeout)),
+            ];
         }
         catch (ArgumentException e)
         {
@@ -26,7 +33,8 @@ internal static class TerminateEndpoint
 
         var catalog = node.Engine.Catalog;
         var rights = context.Rights();
-        bool ShouldDeleteTopic(Source source) => !source.IsReadOnly && patterns.Exists(pattern => pattern.IsMatch(source.Topic));
+        bool ShouldDeleteTopic(Source source) =>
+            !source.IsReadOnly && patterns.Exists(pattern => pattern.IsMatch(source.Topic));
         foreach (var source in catalog.Sources.Values.Where(ShouldDeleteTopic))
         {
             // Check the rights before anything is terminated.
@@ -56,6 +64,7 @@ internal static class TerminateEndpoint
             catalog.DerivedFrom(source.Name).Any(name => remaining.Exists(other => other.Name == name));
 
         async Task SubmitStatementAsync(string statement) =>
-            await node.SubmitAsync(node.Engine.Parse(statement)[0], new Dictionary<string, string>(), rights, context.RequestAborted);
+            await node.SubmitAsync(
+                node.Engine.Parse(statement)[0], new Dictionary<string, string>(), rights, context.RequestAborted);
     }
 }

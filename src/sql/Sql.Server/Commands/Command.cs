@@ -28,16 +28,25 @@ internal sealed record Command(
         return new Command(terminated, ToJson(properties), ToJson(serverProperties), Plan: null, CurrentVersion);
     }
 
-    /// <summary>What stands in the place of a statement that starts a view. The plan has the statement itself.</summary>
-    /// <remarks>Earlier versions skip what they cannot parse. They parse this, and then wait at the plan that they do not know.</remarks>
-    public static string PlaceholderFor(Source view) => $"DESCRIBE `{view.Name.Replace("`", "``", StringComparison.Ordinal)}`;";
+    /// <summary>
+    /// What stands in the place of a statement that starts a view. The plan has the statement itself.
+    /// </summary>
+    /// <remarks>
+    /// Earlier versions skip what they cannot parse. They parse this, and then wait at the plan that they do not know.
+    /// </remarks>
+    public static string PlaceholderFor(Source view) =>
+        $"DESCRIBE `{view.Name.Replace("`", "``", StringComparison.Ordinal)}`;";
 
     /// <summary>The settings that the statement is carried out with.</summary>
     public IEnumerable<KeyValuePair<string, string>> Settings =>
-        (ServerProperties ?? Empty).Concat(Properties ?? Empty).Where(pair => pair.Value.ValueKind != JsonValueKind.Null)
+        (ServerProperties ?? Empty)
+            .Concat(Properties ?? Empty)
+            .Where(pair => pair.Value.ValueKind != JsonValueKind.Null)
             .Select(pair => KeyValuePair.Create(pair.Key, pair.Value.ToString()));
 
-    /// <summary>Whether a setting got this value from the server that accepted the statement, and not from the client.</summary>
+    /// <summary>
+    /// Whether a setting got this value from the server that accepted the statement, and not from the client.
+    /// </summary>
     public bool IsSetByServer(string name, string? value) =>
         value is not null && ToSqlSettings(Properties)[name] is null && ToSqlSettings(ServerProperties)[name] == value;
 
@@ -47,7 +56,9 @@ internal sealed record Command(
         new((settings ?? Empty).Select(pair => KeyValuePair.Create(pair.Key, pair.Value.ToString())));
 
     private static Dictionary<string, JsonElement> ToJson(IReadOnlyDictionary<string, string> settings) =>
-        settings.ToDictionary(setting => setting.Key, setting => JsonSerializer.SerializeToElement(setting.Value, CommandJson.Default.String));
+        settings.ToDictionary(
+            setting => setting.Key,
+            setting => JsonSerializer.SerializeToElement(setting.Value, CommandJson.Default.String));
 }
 
 [JsonSerializable(typeof(Command))]

@@ -2,7 +2,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Commands;
 
-/// <summary>Identifies a statement by what it does, as ksqlDB does. The id is the key of the statement's record and the path of its status.</summary>
+/// <summary>
+/// Identifies a statement by what it does, as ksqlDB does. The id is the key of the statement's record and the path of
+/// its status.
+/// </summary>
 internal static class CommandId
 {
     /// <returns>Null for a statement that is not written to the topic.</returns>
@@ -23,5 +26,6 @@ internal static class CommandId
         _ => null,
     };
 
-    private static string Of(bool isTable, string name, string action) => $"{(isTable ? "table" : "stream")}/{name}/{action}";
+    private static string Of(bool isTable, string name, string action) =>
+        $"{(isTable ? "table" : "stream")}/{name}/{action}";
 }

@@ -11,7 +11,9 @@ namespace Milena.Sql.Server.Commands;
 /// <param name="Change">Null if there is nothing to change.</param>
 internal sealed record CommandRecord(Command Command, Statement Statement, Change? Change)
 {
-    /// <summary>The header of a record that a mirror has written. Of the records with one value, only the first counts.</summary>
+    /// <summary>
+    /// The header of a record that a mirror has written. Of the records with one value, only the first counts.
+    /// </summary>
     public const string OriginHeader = "milena.mirror";
 
     /// <returns>Null unless a mirror has written the record.</returns>
@@ -43,9 +45,11 @@ internal sealed record CommandRecord(Command Command, Statement Statement, Chang
             change = SavedPlan.Read(plan, statement);
         }
 
-        if (change is AddQuery add && command.IsSetByServer(QueryOptions.Guarantee, add.Settings[QueryOptions.Guarantee]))
+        if (change is AddQuery add
+            && command.IsSetByServer(QueryOptions.Guarantee, add.Settings[QueryOptions.Guarantee]))
         {
-            // The guarantee came from the server's settings, which may have changed since. The current setting applies to the query.
+            // The guarantee came from the server's settings, which may have changed since. The current setting applies
+            // to the query.
             change = add with { Settings = add.Settings.With(QueryOptions.Guarantee, null) };
         }
 

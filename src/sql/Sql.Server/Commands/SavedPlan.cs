@@ -10,32 +10,40 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Server.Commands;
 
 /// <summary>
-/// What a statement resolved to when it was accepted: columns, formats, schemas, topic and query id. Later versions apply this plan, even if they
-/// would infer something else.
+/// What a statement resolved to when it was accepted: columns, formats, schemas, topic and query id. Later versions
+/// apply this plan, even if they would infer something else.
 /// </summary>
 /// <remarks>
-/// The plan is stored in a header of the statement's record, because ksqlDB refuses unknown JSON members. New members must be optional: the plans of
-/// all earlier versions must stay readable.
+/// The plan is stored in a header of the statement's record, because ksqlDB refuses unknown JSON members. New members
+/// must be optional: the plans of all earlier versions must stay readable.
 /// </remarks>
 /// <param name="Change">
-/// source, alter, query, view, replace, drop, terminate, pause, resume, type, drop-type or setting. "replace" is a query with
-/// <see cref="AddQuery.KeepsColumns"/>. It is a separate kind so that a node of an earlier version refuses it and keeps running the replaced query.
-/// On such a node, the new query would have different columns. For the same reason, both kinds end with <see cref="ExactLiterals"/> if the query has
-/// a literal to which earlier versions gave another type.
+/// source, alter, query, view, replace, drop, terminate, pause, resume, type, drop-type or setting. "replace" is a
+/// query with <see cref="AddQuery.KeepsColumns"/>. It is a separate kind so that a node of an earlier version refuses
+/// it and keeps running the replaced query. On such a node, the new query would have different columns. For the same
+/// reason, both kinds end with <see cref="ExactLiterals"/> if the query has a literal to which earlier versions gave
+/// another type.
 /// </param>
 /// <param name="Sink">The source that the statement creates, or that its query writes to.</param>
-/// <param name="Begins">For topics that a query reads from their end: the end offset of each partition when the statement was accepted.</param>
+/// <param name="Begins">
+/// For topics that a query reads from their end: the end offset of each partition when the statement was accepted.
+/// </param>
 /// <param name="Topics">The ids of these topics, or the id of the topic to delete.</param>
 /// <param name="Expected">The columns of the streams and tables that the query was planned for.</param>
 /// <param name="MovesStreams">
-/// Whether joins repartition streams to match tables. In plans of the first version, they repartition tables to match streams.
+/// Whether joins repartition streams to match tables. In plans of the first version, they repartition tables to match
+/// streams.
 /// </param>
 /// <param name="BindsAll">As <see cref="AddQuery.BindsAll"/>.</param>
-/// <param name="ExactNumbers">False in plans of earlier versions, whose queries keep their numbers: see <see cref="ApplyLegacyNumberRules"/>.</param>
-/// <param name="IsPaused">As <see cref="AddQuery.IsPaused"/>. Only mirrors write it, which no cluster with earlier versions has.</param>
+/// <param name="ExactNumbers">
+/// False in plans of earlier versions, whose queries keep their numbers: see <see cref="ApplyLegacyNumberRules"/>.
+/// </param>
+/// <param name="IsPaused">
+/// As <see cref="AddQuery.IsPaused"/>. Only mirrors write it, which no cluster with earlier versions has.
+/// </param>
 /// <param name="Groups">
-/// As <see cref="PauseOrResume.NewGroups"/>. The kind is then <see cref="ResumeInNewGroups"/>, at which a node of an earlier version waits: it would
-/// run the query a second time in another group.
+/// As <see cref="PauseOrResume.NewGroups"/>. The kind is then <see cref="ResumeInNewGroups"/>, at which a node of an
+/// earlier version waits: it would run the query a second time in another group.
 /// </param>
 /// <param name="View">Null unless the kind is "view".</param>
 internal sealed record SavedPlan(
@@ -66,7 +74,8 @@ internal sealed record SavedPlan(
     private const string ExactLiterals = "-with-exact-literals";
     private const string ResumeInNewGroups = "resume-in-new-groups";
 
-    public static byte[] Write(Change change) => JsonSerializer.SerializeToUtf8Bytes(FromChange(change), SavedPlanJson.Default.SavedPlan);
+    public static byte[] Write(Change change) =>
+        JsonSerializer.SerializeToUtf8Bytes(FromChange(change), SavedPlanJson.Default.SavedPlan);
 
     /// <param name="statement">The statement that the plan was made for. The query is taken from it.</param>
     /// <exception cref="JsonException">The plan is unreadable.</exception>
@@ -82,7 +91,8 @@ internal sealed record SavedPlan(
             ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.ToAddQuery(insert.Query, statement.Text),
             ("view", _) => plan.View!.ToChange(plan.ToAddQuery(QueryPlanner.Everything, plan.View.Statement)),
             ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
-            ("pause" or "resume" or ResumeInNewGroups, _) => new PauseOrResume(plan.Id, plan.Change == "pause") { NewGroups = plan.Groups },
+            ("pause" or "resume" or ResumeInNewGroups, _) =>
+                new PauseOrResume(plan.Id, plan.Change == "pause") { NewGroups = plan.Groups },
             ("setting", _) => new ChangeSetting(plan.Name!, plan.Value!),
             ("drop", _) => new RemoveSource(
                 plan.Name!,
@@ -92,7 +102,8 @@ internal sealed record SavedPlan(
             ("terminate", _) => new EndQuery(plan.Id),
             ("type", _) => new AddType(plan.Name!, SavedSource.ParseType(plan.Type!)),
             ("drop-type", _) => new RemoveType(plan.Name!),
-            ("query" or "replace", _) => throw new SqlException("The plan is that of a query, and the statement has none."),
+            ("query" or "replace", _) =>
+                throw new SqlException("The plan is that of a query, and the statement has none."),
             _ => throw new LaterVersionException(plan.Change),
         };
     }
@@ -154,13 +165,23 @@ internal sealed record SavedPlan(
         return plan with { Topics = new Dictionary<string, Guid> { [topic] = id } };
     }
 
-    /// <summary>An expression as earlier versions ran it: -2147483648 was a BIGINT, and decimals were rounded to 28 digits.</summary>
-    /// <remarks>The state of a query has these types, and the queries that read its results may still run on nodes of those versions.</remarks>
+    /// <summary>
+    /// An expression as earlier versions ran it: -2147483648 was a BIGINT, and decimals were rounded to 28 digits.
+    /// </summary>
+    /// <remarks>
+    /// The state of a query has these types, and the queries that read its results may still run on nodes of those
+    /// versions.
+    /// </remarks>
     private static Expression? ApplyLegacyNumberRules(Expression part) => part switch
     {
-        Binary binary => new Binary(binary.Operator, binary.Left.Replace(ApplyLegacyNumberRules), binary.Right.Replace(ApplyLegacyNumberRules)) { IsRounded = true },
+        Binary binary => new Binary(
+            binary.Operator, binary.Left.Replace(ApplyLegacyNumberRules), binary.Right.Replace(ApplyLegacyNumberRules))
+        {
+            IsRounded = true,
+        },
         Literal { Value: int.MinValue } => new Literal((long)int.MinValue),
-        Literal { Value: WideDecimal wide } => new Literal(decimal.Parse(wide.ToString(), CultureInfo.InvariantCulture)),
+        Literal { Value: WideDecimal wide } =>
+            new Literal(decimal.Parse(wide.ToString(), CultureInfo.InvariantCulture)),
         _ => null,
     };
 
@@ -254,22 +275,23 @@ internal sealed record SavedSource(
         Of(source.ValueSchema));
 
     /// <param name="text">The statement that made it.</param>
-    public Source ToSource(string text) => new(Name, IsTable, Topic, [.. Keys.Select(ToColumn)], [.. Values.Select(ToColumn)])
-    {
-        KeyFormat = KeyFormat,
-        ValueFormat = ValueFormat,
-        KeyDelimiter = KeyDelimiter ?? ",",
-        ValueDelimiter = ValueDelimiter ?? ",",
-        WrapsSingleValue = WrapsSingleValue ?? true,
-        Window = Window is null ? null : ToWindowClause(Window),
-        Headers = [.. (Headers ?? []).Select(header => (ToColumn(header), header.Header))],
-        TimeColumn = TimeColumn,
-        TimeFormat = TimeFormat,
-        IsReadOnly = IsReadOnly,
-        KeySchema = ToSchemaSettings(KeySchema),
-        ValueSchema = ToSchemaSettings(ValueSchema),
-        Text = text,
-    };
+    public Source ToSource(string text) =>
+        new(Name, IsTable, Topic, [.. Keys.Select(ToColumn)], [.. Values.Select(ToColumn)])
+        {
+            KeyFormat = KeyFormat,
+            ValueFormat = ValueFormat,
+            KeyDelimiter = KeyDelimiter ?? ",",
+            ValueDelimiter = ValueDelimiter ?? ",",
+            WrapsSingleValue = WrapsSingleValue ?? true,
+            Window = Window is null ? null : ToWindowClause(Window),
+            Headers = [.. (Headers ?? []).Select(header => (ToColumn(header), header.Header))],
+            TimeColumn = TimeColumn,
+            TimeFormat = TimeFormat,
+            IsReadOnly = IsReadOnly,
+            KeySchema = ToSchemaSettings(KeySchema),
+            ValueSchema = ToSchemaSettings(ValueSchema),
+            Text = text,
+        };
 
     /// <summary>Reads a type as SQL writes it.</summary>
     /// <param name="named">Other types, by name.</param>
@@ -285,7 +307,8 @@ internal sealed record SavedSource(
 
         var retentionMs = (long?)window.Retention?.TotalMilliseconds;
         var graceMs = (long?)window.Grace?.TotalMilliseconds;
-        return new SavedWindow(window.Kind, ToMilliseconds(window.Size), ToMilliseconds(window.Advance), retentionMs, graceMs);
+        return new SavedWindow(
+            window.Kind, ToMilliseconds(window.Size), ToMilliseconds(window.Advance), retentionMs, graceMs);
     }
 
     private static WindowClause ToWindowClause(SavedWindow window) => new(
@@ -299,7 +322,8 @@ internal sealed record SavedSource(
 
     private static SavedSchema Of(SchemaSettings schema) => new(schema.Id, schema.Name, schema.Nulls, schema.Version);
 
-    private static SchemaSettings ToSchemaSettings(SavedSchema? schema) => new(schema?.Id, schema?.Name, schema?.Nulls) { Version = schema?.Version };
+    private static SchemaSettings ToSchemaSettings(SavedSchema? schema) =>
+        new(schema?.Id, schema?.Name, schema?.Nulls) { Version = schema?.Version };
 
     private static Column ToColumn(SavedColumn column) => new(column.Name, ParseType(column.Type));
 
@@ -308,6 +332,8 @@ internal sealed record SavedSource(
     private static TimeSpan? ToTimeSpan(long? ms) => ms is { } value ? TimeSpan.FromMilliseconds(value) : null;
 }
 
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault)]
 [JsonSerializable(typeof(SavedPlan))]
 internal sealed partial class SavedPlanJson : JsonSerializerContext;

@@ -12,7 +12,9 @@ namespace Milena.Sql.Server.Commands;
 /// <param name="Version">As <see cref="SavedView.CurrentVersion"/>.</param>
 /// <param name="Statement">The whole statement. Its record has <see cref="Command.PlaceholderFor"/> instead.</param>
 /// <param name="Dialect">postgres or ksql.</param>
-/// <param name="ExactTypes">The types of all columns in PostgreSQL's dialect; null if they are those of the records.</param>
+/// <param name="ExactTypes">
+/// The types of all columns in PostgreSQL's dialect; null if they are those of the records.
+/// </param>
 internal sealed record SavedViewQuery(
     int Version,
     string Statement,

@@ -18,18 +18,21 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
     /// <summary>No request is held for longer than this, whatever the statement says.</summary>
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromHours(1);
 
-    public async Task<Entity> AssertAsync(string text, AssertTopic assert, SqlSettings settings, CancellationToken cancellation)
+    public async Task<Entity> AssertAsync(
+        string text, AssertTopic assert, SqlSettings settings, CancellationToken cancellation)
     {
         var timeout = assert.Timeout ?? GetDefaultTimeout("ksql.assert.topic.default.timeout.ms", settings);
         await WaitUntilAssertionHoldsAsync(() => FindTopicMismatchAsync(assert, cancellation), timeout, cancellation);
         return new AssertedTopic(text, assert.Topic, assert.Exists);
     }
 
-    public async Task<Entity> AssertAsync(string text, AssertSchema assert, SqlSettings settings, CancellationToken cancellation)
+    public async Task<Entity> AssertAsync(
+        string text, AssertSchema assert, SqlSettings settings, CancellationToken cancellation)
     {
         var registry = schemas ?? throw new SqlException("There is no schema registry that could be asked.");
         var timeout = assert.Timeout ?? GetDefaultTimeout("ksql.assert.schema.default.timeout.ms", settings);
-        await WaitUntilAssertionHoldsAsync(() => FindSchemaMismatchAsync(assert, registry, cancellation), timeout, cancellation);
+        await WaitUntilAssertionHoldsAsync(
+            () => FindSchemaMismatchAsync(assert, registry, cancellation), timeout, cancellation);
         return new AssertedSchema(text, assert.Subject, assert.Id, assert.Exists);
     }
 
@@ -48,7 +51,8 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
         return TimeSpan.FromMilliseconds(ms);
     }
 
-    private static async Task<string?> FindSchemaMismatchAsync(AssertSchema assert, ISchemaRegistry registry, CancellationToken cancellation)
+    private static async Task<string?> FindSchemaMismatchAsync(
+        AssertSchema assert, ISchemaRegistry registry, CancellationToken cancellation)
     {
         bool exists;
         try
@@ -83,7 +87,8 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
     }
 
     /// <param name="id">Null for any schema.</param>
-    private static async Task<bool> SubjectHasSchemaAsync(ISchemaRegistry registry, string subject, int? id, CancellationToken cancellation)
+    private static async Task<bool> SubjectHasSchemaAsync(
+        ISchemaRegistry registry, string subject, int? id, CancellationToken cancellation)
     {
         var newest = await registry.GetVersionAsync(subject, cancellation: cancellation);
         var found = id is null || newest.Id == id;
@@ -154,7 +159,8 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
 
     /// <param name="findProblem">Returns null if the assertion holds.</param>
     /// <exception cref="RejectedException">The assertion still fails after the timeout.</exception>
-    private async Task WaitUntilAssertionHoldsAsync(Func<Task<string?>> findProblem, TimeSpan timeout, CancellationToken cancellation)
+    private async Task WaitUntilAssertionHoldsAsync(
+        Func<Task<string?>> findProblem, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = time.GetTimestamp();
         var cappedTimeout = timeout < MaxTimeout ? timeout : MaxTimeout;

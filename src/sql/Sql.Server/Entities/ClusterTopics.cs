@@ -13,7 +13,8 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
         return [.. topics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal)];
     }
 
-    public async Task<IReadOnlyDictionary<string, TopicView>> FindAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation)
+    public async Task<IReadOnlyDictionary<string, TopicView>> FindAsync(
+        IReadOnlyCollection<string> topics, CancellationToken cancellation)
     {
         if (topics.Count == 0)
         {
@@ -21,7 +22,8 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
         }
 
         var found = await client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation);
-        if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } unexpectedError)
+        if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition)
+            is { } unexpectedError)
         {
             throw unexpectedError;
         }
@@ -29,14 +31,20 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
         return topics.Where(topic => !found.Errors.ContainsKey(topic))
             .Distinct()
             .ToDictionary(
-                topic => topic, topic => new TopicView(topic, [.. found[topic].Partitions.Select(partition => partition.Replicas.Count)]));
+                topic => topic,
+                topic =>
+                    new TopicView(topic, [.. found[topic].Partitions.Select(partition => partition.Replicas.Count)]));
     }
 
-    public async Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(CancellationToken cancellation)
+    public async Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(
+        CancellationToken cancellation)
     {
-        var groups = (await client.Admin.ListGroupsAsync(cancellation: cancellation)).Select(group => group.Id).ToList();
+        var groups = (await client.Admin.ListGroupsAsync(cancellation: cancellation))
+            .Select(group => group.Id)
+            .ToList();
         var described = await client.Admin.DescribeGroupsAsync(groups, cancellation: cancellation);
-        // Groups that have ended since they were listed have no consumers. One consumer counts for each of its partitions, as in ksqlDB.
+        // Groups that have ended since they were listed have no consumers. One consumer counts for each of its
+        // partitions, as in ksqlDB.
         var assignments =
             from groupId in groups
             where !described.Errors.ContainsKey(groupId)
@@ -44,7 +52,8 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
             from partition in member.Partitions
             select (partition.Topic, Group: groupId);
         return assignments.GroupBy(reader => reader.Topic)
-            .ToDictionary(topic => topic.Key, topic => (topic.Count(), topic.Select(reader => reader.Group).Distinct().Count()));
+            .ToDictionary(
+                topic => topic.Key, topic => (topic.Count(), topic.Select(reader => reader.Group).Distinct().Count()));
     }
 
     public async Task<IReadOnlyList<TopicOffsets>> OffsetsOfAsync(string group, CancellationToken cancellation)
@@ -52,7 +61,8 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
         var committed = await client.Admin.ListGroupOffsetsAsync(group, cancellation);
         var topics = await FindAsync([.. committed.Keys.Select(partition => partition.Topic).Distinct()], cancellation);
         var partitions = topics.Values.SelectMany(topic =>
-            Enumerable.Range(0, topic.Replicas.Count).Select(partition => new TopicPartition(topic.Name, partition))).ToList();
+            Enumerable.Range(0, topic.Replicas.Count)
+                .Select(partition => new TopicPartition(topic.Name, partition))).ToList();
         var starts = await client.Admin.ListOffsetsAsync(
             partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest), cancellation: cancellation);
         var ends = await client.Admin.ListOffsetsAsync(

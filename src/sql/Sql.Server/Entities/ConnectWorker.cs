@@ -19,11 +19,15 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
     private readonly Uri _address;
 
     /// <param name="address">
-    /// For example <c>http://127.0.0.1:8083</c>. A path in it is put before the API's paths. A user and password in it are sent
-    /// as basic authentication.
+    /// For example <c>http://127.0.0.1:8083</c>. A path in it is put before the API's paths. A user and password in it
+    /// are sent as basic authentication.
     /// </param>
-    /// <param name="timeout">Null for 5 seconds, which is the default of <c>ksql.connect.request.timeout.ms</c>.</param>
-    /// <param name="handler">Sends the requests, and is disposed with this object; null for the default handler.</param>
+    /// <param name="timeout">
+    /// Null for 5 seconds, which is the default of <c>ksql.connect.request.timeout.ms</c>.
+    /// </param>
+    /// <param name="handler">
+    /// Sends the requests, and is disposed with this object; null for the default handler.
+    /// </param>
     public ConnectWorker(Uri address, TimeSpan? timeout = null, HttpMessageHandler? handler = null)
     {
         // A worker that listens on all addresses is reached on this machine.
@@ -32,7 +36,11 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
         _address = new Uri(withoutLogin.AbsoluteUri.TrimEnd('/') + "/");
         _http = HttpClientFactory.CreateClient(
             handler ?? HttpClientFactory.CreateHandler(HttpHandlerOptions.RuntimeDefaults),
-            new HttpClientOptions { Timeout = timeout ?? TimeSpan.FromSeconds(5), MaxResponseBytes = MaxResponseBytes });
+            new HttpClientOptions
+            {
+                Timeout = timeout ?? TimeSpan.FromSeconds(5),
+                MaxResponseBytes = MaxResponseBytes,
+            });
         if (address.UserInfo.Length > 0)
         {
             _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue(
@@ -47,22 +55,37 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
         SendAsync(HttpMethod.Get, BuildConnectorPath(connector), null, ConnectJson.Default.ConnectorInfo, cancellation);
 
     public Task<ConnectorStatus> StatusAsync(string connector, CancellationToken cancellation) =>
-        SendAsync(HttpMethod.Get, BuildConnectorPath(connector) + "/status", null, ConnectJson.Default.ConnectorStatus, cancellation);
+        SendAsync(
+            HttpMethod.Get,
+            BuildConnectorPath(connector) + "/status",
+            null,
+            ConnectJson.Default.ConnectorStatus,
+            cancellation);
 
     public async Task<IReadOnlyList<string>> TopicsAsync(string connector, CancellationToken cancellation)
     {
         var response = await SendAsync(
-            HttpMethod.Get, BuildConnectorPath(connector) + "/topics", null, ConnectJson.Default.DictionaryStringUsedTopics, cancellation);
+            HttpMethod.Get,
+            BuildConnectorPath(connector) + "/topics",
+            null,
+            ConnectJson.Default.DictionaryStringUsedTopics,
+            cancellation);
         return response.GetValueOrDefault(connector)?.Topics ?? [];
     }
 
     public async Task<IReadOnlyList<ConnectorPluginEntity>> ListPluginsAsync(CancellationToken cancellation)
     {
-        var plugins = await SendAsync(HttpMethod.Get, "connector-plugins", null, ConnectJson.Default.IReadOnlyListPlugin, cancellation);
-        return [.. plugins.Select(plugin => new ConnectorPluginEntity(plugin.Class, plugin.Type ?? "unknown", plugin.Version))];
+        var plugins = await SendAsync(
+            HttpMethod.Get, "connector-plugins", null, ConnectJson.Default.IReadOnlyListPlugin, cancellation);
+        return
+        [
+            .. plugins.Select(
+                plugin => new ConnectorPluginEntity(plugin.Class, plugin.Type ?? "unknown", plugin.Version)),
+        ];
     }
 
-    public Task<ConnectorInfo> CreateAsync(string connector, IReadOnlyDictionary<string, string> config, CancellationToken cancellation) =>
+    public Task<ConnectorInfo> CreateAsync(
+        string connector, IReadOnlyDictionary<string, string> config, CancellationToken cancellation) =>
         SendAsync(
             HttpMethod.Post,
             "connectors",
@@ -77,7 +100,8 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
 
     private static string BuildConnectorPath(string connector) => "connectors/" + Uri.EscapeDataString(connector);
 
-    private async Task<T> SendAsync<T>(HttpMethod method, string path, HttpContent? body, JsonTypeInfo<T> type, CancellationToken cancellation)
+    private async Task<T> SendAsync<T>(
+        HttpMethod method, string path, HttpContent? body, JsonTypeInfo<T> type, CancellationToken cancellation)
     {
         var response = await SendAsync(method, path, body, cancellation);
         try
@@ -86,11 +110,13 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
         }
         catch (JsonException e)
         {
-            throw new RejectedException(Unavailable, $"The server at {_address} is no worker of Kafka Connect: {e.Message}", e);
+            throw new RejectedException(
+                Unavailable, $"The server at {_address} is no worker of Kafka Connect: {e.Message}", e);
         }
     }
 
-    private async Task<byte[]> SendAsync(HttpMethod method, string path, HttpContent? body, CancellationToken cancellation)
+    private async Task<byte[]> SendAsync(
+        HttpMethod method, string path, HttpContent? body, CancellationToken cancellation)
     {
         try
         {
@@ -100,14 +126,19 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
             if (!response.IsSuccessStatusCode)
             {
                 throw new RejectedException(
-                    (int)response.StatusCode * 100, ParseErrorMessage(result) ?? $"The worker responds with status {(int)response.StatusCode}.");
+                    (int)response.StatusCode * 100,
+                    ParseErrorMessage(result) ?? $"The worker responds with status {(int)response.StatusCode}.");
             }
 
             return result;
         }
-        catch (Exception e) when (e is HttpRequestException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception e)
+            when (e is HttpRequestException
+                || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            var reason = e is HttpRequestException ? e.Message : $"it took longer than {_http.Timeout.TotalSeconds:0.#} seconds";
+            var reason = e is HttpRequestException
+                ? e.Message
+                : $"it took longer than {_http.Timeout.TotalSeconds:0.#} seconds";
             throw new RejectedException(Unavailable, $"Kafka Connect does not respond at {_address}: {reason}", e);
         }
     }

@@ -3,10 +3,13 @@ using System.Text.Json.Serialization;
 namespace Milena.Sql.Server.Entities;
 
 /// <summary>The warnings are written before the list, as in <see cref="ConnectorPluginList"/>.</summary>
-internal sealed record ConnectorList(string StatementText, [property: JsonPropertyOrder(101)] IReadOnlyList<ConnectorEntity> Connectors)
+internal sealed record ConnectorList(
+    string StatementText, [property: JsonPropertyOrder(101)] IReadOnlyList<ConnectorEntity> Connectors)
     : Entity(StatementText);
 
-/// <param name="Type">source, sink or unknown. It is unknown, and class and state are null, if the connector could not be described.</param>
+/// <param name="Type">
+/// source, sink or unknown. It is unknown, and class and state are null, if the connector could not be described.
+/// </param>
 internal sealed record ConnectorEntity(
     string Name,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Type,
@@ -18,10 +21,13 @@ internal sealed record ConnectorEntity(
 }
 
 internal sealed record ConnectorPluginList(
-    string StatementText, [property: JsonPropertyOrder(101)] IReadOnlyList<ConnectorPluginEntity> ConnectorsPlugins) : Entity(StatementText);
+    string StatementText, [property: JsonPropertyOrder(101)] IReadOnlyList<ConnectorPluginEntity> ConnectorsPlugins)
+    : Entity(StatementText);
 
 internal sealed record ConnectorPluginEntity(
-    string ClassName, string Type, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Version);
+    string ClassName,
+    string Type,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Version);
 
 internal sealed record CreatedConnector(string StatementText, ConnectorInfo Info) : Entity(StatementText);
 
@@ -29,11 +35,16 @@ internal sealed record DroppedConnector(string StatementText, string ConnectorNa
 
 /// <param name="Sources">The streams and tables on its topics.</param>
 internal sealed record ConnectorDescription(
-    string StatementText, string ConnectorClass, ConnectorStatus Status, IReadOnlyList<SourceDescription> Sources, IReadOnlyList<string> Topics)
+    string StatementText,
+    string ConnectorClass,
+    ConnectorStatus Status,
+    IReadOnlyList<SourceDescription> Sources,
+    IReadOnlyList<string> Topics)
     : Entity(StatementText);
 
 /// <summary>A connector's configuration and tasks, as Kafka Connect reports them.</summary>
-internal sealed record ConnectorInfo(string Name, IReadOnlyDictionary<string, string> Config, IReadOnlyList<ConnectorTask> Tasks, string? Type)
+internal sealed record ConnectorInfo(
+    string Name, IReadOnlyDictionary<string, string> Config, IReadOnlyList<ConnectorTask> Tasks, string? Type)
 {
     /// <summary>Milena's worker sends them. They become the statement's warnings.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWriting)]
@@ -43,7 +54,8 @@ internal sealed record ConnectorInfo(string Name, IReadOnlyDictionary<string, st
 internal sealed record ConnectorTask(string Connector, int Task);
 
 /// <summary>A connector's status, as Kafka Connect reports it.</summary>
-internal sealed record ConnectorStatus(string Name, WorkState Connector, IReadOnlyList<TaskWorkState> Tasks, string? Type);
+internal sealed record ConnectorStatus(
+    string Name, WorkState Connector, IReadOnlyList<TaskWorkState> Tasks, string? Type);
 
 /// <param name="State">RUNNING, PAUSED, FAILED and so on.</param>
 /// <param name="Trace">Why it failed.</param>

@@ -21,14 +21,17 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
             .ToDictionary(property => property.Key, property => FormatConfigValue(property.Value));
         if (string.IsNullOrWhiteSpace(config.GetValueOrDefault(ClassSetting)))
         {
-            throw new SqlException($"The connector {create.Name} needs the property '{ClassSetting}'. SHOW CONNECTOR PLUGINS lists what there is.");
+            throw new SqlException(
+                $"The connector {create.Name} needs the property '{ClassSetting}'. SHOW CONNECTOR PLUGINS lists what there is.");
         }
 
         // Names that differ in upper and lower case only would be hard to tell apart in statements.
-        var existingNames = await CallWorkerAsync("The connectors cannot be listed", () => worker.ListAsync(cancellation));
+        var existingNames =
+            await CallWorkerAsync("The connectors cannot be listed", () => worker.ListAsync(cancellation));
         if (existingNames.Any(name => name.Equals(create.Name, StringComparison.OrdinalIgnoreCase)))
         {
-            // ksqlDB's Java client knows this warning by "already exists", and that of DROP CONNECTOR IF EXISTS by "not exist".
+            // ksqlDB's Java client knows this warning by "already exists", and that of DROP CONNECTOR IF EXISTS by "not
+            // exist".
             var message = $"Connector {create.Name} already exists";
             if (!create.IfNotExists)
             {
@@ -39,7 +42,8 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         }
 
         config["name"] = create.Name;
-        var info = await CallWorkerAsync("Failed to create connector", () => worker.CreateAsync(create.Name, config, cancellation));
+        var info = await CallWorkerAsync(
+            "Failed to create connector", () => worker.CreateAsync(create.Name, config, cancellation));
         var warnings = new List<Warning>();
         var declaredType = GetTypeName(create.IsSource);
         if (info.Type is "source" or "sink" && info.Type != declaredType)
@@ -82,7 +86,8 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
                 if (show.IsSource is null || info.Type == GetTypeName(show.IsSource.Value))
                 {
                     var status = await worker.StatusAsync(name, cancellation);
-                    connectors.Add(new ConnectorEntity(name, info.Type, info.Config.GetValueOrDefault(ClassSetting), SummarizeStatus(status))
+                    connectors.Add(new ConnectorEntity(
+                        name, info.Type, info.Config.GetValueOrDefault(ClassSetting), SummarizeStatus(status))
                     {
                         Health = WorkHealth.Unknown(status.Connector.Unconfirmed),
                     });
@@ -103,12 +108,17 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
     }
 
     public async Task<Entity> ListPluginsAsync(string text, CancellationToken cancellation) =>
-        new ConnectorPluginList(text, await CallWorkerAsync("Failed to list connector plugins", () => worker.ListPluginsAsync(cancellation)));
+        new ConnectorPluginList(
+            text,
+            await CallWorkerAsync("Failed to list connector plugins", () => worker.ListPluginsAsync(cancellation)));
 
-    public async Task<Entity> DescribeAsync(string text, DescribeConnector describe, Catalog catalog, CancellationToken cancellation)
+    public async Task<Entity> DescribeAsync(
+        string text, DescribeConnector describe, Catalog catalog, CancellationToken cancellation)
     {
-        var status = await CallWorkerAsync("Failed to query connector status", () => worker.StatusAsync(describe.Name, cancellation));
-        var info = await CallWorkerAsync("Failed to describe connector", () => worker.DescribeAsync(describe.Name, cancellation));
+        var status = await CallWorkerAsync(
+            "Failed to query connector status", () => worker.StatusAsync(describe.Name, cancellation));
+        var info = await CallWorkerAsync(
+            "Failed to describe connector", () => worker.DescribeAsync(describe.Name, cancellation));
         IReadOnlyList<string> topics = [];
         IReadOnlyList<Warning> warnings = [];
         try
@@ -126,7 +136,8 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
 
         var sources = catalog.Sources.Values.Where(source => topics.Contains(source.Topic))
             .Select(source => SourceResponses.Describe(source, [], [], null));
-        return new ConnectorDescription(text, info.Config.GetValueOrDefault(ClassSetting) ?? "", status, [.. sources], topics)
+        return new ConnectorDescription(
+            text, info.Config.GetValueOrDefault(ClassSetting) ?? "", status, [.. sources], topics)
         {
             Warnings = warnings
         };
@@ -165,5 +176,6 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         }
     }
 
-    private static RejectedException PrefixError(string prefix, RejectedException cause) => new(cause.ErrorCode, $"{prefix}: {cause.Message}", cause);
+    private static RejectedException PrefixError(string prefix, RejectedException cause) =>
+        new(cause.ErrorCode, $"{prefix}: {cause.Message}", cause);
 }

@@ -4,7 +4,9 @@ using System.Text.Json.Serialization;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>The response to one statement. Members have ksqlDB's names and order, which its clients depend on.</summary>
+/// <summary>
+/// The response to one statement. Members have ksqlDB's names and order, which its clients depend on.
+/// </summary>
 /// <param name="StatementText">With its semicolon.</param>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "@type")]
 [JsonDerivedType(typeof(AssertedSchema), "assert_schema")]
@@ -46,7 +48,13 @@ internal sealed record WarningEntity(string StatementText, string Message) : Ent
 [JsonSerializable(typeof(IReadOnlyList<Entity>))]
 internal sealed partial class EntityJson : JsonSerializerContext
 {
-    /// <summary>Does not escape quotes and non-ASCII letters. This is safe because no response is embedded in a web page.</summary>
+    /// <summary>
+    /// Does not escape quotes and non-ASCII letters. This is safe because no response is embedded in a web page.
+    /// </summary>
     public static EntityJson Relaxed { get; } = new(
-        new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.CamelCase, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+        new JsonSerializerOptions
+        {
+            PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        });
 }

@@ -6,7 +6,11 @@ namespace Milena.Sql.Server.Entities;
 internal static class FunctionResponses
 {
     public static Entity List(string text, FunctionCatalog functions) => new FunctionList(
-        text, [.. functions.Descriptions.Select(function => new FunctionEntity(function.Name, GetKindName(function), function.Category))]);
+        text,
+        [
+            .. functions.Descriptions.Select(
+                function => new FunctionEntity(function.Name, GetKindName(function), function.Category)),
+        ]);
 
     /// <exception cref="SqlException">There is no such function.</exception>
     public static Entity Describe(string text, string name, FunctionCatalog functions)
@@ -35,6 +39,7 @@ internal static class FunctionResponses
             arguments.Add(new FunctionArgument(form.Names[index], type.ToString(), Description: "", isVariadic));
         }
 
-        return new FunctionForm(arguments, form.Result.ToString(), "", [.. arguments.Select(argument => argument.Type)]);
+        return new FunctionForm(
+            arguments, form.Result.ToString(), "", [.. arguments.Select(argument => argument.Type)]);
     }
 }

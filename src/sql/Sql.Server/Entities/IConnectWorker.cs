@@ -4,8 +4,8 @@ namespace Milena.Sql.Server.Entities;
 
 /// <summary>A worker of Kafka Connect, which runs the connectors that statements manage.</summary>
 /// <remarks>
-/// All methods throw a <see cref="RejectedException"/>: with the worker's message and status if the worker refuses, and with status
-/// 503 if it does not respond.
+/// All methods throw a <see cref="RejectedException"/>: with the worker's message and status if the worker refuses, and
+/// with status 503 if it does not respond.
 /// </remarks>
 internal interface IConnectWorker
 {
@@ -21,7 +21,8 @@ internal interface IConnectWorker
 
     Task<IReadOnlyList<ConnectorPluginEntity>> ListPluginsAsync(CancellationToken cancellation);
 
-    Task<ConnectorInfo> CreateAsync(string connector, IReadOnlyDictionary<string, string> config, CancellationToken cancellation);
+    Task<ConnectorInfo> CreateAsync(
+        string connector, IReadOnlyDictionary<string, string> config, CancellationToken cancellation);
 
     Task DeleteAsync(string connector, CancellationToken cancellation);
 }

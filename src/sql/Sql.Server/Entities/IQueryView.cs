@@ -15,7 +15,9 @@ internal interface IQueryView
     /// <returns>Null for a query that does not run on any node.</returns>
     QueryStatus? StatusOf(string query);
 
-    /// <summary>What the queries on each node that responds have read from topics and written to them, by topic.</summary>
+    /// <summary>
+    /// What the queries on each node that responds have read from topics and written to them, by topic.
+    /// </summary>
     Task<ILookup<string, HostStatistic>> CountRecordsAsync(CancellationToken cancellation);
 
     /// <summary>The tasks of a query that nodes had at the last <see cref="RefreshAsync"/>.</summary>
@@ -28,5 +30,8 @@ internal interface IQueryView
 /// <param name="Errors">The most recent errors.</param>
 /// <param name="Dropped">Of all nodes that respond; null for a paused query.</param>
 internal sealed record QueryStatus(
-    IReadOnlyDictionary<string, string> ByNode, string Group, IReadOnlyList<QueryError> Errors, DropReport? Dropped = null,
+    IReadOnlyDictionary<string, string> ByNode,
+    string Group,
+    IReadOnlyList<QueryError> Errors,
+    DropReport? Dropped = null,
     WorkHealth? Health = null);

@@ -9,13 +9,16 @@ internal interface ITopicView
 
     /// <returns>Only the topics that exist.</returns>
     /// <exception cref="Client.ClientException">The cluster does not respond.</exception>
-    Task<IReadOnlyDictionary<string, TopicView>> FindAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation);
+    Task<IReadOnlyDictionary<string, TopicView>> FindAsync(
+        IReadOnlyCollection<string> topics, CancellationToken cancellation);
 
     /// <summary>How many consumers and groups read each topic. Topics without any are left out.</summary>
     /// <exception cref="Client.ClientException">The cluster does not respond.</exception>
     Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(CancellationToken cancellation);
 
-    /// <summary>A group's committed offsets in the topics that it reads, with their log start and end offsets.</summary>
+    /// <summary>
+    /// A group's committed offsets in the topics that it reads, with their log start and end offsets.
+    /// </summary>
     /// <exception cref="Client.ClientException">The cluster does not respond.</exception>
     Task<IReadOnlyList<TopicOffsets>> OffsetsOfAsync(string group, CancellationToken cancellation);
 }

@@ -10,11 +10,12 @@ namespace Milena.Sql.Server.Entities;
 
 /// <summary>A format that a key or value may have, with the name that PRINT shows.</summary>
 /// <param name="Print">Returns the data as text, or null if the data is not in this format.</param>
-internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask<string?>> Print)
+internal sealed record PrintableFormat(
+    string Name, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask<string?>> Print)
 {
     /// <summary>
-    /// Window times are assumed to be before the year 2500. The last bytes of a string decode to a later time, so a string is not
-    /// mistaken for a windowed key.
+    /// Window times are assumed to be before the year 2500. The last bytes of a string decode to a later time, so a
+    /// string is not mistaken for a windowed key.
     /// </summary>
     private const long MaxWindowTimeMs = 16_725_225_600_000;
 
@@ -38,7 +39,8 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
         }
 
         AddFixedSizeFormat("KAFKA_INT", sizeof(int), data => FormatInteger(BinaryPrimitives.ReadInt32BigEndian(data)));
-        AddFixedSizeFormat("KAFKA_BIGINT", sizeof(long), data => FormatInteger(BinaryPrimitives.ReadInt64BigEndian(data)));
+        AddFixedSizeFormat(
+            "KAFKA_BIGINT", sizeof(long), data => FormatInteger(BinaryPrimitives.ReadInt64BigEndian(data)));
         AddFixedSizeFormat(
             "KAFKA_DOUBLE", sizeof(double), data => Values.TextOf(BinaryPrimitives.ReadDoubleBigEndian(data)));
         AddFormat("KAFKA_STRING", data => TryDecodeUtf8(data.Span));
@@ -73,41 +75,43 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
     private static PrintableFormat CreateRegistryFormat(string name, SchemaFormat format, ISchemaRegistry registry) =>
         new(name, new PrintableSchemas(registry, format).PrintAsync);
 
-    private static PrintableFormat WithSessionWindow(PrintableFormat format) => new($"SESSION({format.Name})", async (data, cancellation) =>
-    {
-        if (data.Length <= 2 * sizeof(long))
+    private static PrintableFormat WithSessionWindow(PrintableFormat format) =>
+        new($"SESSION({format.Name})", async (data, cancellation) =>
         {
-            return null;
-        }
+            if (data.Length <= 2 * sizeof(long))
+            {
+                return null;
+            }
 
-        var end = BinaryPrimitives.ReadInt64BigEndian(data.Span[^(2 * sizeof(long))..]);
-        var start = BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]);
-        if (start < 0 || start > end || end > MaxWindowTimeMs)
-        {
-            return null;
-        }
+            var end = BinaryPrimitives.ReadInt64BigEndian(data.Span[^(2 * sizeof(long))..]);
+            var start = BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]);
+            if (start < 0 || start > end || end > MaxWindowTimeMs)
+            {
+                return null;
+            }
 
-        var key = await format.Print(data[..^(2 * sizeof(long))], cancellation);
-        return key is null ? null : $"[{key}@{start}/{end}]";
-    });
+            var key = await format.Print(data[..^(2 * sizeof(long))], cancellation);
+            return key is null ? null : $"[{key}@{start}/{end}]";
+        });
 
     /// <summary>A key with a time window. Its bytes hold only the start of the window, not the end.</summary>
-    private static PrintableFormat WithTimeWindow(string kind, PrintableFormat format) => new($"{kind}({format.Name})", async (data, cancellation) =>
-    {
-        if (data.Length <= sizeof(long))
+    private static PrintableFormat WithTimeWindow(string kind, PrintableFormat format) =>
+        new($"{kind}({format.Name})", async (data, cancellation) =>
         {
-            return null;
-        }
+            if (data.Length <= sizeof(long))
+            {
+                return null;
+            }
 
-        var start = BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]);
-        if (start is < 0 or > MaxWindowTimeMs)
-        {
-            return null;
-        }
+            var start = BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]);
+            if (start is < 0 or > MaxWindowTimeMs)
+            {
+                return null;
+            }
 
-        var key = await format.Print(data[..^sizeof(long)], cancellation);
-        return key is null ? null : $"[{key}@{start}/-]";
-    });
+            var key = await format.Print(data[..^sizeof(long)], cancellation);
+            return key is null ? null : $"[{key}@{start}/-]";
+        });
 
     private static string FormatInteger(long number) => number.ToString(CultureInfo.InvariantCulture);
 

@@ -47,7 +47,9 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
                 { } id => await registry.GetAsync(id, cancellation: cancellation),
                 null => await registry.GetAsync(frame.Guid!.Value, cancellation),
             };
-            return registered.Schema.Format == format ? SchemaCodec.Create(registered.Schema, frame.MessageIndexes) : null;
+            return registered.Schema.Format == format
+                ? SchemaCodec.Create(registered.Schema, frame.MessageIndexes)
+                : null;
         }
         catch (Exception e) when (e is RegistryException or FormatException)
         {
@@ -92,7 +94,13 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
                 });
                 break;
             case IList items when type is ArrayType arrayType && value is not byte[]:
-                AppendList(text, '[', items.Cast<object?>(), ']', space, item => AppendJson(text, item, arrayType.Item, space));
+                AppendList(
+                    text,
+                    '[',
+                    items.Cast<object?>(),
+                    ']',
+                    space,
+                    item => AppendJson(text, item, arrayType.Item, space));
                 break;
             default:
                 var scalar = FormatScalar(value, type);
@@ -103,7 +111,8 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         }
     }
 
-    private static void AppendList<T>(StringBuilder text, char open, IEnumerable<T> items, char close, string space, Action<T> append)
+    private static void AppendList<T>(
+        StringBuilder text, char open, IEnumerable<T> items, char close, string space, Action<T> append)
     {
         text.Append(open);
         var isFirst = true;

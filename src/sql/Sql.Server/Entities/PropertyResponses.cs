@@ -8,8 +8,11 @@ internal static class PropertyResponses
 {
     private const string QueryLevel = "QUERY";
 
-    /// <summary>The settings that have an effect here, with their defaults. A session can change those at the level QUERY.</summary>
-    private static readonly Dictionary<string, (string? Default, string Level)> KnownProperties = new(StringComparer.OrdinalIgnoreCase)
+    /// <summary>
+    /// The settings that have an effect here, with their defaults. A session can change those at the level QUERY.
+    /// </summary>
+    private static readonly Dictionary<string, (string? Default, string Level)> KnownProperties = new(
+        StringComparer.OrdinalIgnoreCase)
     {
         ["auto.offset.reset"] = ("latest", QueryLevel),
         ["commit.interval.ms"] = ("2000", QueryLevel),
@@ -44,7 +47,8 @@ internal static class PropertyResponses
     public static Entity List(string text, SqlSettings settings, Session session)
     {
         var current = settings.With(session.Settings);
-        var names = KnownProperties.Keys.Union(current.All.Keys, StringComparer.OrdinalIgnoreCase).Order(StringComparer.Ordinal);
+        var names = KnownProperties.Keys.Union(current.All.Keys, StringComparer.OrdinalIgnoreCase)
+            .Order(StringComparer.Ordinal);
         var properties = new List<PropertyEntity>();
         var overriddenNames = new List<string>();
         var defaultNames = new List<string>();
@@ -53,7 +57,8 @@ internal static class PropertyResponses
             var isKnown = KnownProperties.TryGetValue(name, out var known);
             var value = current[name] ?? known.Default;
             var level = GetLevel(name);
-            properties.Add(new PropertyEntity(name, "KSQL", Redactor.Shown(name, value), Editable: level == QueryLevel, level));
+            properties.Add(
+                new PropertyEntity(name, "KSQL", Redactor.Shown(name, value), Editable: level == QueryLevel, level));
             if (current[name] != settings[name])
             {
                 overriddenNames.Add(name);
@@ -69,8 +74,8 @@ internal static class PropertyResponses
     }
 
     /// <summary>
-    /// Whether a setting is at the level SERVER or QUERY. Unknown <c>ksql.</c> settings belong to the server; a session can change
-    /// other unknown settings.
+    /// Whether a setting is at the level SERVER or QUERY. Unknown <c>ksql.</c> settings belong to the server; a session
+    /// can change other unknown settings.
     /// </summary>
     private static string GetLevel(string name)
     {

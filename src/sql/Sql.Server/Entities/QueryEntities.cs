@@ -10,8 +10,13 @@ internal sealed record QueryList(string StatementText, IReadOnlyList<RunningQuer
 /// <param name="QueryType">PERSISTENT, PUSH or PULL.</param>
 /// <param name="State">ERROR or RUNNING, because older clients know no other states.</param>
 internal sealed record RunningQuery(
-    string QueryString, IReadOnlyList<string> Sinks, IReadOnlyList<string> SinkKafkaTopics, string Id, IReadOnlyDictionary<string, int> StatusCount,
-    string QueryType, string State)
+    string QueryString,
+    IReadOnlyList<string> Sinks,
+    IReadOnlyList<string> SinkKafkaTopics,
+    string Id,
+    IReadOnlyDictionary<string, int> StatusCount,
+    string QueryType,
+    string State)
 {
     /// <summary>Not a member of ksqlDB's. Absent while the query has dropped nothing.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -21,22 +26,29 @@ internal sealed record RunningQuery(
     public WorkHealth? Health { get; init; }
 }
 
-/// <summary>Why a query or connector whose state is RUNNING is not healthy. ksqlDB has no such member, and its clients know no other state.</summary>
+/// <summary>
+/// Why a query or connector whose state is RUNNING is not healthy. ksqlDB has no such member, and its clients know no
+/// other state.
+/// </summary>
 /// <param name="State">RETRYING, STALLED or UNKNOWN.</param>
 /// <param name="Reason">A sentence. It names no topic, because the user may lack the right to see it.</param>
 internal sealed record WorkHealth(string State, string Reason)
 {
-    public static WorkHealth Leaderless { get; } = new("RETRYING", "A partition that the query reads or writes has no leader.");
+    public static WorkHealth Leaderless { get; } =
+        new("RETRYING", "A partition that the query reads or writes has no leader.");
 
-    public static WorkHealth Stalled { get; } = new("STALLED", "The query has records to read, and has committed none of them for minutes.");
+    public static WorkHealth Stalled { get; } =
+        new("STALLED", "The query has records to read, and has committed none of them for minutes.");
 
     /// <returns>Null without a reason.</returns>
     public static WorkHealth? Unknown(string? reason) => reason is null ? null : new("UNKNOWN", reason);
 }
 
-internal sealed record QueryDescriptionEntity(string StatementText, QueryDescription QueryDescription) : Entity(StatementText);
+internal sealed record QueryDescriptionEntity(string StatementText, QueryDescription QueryDescription)
+    : Entity(StatementText);
 
-internal sealed record QueryDescriptionList(string StatementText, IReadOnlyList<QueryDescription> QueryDescriptions) : Entity(StatementText);
+internal sealed record QueryDescriptionList(string StatementText, IReadOnlyList<QueryDescription> QueryDescriptions)
+    : Entity(StatementText);
 
 /// <param name="KsqlHostQueryStatus">By node; empty for a query that does not run.</param>
 /// <param name="State">Null for a query that does not run.</param>
@@ -69,11 +81,13 @@ internal sealed record QueryDescription(
 /// <param name="Type">The origin of the error: USER, SYSTEM or UNKNOWN.</param>
 internal sealed record QueryError(long Timestamp, string ErrorMessage, string Type);
 
-internal sealed record TaskMetadata(string TaskId, IReadOnlyList<TaskOffset> TopicOffsets, long? TimeCurrentIdlingStarted);
+internal sealed record TaskMetadata(
+    string TaskId, IReadOnlyList<TaskOffset> TopicOffsets, long? TimeCurrentIdlingStarted);
 
 internal sealed record TaskOffset(TaskPartition TopicPartitionEntity, long EndOffset, long CommittedOffset);
 
 internal sealed record TaskPartition(string Topic, int Partition);
 
 /// <summary>The response to TERMINATE for a push query.</summary>
-internal sealed record TerminatedQuery(string StatementText, string QueryId, bool WasTerminated) : Entity(StatementText);
+internal sealed record TerminatedQuery(string StatementText, string QueryId, bool WasTerminated)
+    : Entity(StatementText);

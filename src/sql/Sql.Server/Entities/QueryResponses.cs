@@ -24,7 +24,8 @@ internal sealed class QueryResponses(IQueryView queries)
         var nodeCountsByState = status?.ByNode.Values.CountBy(state => state).ToDictionary() ?? [];
         var queryType = isPersistent ? Persistent : "PUSH";
         var overallState = SummarizeState(status?.ByNode) ?? RunningState;
-        return new RunningQuery(GetVisibleText(query), sinks, sinkTopics, query.Id, nodeCountsByState, queryType, overallState)
+        return new RunningQuery(
+            GetVisibleText(query), sinks, sinkTopics, query.Id, nodeCountsByState, queryType, overallState)
         {
             DroppedRecords = FindDropReport(status),
             Health = status?.Health,
@@ -32,49 +33,63 @@ internal sealed class QueryResponses(IQueryView queries)
     }
 
     public Entity List(string text, Catalog catalog) =>
-        new QueryList(text, [.. ListAllQueries(catalog).Select(entry => ToRunningQuery(entry.Query, queries.StatusOf(entry.Query.Id), entry.IsPersistent))]);
+        new QueryList(
+            text,
+            [
+                .. ListAllQueries(catalog)
+                    .Select(entry => ToRunningQuery(entry.Query, queries.StatusOf(entry.Query.Id), entry.IsPersistent)),
+            ]);
 
-    public async Task<Entity> DescribeAllAsync(string text, Catalog catalog, SqlSettings settings, CancellationToken cancellation)
+    public async Task<Entity> DescribeAllAsync(
+        string text, Catalog catalog, SqlSettings settings, CancellationToken cancellation)
     {
         var (descriptions, warnings) = await AddTasksAsync(
-            [.. ListAllQueries(catalog).Select(entry => DescribeQuery(entry.Query, entry.IsPersistent, settings))], cancellation);
+            [.. ListAllQueries(catalog).Select(entry => DescribeQuery(entry.Query, entry.IsPersistent, settings))],
+            cancellation);
         return new QueryDescriptionList(text, descriptions) { Warnings = warnings };
     }
 
     /// <exception cref="SqlException">There is no such query.</exception>
-    public async Task<Entity> ExplainAsync(string text, string id, Catalog catalog, SqlSettings settings, CancellationToken cancellation)
+    public async Task<Entity> ExplainAsync(
+        string text, string id, Catalog catalog, SqlSettings settings, CancellationToken cancellation)
     {
         // Ignore case: the ids of push queries have lower-case letters, but unquoted names are converted to upper case.
-        var (query, isPersistent) = ListAllQueries(catalog).FirstOrDefault(entry => entry.Query.Id.Equals(id, StringComparison.OrdinalIgnoreCase));
+        var (query, isPersistent) = ListAllQueries(catalog)
+            .FirstOrDefault(entry => entry.Query.Id.Equals(id, StringComparison.OrdinalIgnoreCase));
         if (query is null)
         {
             throw new SqlException($"No query has the id {id}. SHOW QUERIES lists the ids.");
         }
 
-        var (descriptions, warnings) = await AddTasksAsync([DescribeQuery(query, isPersistent, settings)], cancellation);
+        var (descriptions, warnings) = await AddTasksAsync(
+            [DescribeQuery(query, isPersistent, settings)], cancellation);
         return new QueryDescriptionEntity(text, descriptions[0]) { Warnings = warnings };
     }
 
     /// <summary>Plans a query as if it were to run. Nothing is created or registered.</summary>
     /// <param name="settings">The settings that the query would run with.</param>
     /// <exception cref="SqlException">The query is invalid, or the statement has no query.</exception>
-    public static Entity Explain(string text, Statement statement, Catalog catalog, SqlSettings settings, ISchemaRegistry? schemas)
+    public static Entity Explain(
+        string text, Statement statement, Catalog catalog, SqlSettings settings, ISchemaRegistry? schemas)
     {
         var creation = new QueryCreation(catalog, settings, new HostForPlans(schemas));
         var description = statement switch
         {
             Select { Expression: { } expression } select => DescribePull(select, expression, catalog, settings),
             Select select => DescribePush(select, PushPlan.Of(select, catalog, settings.Functions)),
-            CreateAs { IsTable: true } create => DescribePersistent($"CTAS_{create.Name}", create, creation.Prepare(create)),
+            CreateAs { IsTable: true } create =>
+                DescribePersistent($"CTAS_{create.Name}", create, creation.Prepare(create)),
             CreateAs create => DescribePersistent($"CSAS_{create.Name}", create, creation.Prepare(create)),
-            CreateView create => DescribePersistent("", create, new ViewCreation(catalog, settings, new HostForPlans(schemas)).Prepare(create)),
+            CreateView create => DescribePersistent(
+                "", create, new ViewCreation(catalog, settings, new HostForPlans(schemas)).Prepare(create)),
             InsertInto insert => DescribePersistent($"INSERTQUERY_{insert.Name}", insert, creation.Prepare(insert)),
             _ => throw new SqlException("EXPLAIN takes the id of a query, or a statement that has a SELECT."),
         };
         return new QueryDescriptionEntity(text, description);
     }
 
-    private static QueryDescription DescribePull(Select select, QueryExpression expression, Catalog catalog, SqlSettings settings)
+    private static QueryDescription DescribePull(
+        Select select, QueryExpression expression, Catalog catalog, SqlSettings settings)
     {
         var sources = new List<Source>();
         Source FindAndRecordSource(string name)
@@ -107,10 +122,13 @@ internal sealed class QueryResponses(IQueryView queries)
     {
         var plan = push.Build("", select, new SqlSettings(), (_, _) => { });
         var results = plan.Sink with { Keys = [], Values = push.Columns };
-        return DescribePlan("", select, "PUSH", plan.Sources, results, plan.Topology.Describe(), FormatExecutionPlan(plan with { Sink = results }));
+        return DescribePlan(
+            "", select, "PUSH", plan.Sources, results, plan.Topology.Describe(),
+            FormatExecutionPlan(plan with { Sink = results }));
     }
 
-    private static string FormatExecutionPlan(Plan query) => query.View is null ? StepsText.Of(query.Query, query.Sources, query.Sink) : JoinLines(query.Steps);
+    private static string FormatExecutionPlan(Plan query) =>
+        query.View is null ? StepsText.Of(query.Query, query.Sources, query.Sink) : JoinLines(query.Steps);
 
     private static string JoinLines(IEnumerable<string> steps) => string.Concat(steps.Select(step => step + "\n"));
 
@@ -119,7 +137,8 @@ internal sealed class QueryResponses(IQueryView queries)
         if (add.PlannedView is { } plannedView)
         {
             var (view, topology) = plannedView;
-            return DescribePlan(id, statement, Persistent, view.Sources, add.Sink, topology.Describe(), JoinLines(view.Steps));
+            return DescribePlan(
+                id, statement, Persistent, view.Sources, add.Sink, topology.Describe(), JoinLines(view.Steps));
         }
 
         var planned = add.Planned!;
@@ -135,7 +154,13 @@ internal sealed class QueryResponses(IQueryView queries)
     }
 
     private static QueryDescription DescribePlan(
-        string id, Statement statement, string kind, IReadOnlyList<Source> sources, Source results, string topology, string steps) =>
+        string id,
+        Statement statement,
+        string kind,
+        IReadOnlyList<Source> sources,
+        Source results,
+        string topology,
+        string steps) =>
         new(
             id,
             statement.Text + ";",
@@ -159,7 +184,8 @@ internal sealed class QueryResponses(IQueryView queries)
 
     private static string GetVisibleText(Plan query) => HasHiddenSources(query) ? "" : query.Text + ";";
 
-    private static DropReport? FindDropReport(QueryStatus? status) => status?.Dropped is { Total: > 0 } dropped ? dropped : null;
+    private static DropReport? FindDropReport(QueryStatus? status) =>
+        status?.Dropped is { Total: > 0 } dropped ? dropped : null;
 
     private static string? SummarizeState(IReadOnlyDictionary<string, string>? byNode)
     {
@@ -171,13 +197,16 @@ internal sealed class QueryResponses(IQueryView queries)
         return byNode.Values.Contains(ErrorState) ? ErrorState : RunningState;
     }
 
-    /// <summary>If the cluster does not respond, the descriptions lack only their tasks, and a warning is added.</summary>
+    /// <summary>
+    /// If the cluster does not respond, the descriptions lack only their tasks, and a warning is added.
+    /// </summary>
     private async Task<(IReadOnlyList<QueryDescription> Descriptions, IReadOnlyList<Warning> Warnings)> AddTasksAsync(
         IReadOnlyList<QueryDescription> described, CancellationToken cancellation)
     {
         try
         {
-            var adding = described.Select(async query => query with { TasksMetadata = await queries.TasksOfAsync(query.Id, cancellation) });
+            var adding = described.Select(
+                async query => query with { TasksMetadata = await queries.TasksOfAsync(query.Id, cancellation) });
             return (await Task.WhenAll(adding), []);
         }
         catch (ClientException e)
@@ -234,7 +263,9 @@ internal sealed class QueryResponses(IQueryView queries)
 
         public int? PartitionsOf(string topic) => 1;
 
-        public void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) => throw CreateReadOnlyError();
+        public void CreateTopic(
+            string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) =>
+                throw CreateReadOnlyError();
 
         public void DeleteTopic(string topic) => throw CreateReadOnlyError();
 
@@ -248,7 +279,8 @@ internal sealed class QueryResponses(IQueryView queries)
 
         public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) => throw CreateReadOnlyError();
 
-        private static InvalidOperationException CreateReadOnlyError() => new("A query that is only explained changes nothing.");
+        private static InvalidOperationException CreateReadOnlyError() =>
+            new("A query that is only explained changes nothing.");
     }
 
     private sealed class NoTopics : ITopicReader

@@ -6,7 +6,10 @@ namespace Milena.Sql.Server.Entities;
 /// <summary>A record as it is stored in a topic.</summary>
 internal readonly record struct PrintedRecord(int Partition, DateTimeOffset Timestamp, byte[]? Key, byte[]? Value);
 
-/// <summary>Prints records as lines, and guesses their formats from the bytes. Each record rules out the formats that it does not match.</summary>
+/// <summary>
+/// Prints records as lines, and guesses their formats from the bytes. Each record rules out the formats that it does
+/// not match.
+/// </summary>
 internal sealed class RecordPrinter
 {
     private readonly Guess _keys;
@@ -21,7 +24,9 @@ internal sealed class RecordPrinter
         _values = new Guess(PrintableFormat.CreateValueFormats(registry));
     }
 
-    /// <summary>Lines that name the possible key and value formats, if these have changed since the last call.</summary>
+    /// <summary>
+    /// Lines that name the possible key and value formats, if these have changed since the last call.
+    /// </summary>
     public IEnumerable<string> ReportChangedFormats()
     {
         if (_reportedKeyFormats != _keys.Names)
@@ -38,9 +43,11 @@ internal sealed class RecordPrinter
     }
 
     /// <returns>One line per record, in the formats that are still possible after the last record.</returns>
-    public async Task<IReadOnlyList<string>> PrintAsync(IReadOnlyList<PrintedRecord> records, CancellationToken cancellation)
+    public async Task<IReadOnlyList<string>> PrintAsync(
+        IReadOnlyList<PrintedRecord> records, CancellationToken cancellation)
     {
-        // Examine the whole batch first, so that a format that a later record rules out is not used for the first lines.
+        // Examine the whole batch first, so that a format that a later record rules out is not used for the first
+        // lines.
         foreach (var record in records)
         {
             await _keys.RuleOutFormatsAsync(record.Key, cancellation);
@@ -74,7 +81,9 @@ internal sealed class RecordPrinter
         private readonly List<PrintableFormat> _candidates = [.. formats];
         private bool _hasData;
 
-        /// <summary>The names of the possible formats. The last format is omitted, because it matches any bytes.</summary>
+        /// <summary>
+        /// The names of the possible formats. The last format is omitted, because it matches any bytes.
+        /// </summary>
         public string Names
         {
             get

@@ -3,14 +3,17 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>The text of a statement as responses, errors and logs show it: without the values that may be secret.</summary>
+/// <summary>
+/// The text of a statement as responses, errors and logs show it: without the values that may be secret.
+/// </summary>
 internal static class RedactedText
 {
     public static string Of(Statement statement) => statement switch
     {
         CreateConnector create => RedactCreateConnector(create),
         InsertValues insert => RedactInsert(insert),
-        AlterSystem alter when Redactor.IsSecret(alter.Name, alter.Value) => $"ALTER SYSTEM '{alter.Name}'='{Redactor.Hidden}';",
+        AlterSystem alter when Redactor.IsSecret(alter.Name, alter.Value) =>
+            $"ALTER SYSTEM '{alter.Name}'='{Redactor.Hidden}';",
         _ => statement.Text + ";",
     };
 

@@ -9,22 +9,27 @@ internal sealed record StreamList(string StatementText, IReadOnlyList<SourceInfo
 internal sealed record TableList(string StatementText, IReadOnlyList<SourceInfo> Tables) : Entity(StatementText);
 
 /// <param name="Type">STREAM or TABLE.</param>
-internal sealed record SourceInfo(string Type, string Name, string Topic, string KeyFormat, string ValueFormat, bool IsWindowed)
+internal sealed record SourceInfo(
+    string Type, string Name, string Topic, string KeyFormat, string ValueFormat, bool IsWindowed)
 {
     public static SourceInfo Of(Source source) =>
         new(source.IsTable ? "TABLE" : "STREAM", source.Name, source.Topic, source.KeyFormat, source.ValueFormat, source.Window is not null);
 }
 
-internal sealed record SourceDescriptionEntity(string StatementText, SourceDescription SourceDescription) : Entity(StatementText);
+internal sealed record SourceDescriptionEntity(string StatementText, SourceDescription SourceDescription)
+    : Entity(StatementText);
 
-internal sealed record SourceDescriptionList(string StatementText, IReadOnlyList<SourceDescription> SourceDescriptions) : Entity(StatementText);
+internal sealed record SourceDescriptionList(string StatementText, IReadOnlyList<SourceDescription> SourceDescriptions)
+    : Entity(StatementText);
 
 /// <param name="WindowType">TUMBLING, HOPPING, SESSION or null.</param>
 /// <param name="ReadQueries">The queries that read from the source.</param>
 /// <param name="WriteQueries">The queries that write to the source.</param>
 /// <param name="Timestamp">The column that holds the row time; empty if the record's timestamp is used.</param>
 /// <param name="Partitions">0 if the topic no longer exists, and so is <paramref name="Replication"/>.</param>
-/// <param name="SourceConstraints">The streams and tables that are derived from this one, and must be dropped before it.</param>
+/// <param name="SourceConstraints">
+/// The streams and tables that are derived from this one, and must be dropped before it.
+/// </param>
 internal sealed record SourceDescription(
     string Name,
     string? WindowType,
@@ -76,7 +81,8 @@ internal sealed record FieldInfo(
     [
         .. source.Keys.Select(column => new FieldInfo(column.Name, SchemaInfo.Of(column.Type), Type: "KEY")),
         .. source.Values.Select(column => new FieldInfo(column.Name, SchemaInfo.Of(column.Type))),
-        .. source.Headers.Select(header => new FieldInfo(header.Column.Name, SchemaInfo.Of(header.Column.Type), header.Header, "HEADER")),
+        .. source.Headers.Select(
+            header => new FieldInfo(header.Column.Name, SchemaInfo.Of(header.Column.Type), header.Header, "HEADER")),
     ];
 }
 
@@ -87,11 +93,12 @@ internal sealed record SchemaInfo(
     string Type,
     IReadOnlyList<FieldInfo>? Fields = null,
     SchemaInfo? MemberSchema = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyDictionary<string, int>? Parameters = null)
+    [property: JsonIgnore(
+        Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyDictionary<string, int>? Parameters = null)
 {
     /// <summary>
-    /// Describes a type. Types of old streams and of clients' queries may be nested too deeply for a response; the excess is shown as a
-    /// STRUCT without fields.
+    /// Describes a type. Types of old streams and of clients' queries may be nested too deeply for a response; the
+    /// excess is shown as a STRUCT without fields.
     /// </summary>
     /// <param name="capacity">The levels of JSON that are left.</param>
     public static SchemaInfo Of(SqlType type, int capacity = Nesting.MaxDepth) => type switch
@@ -100,9 +107,16 @@ internal sealed record SchemaInfo(
         ArrayType array => new SchemaInfo("ARRAY", MemberSchema: Of(array.Item, capacity - 1)),
         MapType map => new SchemaInfo("MAP", MemberSchema: Of(map.Value, capacity - 1)),
         StructType fields =>
-            new SchemaInfo("STRUCT", [.. fields.Fields.Select(field => new FieldInfo(field.Name, Of(field.Type, capacity - Nesting.OfStruct)))]),
+            new SchemaInfo(
+                "STRUCT",
+                [
+                    .. fields.Fields.Select(
+                        field => new FieldInfo(field.Name, Of(field.Type, capacity - Nesting.OfStruct))),
+                ]),
         DecimalType digits =>
-            new SchemaInfo("DECIMAL", Parameters: new Dictionary<string, int> { ["precision"] = digits.Precision, ["scale"] = digits.Scale }),
+            new SchemaInfo(
+                "DECIMAL",
+                Parameters: new Dictionary<string, int> { ["precision"] = digits.Precision, ["scale"] = digits.Scale }),
         _ => new SchemaInfo(type.ToString()),
     };
 

@@ -14,14 +14,17 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
         return isTable ? new TableList(text, sources) : new StreamList(text, sources);
     }
 
-    public async Task<Entity> DescribeAllAsync(string text, ShowSources show, Catalog catalog, CancellationToken cancellation)
+    public async Task<Entity> DescribeAllAsync(
+        string text, ShowSources show, Catalog catalog, CancellationToken cancellation)
     {
-        var (descriptions, warnings) = await DescribeAsync([.. ListSources(catalog, show.IsTable)], show.IsExtended, catalog, cancellation);
+        var (descriptions, warnings) = await DescribeAsync(
+            [.. ListSources(catalog, show.IsTable)], show.IsExtended, catalog, cancellation);
         return new SourceDescriptionList(text, descriptions) { Warnings = warnings };
     }
 
     /// <exception cref="SqlException">There is no such stream or table.</exception>
-    public async Task<Entity> DescribeAsync(string text, DescribeSource describe, Catalog catalog, CancellationToken cancellation)
+    public async Task<Entity> DescribeAsync(
+        string text, DescribeSource describe, Catalog catalog, CancellationToken cancellation)
     {
         var source = catalog.Sources.GetValueOrDefault(describe.Name)
             ?? throw CreateUnknownSourceError(describe.Name, catalog);
@@ -60,9 +63,12 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
     private static string GetTypeName(Source source) => source.IsTable ? "TABLE" : "STREAM";
 
     private static IEnumerable<Source> ListSources(Catalog catalog, bool isTable) =>
-        catalog.Sources.Values.Where(source => source.IsTable == isTable).OrderBy(source => source.Name, StringComparer.Ordinal);
+        catalog.Sources.Values.Where(source => source.IsTable == isTable)
+            .OrderBy(source => source.Name, StringComparer.Ordinal);
 
-    /// <summary>The sums of all nodes as one line, with the time of the last record; empty if nothing was counted.</summary>
+    /// <summary>
+    /// The sums of all nodes as one line, with the time of the last record; empty if nothing was counted.
+    /// </summary>
     private static string FormatTotals(IEnumerable<HostStatistic> counts, string timeLabel)
     {
         if (!counts.Any())
@@ -87,7 +93,10 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
         return new SqlException($"There is no stream or table '{name}'.{hint}");
     }
 
-    /// <summary>If the cluster does not respond, the descriptions lack only the topic details, counts and offsets, and a warning is added.</summary>
+    /// <summary>
+    /// If the cluster does not respond, the descriptions lack only the topic details, counts and offsets, and a warning
+    /// is added.
+    /// </summary>
     private async Task<(IReadOnlyList<SourceDescription> Descriptions, IReadOnlyList<Warning> Warnings)> DescribeAsync(
         IReadOnlyList<Source> sources, bool isExtended, Catalog catalog, CancellationToken cancellation)
     {
@@ -127,20 +136,28 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
         SourceDescription DescribeWithClusterState(Source source)
         {
             var writers = catalog.Queries.Where(query => query.Sink.Name == source.Name).ToList();
-            var readers = catalog.Queries.Where(query => query.Sources.Any(input => input.Name == source.Name)).ToList();
+            var readers = catalog.Queries.Where(query => query.Sources.Any(input => input.Name == source.Name))
+                .ToList();
             var topicCounts = counts?[source.Topic] ?? [];
             var errorCounts = topicCounts.Where(IsErrorCount).ToList();
             var recordCounts = topicCounts.Where(count => !IsErrorCount(count)).ToList();
             var topic = topicsByName.GetValueOrDefault(source.Topic);
-            return Describe(source, [.. readers.Select(ToRunningQuery)], [.. writers.Select(ToRunningQuery)], topic) with
+            return Describe(
+                source, [.. readers.Select(ToRunningQuery)], [.. writers.Select(ToRunningQuery)], topic) with
             {
                 Extended = isExtended,
                 Statistics = FormatTotals(recordCounts, "last-message"),
                 ErrorStats = FormatTotals(errorCounts, "last-failed"),
                 ClusterStatistics = recordCounts,
                 ClusterErrorStats = errorCounts,
-                QueryOffsetSummaries = [.. writers.Where(query => offsets.ContainsKey(query.Id)).Select(query => offsets[query.Id])],
-                SourceConstraints = [.. readers.Where(query => query.CreatesSink).Select(query => query.Sink.Name).Distinct()],
+                QueryOffsetSummaries =
+                [
+                    .. writers.Where(query => offsets.ContainsKey(query.Id)).Select(query => offsets[query.Id]),
+                ],
+                SourceConstraints =
+                [
+                    .. readers.Where(query => query.CreatesSink).Select(query => query.Sink.Name).Distinct(),
+                ],
             };
         }
     }
@@ -148,5 +165,6 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
     private static bool IsErrorCount(HostStatistic count) =>
         count.Name.StartsWith(HostStatistic.Failed, StringComparison.Ordinal);
 
-    private RunningQuery ToRunningQuery(Plan query) => QueryResponses.ToRunningQuery(query, queries.StatusOf(query.Id), isPersistent: true);
+    private RunningQuery ToRunningQuery(Plan query) =>
+        QueryResponses.ToRunningQuery(query, queries.StatusOf(query.Id), isPersistent: true);
 }

@@ -10,7 +10,10 @@ namespace Milena.Sql.Server.Entities;
 /// <param name="Variables">Values by name.</param>
 internal sealed record Session(Dictionary<string, string> Settings, Dictionary<string, string> Variables);
 
-/// <summary>Serves the statements that do not go through the command topic: those that only read, control a session, or manage connectors.</summary>
+/// <summary>
+/// Serves the statements that do not go through the command topic: those that only read, control a session, or manage
+/// connectors.
+/// </summary>
 /// <param name="schemas">Null where there is no registry.</param>
 internal sealed class StatementResponses(
     IQueryView queries, ITopicView topics, IConnectWorker connect, ISchemaRegistry? schemas, TimeProvider? time = null)
@@ -20,19 +23,28 @@ internal sealed class StatementResponses(
     private readonly ConnectorResponses _connectors = new(connect);
     private readonly Assertions _assertions = new(topics, schemas, time ?? TimeProvider.System);
 
-    /// <summary>Whether this class serves the statement. PRINT streams its lines, and is served by <see cref="TopicPrinter"/>.</summary>
+    /// <summary>
+    /// Whether this class serves the statement. PRINT streams its lines, and is served by <see cref="TopicPrinter"/>.
+    /// </summary>
     public static bool Handles(Statement statement) =>
-        statement is (ReadOnlyStatement and not PrintTopic) or SetProperty or DefineVariable or CreateConnector or DropConnector;
+        statement is (ReadOnlyStatement and not PrintTopic) or SetProperty or DefineVariable or CreateConnector
+            or DropConnector;
 
     /// <param name="catalog">The catalog at the time of the statement.</param>
     /// <param name="settings">The server's settings, including those of ALTER SYSTEM.</param>
     /// <param name="session">SET, UNSET, DEFINE and UNDEFINE change it.</param>
     /// <returns>Null for statements that have no response.</returns>
     /// <exception cref="SqlException">The statement is invalid.</exception>
-    /// <exception cref="RejectedException">The connectors' worker refuses it or does not respond, or an ASSERT does not hold.</exception>
+    /// <exception cref="RejectedException">
+    /// The connectors' worker refuses it or does not respond, or an ASSERT does not hold.
+    /// </exception>
     /// <exception cref="Client.ClientException">The cluster does not respond.</exception>
     public async Task<Entity?> RespondAsync(
-        Statement statement, Catalog catalog, SqlSettings settings, Session session, CancellationToken cancellation = default)
+        Statement statement,
+        Catalog catalog,
+        SqlSettings settings,
+        Session session,
+        CancellationToken cancellation = default)
     {
         var text = RedactedText.Of(statement);
         switch (statement)
@@ -69,7 +81,8 @@ internal sealed class StatementResponses(
                 await queries.RefreshAsync(cancellation);
                 return await _queries.ExplainAsync(text, id, catalog, settings, cancellation);
             case Explain explain:
-                return QueryResponses.Explain(text, explain.Explained!, catalog, settings.With(session.Settings), schemas);
+                return QueryResponses.Explain(
+                    text, explain.Explained!, catalog, settings.With(session.Settings), schemas);
             case ShowTopics show:
                 return await TopicResponses.ListAsync(text, show, topics, settings, cancellation);
             case ShowList { What: Listed.Functions }:
@@ -79,9 +92,11 @@ internal sealed class StatementResponses(
             case ShowList { What: Listed.Properties }:
                 return PropertyResponses.List(text, settings, session);
             case ShowList { What: Listed.Types }:
-                return new TypeList(text, catalog.Types.ToDictionary(type => type.Key, type => SchemaInfo.Of(type.Value)));
+                return new TypeList(
+                    text, catalog.Types.ToDictionary(type => type.Key, type => SchemaInfo.Of(type.Value)));
             case ShowList { What: Listed.Variables }:
-                return new VariableList(text, [.. session.Variables.Select(variable => new VariableEntity(variable.Key, variable.Value))]);
+                return new VariableList(
+                    text, [.. session.Variables.Select(variable => new VariableEntity(variable.Key, variable.Value))]);
             case ShowList { What: Listed.ConnectorPlugins }:
                 return await _connectors.ListPluginsAsync(text, cancellation);
             case ShowConnectors show:

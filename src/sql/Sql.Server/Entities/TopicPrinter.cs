@@ -11,10 +11,14 @@ namespace Milena.Sql.Server.Entities;
 internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registry)
 {
     /// <summary>Finds the topic and the offsets to start at, and returns the lines.</summary>
-    /// <returns>Lines in record order, up to the statement's limit. A line that names formats comes before the records that it applies to.</returns>
+    /// <returns>
+    /// Lines in record order, up to the statement's limit. A line that names formats comes before the records that it
+    /// applies to.
+    /// </returns>
     /// <exception cref="SqlException">There is no such topic.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
-    public async Task<IAsyncEnumerable<string>> PrintAsync(PrintTopic print, Func<string, bool> maySee, CancellationToken cancellation = default)
+    public async Task<IAsyncEnumerable<string>> PrintAsync(
+        PrintTopic print, Func<string, bool> maySee, CancellationToken cancellation = default)
     {
         IReadOnlyDictionary<int, FoundOffset> foundOffsets;
         try
@@ -81,11 +85,15 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
         {
             var batch = await consumer.NextBatchAsync(cancellation);
             yield return
-                [.. batch.Select(record => new PrintedRecord(record.Partition, record.Timestamp, record.Key, record.Value))];
+                [
+                    .. batch.Select(
+                        record => new PrintedRecord(record.Partition, record.Timestamp, record.Key, record.Value)),
+                ];
         }
     }
 
-    private async Task<SqlException> CreateUnknownTopicErrorAsync(string name, Func<string, bool> maySee, CancellationToken cancellation)
+    private async Task<SqlException> CreateUnknownTopicErrorAsync(
+        string name, Func<string, bool> maySee, CancellationToken cancellation)
     {
         var similar = (await client.Admin.ListTopicsAsync(includeInternal: true, cancellation))
             .Where(other => other.Name.Equals(name, StringComparison.OrdinalIgnoreCase) && maySee(other.Name))

@@ -14,7 +14,8 @@ internal static class TopicResponses
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
     /// <exception cref="SqlException"><c>ksql.hidden.topics</c> is no list of patterns.</exception>
-    public static async Task<Entity> ListAsync(string text, ShowTopics show, ITopicView topics, SqlSettings settings, CancellationToken cancellation)
+    public static async Task<Entity> ListAsync(
+        string text, ShowTopics show, ITopicView topics, SqlSettings settings, CancellationToken cancellation)
     {
         var hidden = show.IsAll ? null : CreateHiddenTopicsPattern(settings);
         var allTopics = await topics.ListAsync(cancellation);

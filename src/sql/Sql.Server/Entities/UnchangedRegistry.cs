@@ -5,12 +5,15 @@ namespace Milena.Sql.Server.Entities;
 /// <summary>A read-only view of a schema registry. It accepts schemas without registering them.</summary>
 internal sealed class UnchangedRegistry(ISchemaRegistry registry) : ISchemaRegistry
 {
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetAsync(
+        int id, string? subject = null, CancellationToken cancellation = default) =>
         registry.GetAsync(id, subject, cancellation);
 
-    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => registry.GetAsync(guid, cancellation);
+    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
+        registry.GetAsync(guid, cancellation);
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version = null, CancellationToken cancellation = default) =>
         registry.GetVersionAsync(subject, version, cancellation);
 
     public ValueTask<RegisteredSchema> FindAsync(

@@ -5,12 +5,18 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Server.Mirroring;
 
 /// <summary>Keeps a mirrored stateful query from starting in the consumer group that it had at the source.</summary>
-/// <remarks>The mirror may have copied the offsets of that group, and never copies the state that belongs to them.</remarks>
+/// <remarks>
+/// The mirror may have copied the offsets of that group, and never copies the state that belongs to them.
+/// </remarks>
 internal static class CopiedQueries
 {
     /// <summary>Names new groups for the queries that a RESUME starts for the first time.</summary>
-    /// <remarks>The names are random, because the source may have got the query from another cluster in the same way.</remarks>
-    /// <exception cref="SqlException">It names a view. After RESUME ALL, such a query fails if its topic has rows.</exception>
+    /// <remarks>
+    /// The names are random, because the source may have got the query from another cluster in the same way.
+    /// </remarks>
+    /// <exception cref="SqlException">
+    /// It names a view. After RESUME ALL, such a query fails if its topic has rows.
+    /// </exception>
     public static PauseOrResume WithNewGroups(PauseOrResume resume, Catalog catalog)
     {
         var resumedQueries = catalog.Queries.Where(query => resume.Id is null || query.Id == resume.Id);
@@ -21,7 +27,8 @@ internal static class CopiedQueries
         }
 
         var groups = resumedQueries.Where(NeedsNewGroup)
-            .ToDictionary(query => query.Id, query => $"{query.Group}_{RandomNumberGenerator.GetHexString(12, lowercase: true)}");
+            .ToDictionary(
+                query => query.Id, query => $"{query.Group}_{RandomNumberGenerator.GetHexString(12, lowercase: true)}");
         return groups.Count > 0 ? resume with { NewGroups = groups } : resume;
     }
 
@@ -40,7 +47,8 @@ internal static class CopiedQueries
         var replacedQueries = catalog.Queries.Where(query => query.CreatesSink && query.Sink.Name == create.Name);
         if (replacedQueries.FirstOrDefault(NeedsNewGroup) is { } copy)
         {
-            throw new SqlException($"The query {copy.Id} came by a mirror and has no state here yet. RESUME or TERMINATE it before you replace it.");
+            throw new SqlException(
+                $"The query {copy.Id} came by a mirror and has no state here yet. RESUME or TERMINATE it before you replace it.");
         }
     }
 

@@ -7,7 +7,9 @@ namespace Milena.Sql.Server.Mirroring;
 
 /// <summary>How far a query of a mirror's source has read.</summary>
 /// <param name="Offsets">For each partition of the topics that it reads.</param>
-/// <param name="IsKnown">False if the query has records to read and no committed offset at all: its offsets may have expired.</param>
+/// <param name="IsKnown">
+/// False if the query has records to read and no committed offset at all: its offsets may have expired.
+/// </param>
 internal sealed record QueryPosition(IReadOnlyDictionary<TopicPartition, long> Offsets, bool IsKnown)
 {
     public static async Task<bool> HasMembersAsync(AdminClient source, string group, CancellationToken cancellation)
@@ -32,7 +34,8 @@ internal sealed record QueryPosition(IReadOnlyDictionary<TopicPartition, long> O
         foreach (var inputSource in query.Sources.DistinctBy(input => input.Topic))
         {
             IReadOnlyDictionary<int, FoundOffset>? startOffsets = null;
-            foreach (var (index, end) in await source.ListOffsetsAsync(inputSource.Topic, OffsetSpec.Latest, cancellation: cancellation))
+            foreach (var (index, end) in await source.ListOffsetsAsync(
+                inputSource.Topic, OffsetSpec.Latest, cancellation: cancellation))
             {
                 var partition = new TopicPartition(inputSource.Topic, index);
                 if (committed.TryGetValue(partition, out var offset) && offset.Offset >= 0)
@@ -41,7 +44,8 @@ internal sealed record QueryPosition(IReadOnlyDictionary<TopicPartition, long> O
                     continue;
                 }
 
-                // Without an offset, the query would begin at this cluster's end, and miss the records since it was paused.
+                // Without an offset, the query would begin at this cluster's end, and miss the records since it was
+                // paused.
                 var startsAtCreation = query.Begins is null && QueryOptions.BeginsAtEnd(inputSource, query.Settings);
                 var start = startsAtCreation ? OffsetSpec.At(created) : OffsetSpec.Earliest;
                 startOffsets ??= await source.ListOffsetsAsync(inputSource.Topic, start, cancellation: cancellation);

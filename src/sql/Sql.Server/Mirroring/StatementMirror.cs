@@ -19,7 +19,9 @@ public sealed record StatementNote(string Subject, string Text, bool NeedsUser =
 /// <param name="IsWritable">Whether it is switched to this cluster.</param>
 public sealed record MirroredSqlTopic(bool IsWritable);
 
-/// <summary>Stores the offsets of a paused query in this cluster, as far as the mirror's rule for positions allows.</summary>
+/// <summary>
+/// Stores the offsets of a paused query in this cluster, as far as the mirror's rule for positions allows.
+/// </summary>
 /// <param name="group">The query's group in this cluster.</param>
 /// <param name="offsets">Its offsets at the source.</param>
 /// <param name="output">The topic that it writes to.</param>
@@ -28,13 +30,19 @@ public delegate Task<(bool IsSet, string? Pending)> QueryOffsetWriter(
     string group, IReadOnlyDictionary<TopicPartition, long> offsets, string output, CancellationToken cancellation);
 
 /// <summary>
-/// Copies the statements of another cluster's command topic into this cluster's, each with its plan. Queries arrive paused, and are resumed at the
-/// source's offsets when their topics are switched. One call at a time; several instances may work at once.
+/// Copies the statements of another cluster's command topic into this cluster's, each with its plan. Queries arrive
+/// paused, and are resumed at the source's offsets when their topics are switched. One call at a time; several
+/// instances may work at once.
 /// </summary>
 /// <param name="options">Those of this cluster's SQL servers.</param>
 /// <param name="sourceServiceId">The <c>ksql.service.id</c> of the source's servers.</param>
 public sealed class StatementMirror(
-    MilenaClient source, MilenaClient own, ISchemaRegistry schemas, SqlOptions options, string sourceServiceId, QueryOffsetWriter writeOffsets)
+    MilenaClient source,
+    MilenaClient own,
+    ISchemaRegistry schemas,
+    SqlOptions options,
+    string sourceServiceId,
+    QueryOffsetWriter writeOffsets)
 {
     /// <summary>Each cluster's servers make this stream by themselves.</summary>
     private const string ProcessingLog = "KSQL_PROCESSING_LOG";
@@ -65,7 +73,8 @@ public sealed class StatementMirror(
     /// <param name="topics">The mirror's topics, by name.</param>
     /// <exception cref="SqlException">One of the clusters has no command topic.</exception>
     /// <exception cref="ClientException">One of the clusters refuses, or does not respond.</exception>
-    public async Task<IReadOnlyList<StatementNote>> CopyAsync(IReadOnlyDictionary<string, MirroredSqlTopic> topics, CancellationToken cancellation)
+    public async Task<IReadOnlyList<StatementNote>> CopyAsync(
+        IReadOnlyDictionary<string, MirroredSqlTopic> topics, CancellationToken cancellation)
     {
         var (sourceReplay, localReplay) = await CatchUpAsync(cancellation);
         var notes = new List<StatementNote>();
@@ -80,17 +89,21 @@ public sealed class StatementMirror(
 
             var change = effect.Change switch
             {
-                // Without start offsets, a query is one that was taken over: it continues at its group's offsets, or computes its state again.
+                // Without start offsets, a query is one that was taken over: it continues at its group's offsets, or
+                // computes its state again.
                 AddQuery add => add with { IsPaused = true, Begins = null },
                 RemoveSource remove => remove with { DeletesTopic = false, Topic = null },
                 var other => other,
             };
-            await WriteCommandAsync(statement.Record.Key ?? "", statement.Command! with { Plan = null }, change, origin, cancellation);
+            await WriteCommandAsync(
+                statement.Record.Key ?? "", statement.Command! with { Plan = null }, change, origin, cancellation);
         }
 
         await localReplay.CatchUpAsync(own, TrackLocalStatement, cancellation);
         notes.AddRange(
-            _failures.Select(failure => new StatementNote(failure.Key, $"The statement cannot be carried out here. {failure.Value}", true)));
+            _failures.Select(
+                failure => new StatementNote(
+                    failure.Key, $"The statement cannot be carried out here. {failure.Value}", true)));
         foreach (var query in localReplay.Catalog.Queries.Where(IsAwaitingHandover))
         {
             var original = sourceReplay.Catalog.Queries.FirstOrDefault(plan => plan.Id == query.Id);
@@ -122,11 +135,13 @@ public sealed class StatementMirror(
 
     /// <summary>The ids of the queries that still run at the source and write to one of these topics.</summary>
     /// <inheritdoc cref="CopyAsync" path="/exception"/>
-    public async Task<IReadOnlyList<string>> FindWritersAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation)
+    public async Task<IReadOnlyList<string>> FindWritersAsync(
+        IReadOnlyCollection<string> topics, CancellationToken cancellation)
     {
         var running = new List<string>();
         var (sourceReplay, _) = await CatchUpAsync(cancellation);
-        foreach (var query in sourceReplay.Catalog.Queries.Where(query => !query.IsPaused && topics.Contains(query.Sink.Topic)))
+        foreach (var query in sourceReplay.Catalog.Queries.Where(
+            query => !query.IsPaused && topics.Contains(query.Sink.Topic)))
         {
             if (await QueryPosition.HasMembersAsync(source.Admin, _sourceOptions.GetKsqlGroup(query), cancellation)
                 || await QueryPosition.HasMembersAsync(source.Admin, _sourceOptions.GroupOf(query), cancellation))
@@ -167,17 +182,26 @@ public sealed class StatementMirror(
     private async Task<(StatementReplay Source, StatementReplay Local)> CatchUpAsync(CancellationToken cancellation)
     {
         var sourceTopic = await StateTopics.FindAsync(source.Admin, _sourceOptions.CommandTopic, cancellation)
-            ?? throw new SqlException($"The source has no topic {_sourceOptions.CommandTopic}. Is '{sourceServiceId}' the ksql.service.id of its servers?");
+            ?? throw new SqlException(
+                $"The source has no topic {_sourceOptions.CommandTopic}. Is '{sourceServiceId}' the ksql.service.id of its servers?");
         var localTopic = await StateTopics.FindAsync(own.Admin, options.CommandTopic, cancellation)
-            ?? throw new SqlException($"This cluster has no topic {options.CommandTopic}: none of its nodes serves SQL.");
+            ?? throw new SqlException(
+                $"This cluster has no topic {options.CommandTopic}: none of its nodes serves SQL.");
         if (_sourceReplay?.TopicId != sourceTopic.Id || _localReplay?.TopicId != localTopic.Id)
         {
             _pending.Clear();
             _failures.Clear();
             _mirroredNames.Clear();
             _locallyOwnedNames.Clear();
-            _sourceReplay = new(_sourceOptions.CommandTopic, sourceTopic.Id, schemas, _sourceOptions.Settings, _functions.Value, isSource: true);
-            _localReplay = new(options.CommandTopic, localTopic.Id, schemas, options.Settings, _functions.Value, isSource: false);
+            _sourceReplay = new(
+                _sourceOptions.CommandTopic,
+                sourceTopic.Id,
+                schemas,
+                _sourceOptions.Settings,
+                _functions.Value,
+                isSource: true);
+            _localReplay = new(
+                options.CommandTopic, localTopic.Id, schemas, options.Settings, _functions.Value, isSource: false);
         }
 
         await _sourceReplay!.CatchUpAsync(source, TrackSourceStatement, cancellation);
@@ -190,7 +214,8 @@ public sealed class StatementMirror(
         UpdateFailures(statement);
         // PAUSE and RESUME are not copied: a query is paused at the source in order to move it, and this cluster
         // decides when it runs here.
-        var effects = statement.Effects.Where(effect => effect.Change is not PauseOrResume && effect.Name != ProcessingLog);
+        var effects = statement.Effects.Where(
+            effect => effect.Change is not PauseOrResume && effect.Name != ProcessingLog);
         foreach (var (index, effect) in effects.Index())
         {
             var origin = $"{sourceServiceId}:{_sourceReplay!.TopicId}:{statement.Record.Offset}:{index}";
@@ -232,7 +257,10 @@ public sealed class StatementMirror(
         }
     }
 
-    /// <summary>Remembers a failed statement until a later one of its name succeeds or drops it. Keys are like <c>stream/`A`/create</c>.</summary>
+    /// <summary>
+    /// Remembers a failed statement until a later one of its name succeeds or drops it. Keys are like
+    /// <c>stream/`A`/create</c>.
+    /// </summary>
     private void UpdateFailures(Replayed statement)
     {
         var parts = (statement.Record.Key ?? "").Trim('"').Split('/');
@@ -255,12 +283,14 @@ public sealed class StatementMirror(
             return "this cluster has made, changed or started what it is about";
         }
 
-        if (effect.Uses.FirstOrDefault(name => _locallyOwnedNames.Contains(name) && !_mirroredNames.Contains(name)) is { } localName)
+        if (effect.Uses.FirstOrDefault(name => _locallyOwnedNames.Contains(name) && !_mirroredNames.Contains(name))
+            is { } localName)
         {
             return $"this cluster has its own {localName}";
         }
 
-        if (_mirroredNames.Contains(effect.Name) && topics.GetValueOrDefault(effect.Topic ?? "") is { IsWritable: true })
+        if (_mirroredNames.Contains(effect.Name)
+            && topics.GetValueOrDefault(effect.Topic ?? "") is { IsWritable: true })
         {
             return $"{effect.Topic} is cut over";
         }
@@ -272,7 +302,10 @@ public sealed class StatementMirror(
     /// <param name="original">Null if the source no longer has the query.</param>
     /// <returns>Null if it is resumed.</returns>
     private async Task<StatementNote?> HandOverQueryAsync(
-        Plan query, Plan? original, IReadOnlyDictionary<string, MirroredSqlTopic> topics, CancellationToken cancellation)
+        Plan query,
+        Plan? original,
+        IReadOnlyDictionary<string, MirroredSqlTopic> topics,
+        CancellationToken cancellation)
     {
         var id = query.Id;
         var resume = $"RESUME `{query.Id.Replace("`", "``", StringComparison.Ordinal)}`;";
@@ -303,14 +336,19 @@ public sealed class StatementMirror(
 
         if (original is null)
         {
-            return new(id, $"The source has ended the query, and its last offsets with it. {resume} continues at those that were copied.", true);
+            return new(
+                id,
+                $"The source has ended the query, and its last offsets with it. {resume} continues at those that were copied.",
+                true);
         }
 
         // Check for members before reading the offsets: only then are the offsets of an empty group final.
         var group = _sourceOptions.GetKsqlGroup(original);
         var hasMembers = await QueryPosition.HasMembersAsync(source.Admin, group, cancellation);
-        var position = await QueryPosition.ReadAsync(source.Admin, group, original, _creationTimesByQuery[id], cancellation);
-        var (isSet, pending) = await writeOffsets(options.GroupOf(query), position.Offsets, query.Sink.Topic, cancellation);
+        var position =
+            await QueryPosition.ReadAsync(source.Admin, group, original, _creationTimesByQuery[id], cancellation);
+        var (isSet, pending) = await writeOffsets(
+            options.GroupOf(query), position.Offsets, query.Sink.Topic, cancellation);
         // A query that ksqlDB has paused stays in its group, and commits once more.
         var isPausedAndStable = original.IsPaused
             && _previousOffsets.TryGetValue(id, out var previousOffsets)
@@ -331,20 +369,33 @@ public sealed class StatementMirror(
 
         if (!position.IsKnown)
         {
-            return new(id, $"The source has no offsets of the group {group}. {resume} processes all records since the query was made.", true);
+            return new(
+                id,
+                $"The source has no offsets of the group {group}. {resume} processes all records since the query was made.",
+                true);
         }
 
         var command = Command.Of(resume, new Dictionary<string, string>(), options.Settings);
-        await WriteCommandAsync($"resume/{id}/execute", command, new PauseOrResume(id, IsPaused: false), $"resume:{query.Group}", cancellation);
+        await WriteCommandAsync(
+            $"resume/{id}/execute",
+            command,
+            new PauseOrResume(id, IsPaused: false),
+            $"resume:{query.Group}",
+            cancellation);
         return null;
     }
 
-    private async Task WriteCommandAsync(string key, Command command, Change change, string origin, CancellationToken cancellation) =>
+    private async Task WriteCommandAsync(
+        string key, Command command, Change change, string origin, CancellationToken cancellation) =>
         await own.SendAsync(
             options.CommandTopic,
             key,
             JsonSerializer.SerializeToUtf8Bytes(command, CommandJson.Default.Command),
-            headers: [new(SavedPlan.Header, SavedPlan.Write(change)), new(CommandRecord.OriginHeader, Encoding.UTF8.GetBytes(origin))],
+            headers:
+            [
+                new(SavedPlan.Header, SavedPlan.Write(change)),
+                new(CommandRecord.OriginHeader, Encoding.UTF8.GetBytes(origin)),
+            ],
             partition: 0,
             cancellation: cancellation);
 }

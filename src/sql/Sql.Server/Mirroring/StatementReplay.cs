@@ -11,7 +11,9 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Mirroring;
 
 /// <summary>One effect of a statement.</summary>
-/// <param name="Name">What it changes: a stream or table together with the query that made it, a type, or a query of INSERT INTO.</param>
+/// <param name="Name">
+/// What it changes: a stream or table together with the query that made it, a type, or a query of INSERT INTO.
+/// </param>
 /// <param name="Topic">The topic of what it changes; null for a type.</param>
 /// <param name="Uses">The other streams and tables that it needs.</param>
 internal sealed record Effect(string Name, string? Topic, Change Change, IReadOnlyList<string> Uses);
@@ -20,12 +22,23 @@ internal sealed record Effect(string Name, string? Topic, Change Change, IReadOn
 /// <param name="Command">Null if the statement has failed.</param>
 /// <param name="Failure">Null if it has not.</param>
 internal sealed record Replayed(
-    ConsumedRecord<string, byte[]> Record, string? Origin, Command? Command, IReadOnlyList<Effect> Effects, string? Failure);
+    ConsumedRecord<string, byte[]> Record,
+    string? Origin,
+    Command? Command,
+    IReadOnlyList<Effect> Effects,
+    string? Failure);
 
 /// <summary>Follows a command topic as a node does, but creates no topic and runs no query.</summary>
-/// <param name="isSource">Whether the topic is a mirror's source. Its queries then get the ids that ksqlDB has saved with them.</param>
+/// <param name="isSource">
+/// Whether the topic is a mirror's source. Its queries then get the ids that ksqlDB has saved with them.
+/// </param>
 internal sealed class StatementReplay(
-    string topic, Guid topicId, ISchemaRegistry schemas, IReadOnlyDictionary<string, string> settings, FunctionCatalog functions, bool isSource)
+    string topic,
+    Guid topicId,
+    ISchemaRegistry schemas,
+    IReadOnlyDictionary<string, string> settings,
+    FunctionCatalog functions,
+    bool isSource)
     : IStreamHost
 {
     private readonly TopicPartition _partition = new(topic, 0);
@@ -55,7 +68,8 @@ internal sealed class StatementReplay(
             return;
         }
 
-        _nextOffset = Math.Max(_nextOffset, (await consumer.BeginningOffsetsAsync([_partition], cancellation))[_partition]);
+        _nextOffset = Math.Max(
+            _nextOffset, (await consumer.BeginningOffsetsAsync([_partition], cancellation))[_partition]);
         consumer.Assign(new Dictionary<TopicPartition, long> { [_partition] = _nextOffset });
         while (_nextOffset < end)
         {
@@ -82,7 +96,8 @@ internal sealed class StatementReplay(
     /// <summary>Every topic counts as existing: many of those that old statements name are deleted.</summary>
     public int? PartitionsOf(string topic) => 1;
 
-    public void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) =>
+    public void CreateTopic(
+        string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) =>
         throw new NotSupportedException();
 
     public void DeleteTopic(string topic) => throw new NotSupportedException();
@@ -150,7 +165,9 @@ internal sealed class StatementReplay(
     private static IEnumerable<Plan> FindQueries(Catalog catalog, string? id) =>
         catalog.Queries.Where(query => id is null || query.Id == id);
 
-    /// <summary>ksqlDB derives a query's id from the previous statement, so the record's offset does not give it.</summary>
+    /// <summary>
+    /// ksqlDB derives a query's id from the previous statement, so the record's offset does not give it.
+    /// </summary>
     private static string? FindKsqlQueryId(Command command)
     {
         if (command.Plan is not { ValueKind: JsonValueKind.Object } plan)

@@ -18,7 +18,8 @@ internal sealed class BatchCursor(MilenaClient client, string topic, ServiceMemo
             _reserved.Add(buffers.Bytes);
 
             // It reads one partition at a time, so that partition may fill the response.
-            _consumer = new BatchConsumer(client.Cluster, buffers.Options with { MaxPartitionBytes = buffers.Options.MaxBytes });
+            _consumer = new BatchConsumer(
+                client.Cluster, buffers.Options with { MaxPartitionBytes = buffers.Options.MaxBytes });
         }
 
         _consumer.Seek(new TopicPartition(topic, partition), offset);

@@ -8,23 +8,38 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Gives the engine access to the cluster's topics, and runs this node's part of each persistent query.</summary>
-/// <remarks>Its calls block until the cluster responds: the engine is synchronous, and runs statements on threads that may block.</remarks>
+/// <summary>
+/// Gives the engine access to the cluster's topics, and runs this node's part of each persistent query.
+/// </summary>
+/// <remarks>
+/// Its calls block until the cluster responds: the engine is synchronous, and runs statements on threads that may
+/// block.
+/// </remarks>
 /// <param name="address">The address at which other nodes reach this node.</param>
 /// <param name="queryChanged">Called after this node's part of a query has started or failed.</param>
 internal sealed partial class ClusterHost(
-    MilenaClient client, ISchemaRegistry schemas, SqlOptions options, string address, ProcessingLog? processingLog, Action queryChanged,
+    MilenaClient client,
+    ISchemaRegistry schemas,
+    SqlOptions options,
+    string address,
+    ProcessingLog? processingLog,
+    Action queryChanged,
     ILoggerFactory logs) : IStreamHost, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, PersistentQuery> _queries = [];
 
-    /// <summary>By query id: a task that completes when the most recently stopped part of the query has ended.</summary>
+    /// <summary>
+    /// By query id: a task that completes when the most recently stopped part of the query has ended.
+    /// </summary>
     private readonly ConcurrentDictionary<string, Task> _stopTasks = [];
     private readonly TopicWriters _writers = new(client, options);
     private readonly ILogger _logger = logs.CreateLogger("Milena.Sql");
     private readonly QueryCleanup _cleanup = new(client, schemas, logs.CreateLogger("Milena.Sql"));
 
-    /// <summary>Topics that replayed ksqlDB statements need. Their creation is deferred, because many of them have been deleted since.</summary>
+    /// <summary>
+    /// Topics that replayed ksqlDB statements need. Their creation is deferred, because many of them have been deleted
+    /// since.
+    /// </summary>
     private readonly Dictionary<string, (int Partitions, int? Replicas, IReadOnlyDictionary<string, string> Settings)> _deferredTopics = [];
     private bool _hasCaughtUp;
 
@@ -90,7 +105,10 @@ internal sealed partial class ClusterHost(
         return descriptions.TryGetValue(topic, out var description) ? description.Id : null;
     }
 
-    /// <summary>Asks again for the partitions of a topic that this node has used, because the name may belong to a new topic now.</summary>
+    /// <summary>
+    /// Asks again for the partitions of a topic that this node has used, because the name may belong to a new topic
+    /// now.
+    /// </summary>
     public void RefreshTopicMetadata(string topic)
     {
         try
@@ -107,10 +125,14 @@ internal sealed partial class ClusterHost(
         }
     }
 
-    /// <summary>Cancels the deletion of a topic that an earlier statement dropped, because a later statement uses the topic.</summary>
+    /// <summary>
+    /// Cancels the deletion of a topic that an earlier statement dropped, because a later statement uses the topic.
+    /// </summary>
     public void CancelDeletion(string topic) => _cleanup.CancelTopicDeletion(topic);
 
-    /// <summary>Remembers a topic that a replayed statement dropped, so that an unfinished deletion is completed.</summary>
+    /// <summary>
+    /// Remembers a topic that a replayed statement dropped, so that an unfinished deletion is completed.
+    /// </summary>
     public void OnTopicDropped(string topic, Guid id)
     {
         _cleanup.RememberDroppedTopic(topic, id);
@@ -145,7 +167,8 @@ internal sealed partial class ClusterHost(
         _cleanup.CleanUpQuery(group, ListInternalTopics(group));
         if (options.StateDirectory is { } directory)
         {
-            _stopTasks[plan.Id] = DeleteStateAsync(_stopTasks.GetValueOrDefault(plan.Id, Task.CompletedTask), new StateFolder(directory, group));
+            _stopTasks[plan.Id] = DeleteStateAsync(
+                _stopTasks.GetValueOrDefault(plan.Id, Task.CompletedTask), new StateFolder(directory, group));
         }
 
         if (plan.Begins is null)
@@ -160,7 +183,8 @@ internal sealed partial class ClusterHost(
         IReadOnlyList<string> ListInternalTopics(string application) =>
             [
                 .. plan.Topology.InternalTopics.Keys.Select(topic => $"{application}-{topic}"),
-                .. plan.Topology.Stores.Where(store => store.Value.IsLogged).Select(store => $"{application}-{store.Key}-changelog")
+                .. plan.Topology.Stores.Where(store => store.Value.IsLogged)
+                    .Select(store => $"{application}-{store.Key}-changelog")
             ];
     }
 
@@ -174,8 +198,8 @@ internal sealed partial class ClusterHost(
     public void Resume(Plan plan) => Start(plan);
 
     /// <summary>
-    /// Creates the topics and starts the queries that remain after all earlier statements are replayed. This is deferred because later statements
-    /// undo many earlier ones.
+    /// Creates the topics and starts the queries that remain after all earlier statements are replayed. This is
+    /// deferred because later statements undo many earlier ones.
     /// </summary>
     /// <param name="topics">The topics of the existing streams and tables.</param>
     /// <exception cref="ClientException">The cluster does not respond. The call may be repeated.</exception>
@@ -205,23 +229,34 @@ internal sealed partial class ClusterHost(
     }
 
     public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) =>
-        client.SendAsync(topic, key, value, timestamp: DateTimeOffset.FromUnixTimeMilliseconds(timestampMs)).AsTask().GetAwaiter().GetResult();
+        client.SendAsync(topic, key, value, timestamp: DateTimeOffset.FromUnixTimeMilliseconds(timestampMs))
+            .AsTask()
+            .GetAwaiter()
+            .GetResult();
 
     /// <summary>Assigns a new query its id and its start offsets.</summary>
     /// <param name="number">The number of the query's statement.</param>
-    public async Task<AddQuery> AssignIdAndStartOffsetsAsync(AddQuery query, long number, CancellationToken cancellation)
+    public async Task<AddQuery> AssignIdAndStartOffsetsAsync(
+        AddQuery query, long number, CancellationToken cancellation)
     {
         var topicsReadFromEnd = QueryOptions.FindTopicsReadFromEnd(query);
         // A mirror's source may have a query with the same name and number, whose group has been copied.
         var suffix = query.Id is null && options.IdentitySlot() is { } slot ? $"_M{slot}" : "";
-        // The id is saved, so that the query keeps its group and state if the command topic is copied and its records get other offsets.
-        return query with { Id = query.IdAt(number) + suffix, Begins = await FetchLastStableOffsetsAsync(topicsReadFromEnd, cancellation) };
+        // The id is saved, so that the query keeps its group and state if the command topic is copied and its records
+        // get other offsets.
+        return query with
+        {
+            Id = query.IdAt(number) + suffix,
+            Begins = await FetchLastStableOffsetsAsync(topicsReadFromEnd, cancellation),
+        };
     }
 
     /// <summary>
-    /// The last stable offset of each partition of the topics. Records of open transactions count as new, because the query sees them only later.
+    /// The last stable offset of each partition of the topics. Records of open transactions count as new, because the
+    /// query sees them only later.
     /// </summary>
-    private async Task<IReadOnlyDictionary<string, TopicStart>> FetchLastStableOffsetsAsync(IEnumerable<string> topics, CancellationToken cancellation)
+    private async Task<IReadOnlyDictionary<string, TopicStart>> FetchLastStableOffsetsAsync(
+        IEnumerable<string> topics, CancellationToken cancellation)
     {
         var found = await client.Admin.DescribeTopicsAsync([.. topics], cancellation: cancellation);
         found.ThrowIfFailed();
@@ -247,7 +282,8 @@ internal sealed partial class ClusterHost(
     }
 
     /// <param name="ending">
-    /// Completes when the query has ended. The state is deleted only then, because a query writes its state to disk as it ends.
+    /// Completes when the query has ended. The state is deleted only then, because a query writes its state to disk as
+    /// it ends.
     /// </param>
     private async Task DeleteStateAsync(Task ending, StateFolder state)
     {
@@ -264,10 +300,12 @@ internal sealed partial class ClusterHost(
 
     private static T WaitForResult<T>(Task<T> response) => response.GetAwaiter().GetResult();
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The partitions of the topic {Topic} cannot be looked up again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The partitions of the topic {Topic} cannot be looked up again: {Reason}")]
     private static partial void NotLookedAt(ILogger log, string topic, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The state of a query that has ended stays on this node's disk: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The state of a query that has ended stays on this node's disk: {Reason}")]
     private static partial void StateStays(ILogger log, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "An earlier statement needs a topic that is missing. {Reason}")]

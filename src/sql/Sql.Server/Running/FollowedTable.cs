@@ -7,7 +7,9 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>The latest record for each key of a table's topic, held in memory and kept up to date. Thread-safe.</summary>
+/// <summary>
+/// The latest record for each key of a table's topic, held in memory and kept up to date. Thread-safe.
+/// </summary>
 /// <remarks>A lookup sees every record that was written before it started.</remarks>
 /// <param name="window">The window of the keys; null if they have none.</param>
 internal sealed class FollowedTable : IAsyncDisposable
@@ -51,12 +53,14 @@ internal sealed class FollowedTable : IAsyncDisposable
     }
 
     /// <summary>
-    /// Whether an error has ended this copy, or it may hold windows that the topic no longer has. A consumer is not notified when retention
-    /// deletes them.
+    /// Whether an error has ended this copy, or it may hold windows that the topic no longer has. A consumer is not
+    /// notified when retention deletes them.
     /// </summary>
     public bool IsStale => HasFollowerEnded || MayHoldExpiredWindows;
 
-    /// <summary>The records that are in no row, because they have no key or one without a window; null for none.</summary>
+    /// <summary>
+    /// The records that are in no row, because they have no key or one without a window; null for none.
+    /// </summary>
     public KeylessRecords? Keyless { get; private set; }
 
     /// <summary>The time since the last lookup.</summary>
@@ -149,7 +153,8 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     /// <summary>Stores a record under a key, or removes the key if the record has no value.</summary>
     /// <returns>How many bytes the entries have grown.</returns>
-    private static long PutOrRemove(IDictionary<byte[], StoredRecord> entries, byte[] key, ConsumedRecord<byte[], byte[]> record)
+    private static long PutOrRemove(
+        IDictionary<byte[], StoredRecord> entries, byte[] key, ConsumedRecord<byte[], byte[]> record)
     {
         entries.TryGetValue(key, out var before);
         if (record.Value is null)
@@ -197,7 +202,8 @@ internal sealed class FollowedTable : IAsyncDisposable
         }
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> FetchEndOffsetsAsync(TopicFollower<byte[]> follower, Task previousRequest)
+    private async Task<IReadOnlyDictionary<TopicPartition, long>> FetchEndOffsetsAsync(
+        TopicFollower<byte[]> follower, Task previousRequest)
     {
         await previousRequest.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)

@@ -10,8 +10,8 @@ namespace Milena.Sql.Server.Running;
 
 /// <summary>Reads the records of some keys through their topic's key index. Thread-safe.</summary>
 /// <remarks>
-/// The index also has committed records behind another key's open transaction, which a scan does not reach. So each read ends at the last
-/// stable offset, and a query has the same result on both paths.
+/// The index also has committed records behind another key's open transaction, which a scan does not reach. So each
+/// read ends at the last stable offset, and a query has the same result on both paths.
 /// </remarks>
 internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
 {
@@ -43,7 +43,8 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
             _topicsWithoutIndex.Add(topic, Stopwatch.GetTimestamp(), cost: 1);
             return false;
         }
-        catch (Exception e) when (e is ClientException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception e)
+            when (e is ClientException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             // The scan needs no index, and reports a missing topic, leader or permission itself.
             return false;
@@ -54,7 +55,8 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     public async Task<IAsyncEnumerable<StoredRecord>?> LookUpAsync(
         Source source, IReadOnlyList<byte[]> keys, RecordRange range, CancellationToken cancellation)
     {
-        var isAbsent = _topicsWithoutIndex.TryGet(source.Topic, out var since) && Stopwatch.GetElapsedTime(since) < AbsenceLifetime;
+        var isAbsent = _topicsWithoutIndex.TryGet(source.Topic, out var since)
+            && Stopwatch.GetElapsedTime(since) < AbsenceLifetime;
         if (isAbsent || !await HasIndexAsync(source.Topic, keys[0], cancellation))
         {
             return null;
@@ -83,12 +85,14 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     /// <returns>A record without a value if the key has none below the last stable offset.</returns>
     private async Task<StoredRecord> ReadLatestStableAsync(string topic, byte[] key, CancellationToken cancellation)
     {
-        if (await client.Keys.ReadLatestAsync<byte[], byte[]>(topic, key, cancellation: cancellation) is not { Records: [var latest] })
+        if (await client.Keys.ReadLatestAsync<byte[], byte[]>(topic, key, cancellation: cancellation)
+            is not { Records: [var latest] })
         {
             return default;
         }
 
-        // Compaction may remove an older record as soon as a newer one is stable. So a result counts only if the stable end has not moved.
+        // Compaction may remove an older record as soon as a newer one is stable. So a result counts only if the stable
+        // end has not moved.
         var partition = new TopicPartition(topic, latest.Partition);
         var found = default(StoredRecord);
         var searchedEnd = -1L;
@@ -111,7 +115,10 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     }
 
     private async IAsyncEnumerable<StoredRecord> ReadStreamAsync(
-        string topic, IReadOnlyList<byte[]> keys, RecordRange range, [EnumeratorCancellation] CancellationToken cancellation)
+        string topic,
+        IReadOnlyList<byte[]> keys,
+        RecordRange range,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         var description = await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation);
         var keysByPartition = keys
@@ -123,16 +130,23 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
         foreach (var partitionKeys in keysByPartition)
         {
             var end = Math.Min(ends[partitionKeys.Key].Offset ?? 0, range.EndOffset);
-            await foreach (var record in MergeByOffsetAsync(topic, [.. partitionKeys], range.FromOffset, end, cancellation))
+            await foreach (var record in MergeByOffsetAsync(
+                topic, [.. partitionKeys], range.FromOffset, end, cancellation))
             {
                 yield return record;
             }
         }
     }
 
-    /// <summary>The records of keys of one partition in the order of their offsets, with one page of each key in memory.</summary>
+    /// <summary>
+    /// The records of keys of one partition in the order of their offsets, with one page of each key in memory.
+    /// </summary>
     private async IAsyncEnumerable<StoredRecord> MergeByOffsetAsync(
-        string topic, IReadOnlyList<byte[]> keys, long fromOffset, long endOffset, [EnumeratorCancellation] CancellationToken cancellation)
+        string topic,
+        IReadOnlyList<byte[]> keys,
+        long fromOffset,
+        long endOffset,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var reserved = StatementBudget.OpenAccount(memory, "The query");
         var pageRecords = Math.Max(PageRecords / keys.Count, 1);
@@ -149,7 +163,8 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
                 continue;
             }
 
-            var page = await client.Keys.ReadPageAsync<byte[], byte[]>(topic, next.Key, offset, pageRecords, cancellation: cancellation);
+            var page = await client.Keys.ReadPageAsync<byte[], byte[]>(
+                topic, next.Key, offset, pageRecords, cancellation: cancellation);
             foreach (var record in page.Records.Select(record => record.ToStoredRecord()))
             {
                 reserved.Add(EstimateSize(record));
@@ -163,9 +178,12 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
         }
     }
 
-    private static long EstimateSize(StoredRecord record) => Sizes.Entry + record.Key!.LongLength + (record.Value?.LongLength ?? 0)
-        + record.Headers!.Sum(header => Sizes.Entry + (header.Value?.LongLength ?? 0));
+    private static long EstimateSize(StoredRecord record) =>
+        Sizes.Entry + record.Key!.LongLength + (record.Value?.LongLength ?? 0)
+            + record.Headers!.Sum(header => Sizes.Entry + (header.Value?.LongLength ?? 0));
 
-    private Task<Results<TopicPartition, FoundOffset>> FetchLastStableOffsetsAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation) =>
-        client.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), readCommitted: true, cancellation);
+    private Task<Results<TopicPartition, FoundOffset>> FetchLastStableOffsetsAsync(
+        IEnumerable<TopicPartition> partitions, CancellationToken cancellation) =>
+        client.Admin.ListOffsetsAsync(
+            partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), readCommitted: true, cancellation);
 }

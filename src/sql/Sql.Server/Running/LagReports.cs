@@ -54,9 +54,12 @@ internal sealed partial class LagReports(
         return new StoreLags(lagsByStore, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
     }
 
-    /// <summary>Reports periodically while state is being restored, and once more when the restore is complete.</summary>
+    /// <summary>
+    /// Reports periodically while state is being restored, and once more when the restore is complete.
+    /// </summary>
     public Task Start(CancellationToken stopping) =>
-        SupervisedLoop.Restarts((error, _) => NotPublished(logger, error.Message)).Start(() => ReportPeriodicallyAsync(stopping), stopping);
+        SupervisedLoop.Restarts((error, _) => NotPublished(logger, error.Message))
+            .Start(() => ReportPeriodicallyAsync(stopping), stopping);
 
     private static PartitionLags ToPartitionLags(IEnumerable<RestoreProgress> partitions)
     {
@@ -87,28 +90,33 @@ internal sealed partial class LagReports(
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "Other nodes do not hear how far the state of queries is: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Debug, Message = "Other nodes do not hear how far the state of queries is: {Reason}")]
     private static partial void NotPublished(ILogger log, string reason);
 }
 
 /// <summary>The body of <c>POST /heartbeat</c>.</summary>
 /// <param name="Host">The address of the sending node, as <c>host:port</c>.</param>
-internal sealed record Heartbeat([property: JsonPropertyName("hostInfo")] string? Host, [property: JsonPropertyName("timestamp")] long Timestamp);
+internal sealed record Heartbeat(
+    [property: JsonPropertyName("hostInfo")] string? Host, [property: JsonPropertyName("timestamp")] long Timestamp);
 
 /// <summary>The body of <c>POST /lag</c>.</summary>
 /// <param name="Host">The address of the sending node, as <c>host:port</c>.</param>
 internal sealed record LagReport(
-    [property: JsonPropertyName("ksqlHost")] string? Host, [property: JsonPropertyName("hostStoreLags")] StoreLags? Lags);
+    [property: JsonPropertyName("ksqlHost")] string? Host,
+    [property: JsonPropertyName("hostStoreLags")] StoreLags? Lags);
 
 /// <param name="Stores">By query and store, as <c>query#store</c>.</param>
 internal sealed record StoreLags(
     [property: JsonPropertyName("stateStoreLags"), JsonRequired] IReadOnlyDictionary<string, PartitionLags> Stores,
     [property: JsonPropertyName("updateTimeMs")] long UpdatedMs);
 
-internal sealed record PartitionLags([property: JsonPropertyName("lagByPartition"), JsonRequired] IReadOnlyDictionary<string, Lag> ByPartition);
+internal sealed record PartitionLags(
+    [property: JsonPropertyName("lagByPartition"), JsonRequired] IReadOnlyDictionary<string, Lag> ByPartition);
 
 internal sealed record Lag(
-    [property: JsonPropertyName("currentOffsetPosition")] long Position, [property: JsonPropertyName("endOffsetPosition")] long End,
+    [property: JsonPropertyName("currentOffsetPosition")] long Position,
+    [property: JsonPropertyName("endOffsetPosition")] long End,
     [property: JsonPropertyName("offsetLag")] long Offsets);
 
 [JsonSerializable(typeof(Heartbeat))]

@@ -11,7 +11,8 @@ internal static class Messages
     /// <param name="query">The query that the change started, if any.</param>
     public static string DescribeChange(Change change, Catalog before, Plan? query) => change switch
     {
-        _ when query?.Sink.View is not null => $"Created materialized view {query.Sink.Name}, which the query {query.Id} keeps current",
+        _ when query?.Sink.View is not null =>
+            $"Created materialized view {query.Sink.Name}, which the query {query.Id} keeps current",
         _ when query is not null => $"Created query with ID {query.Id}",
         AddSource { Source.IsTable: true } => "Table created",
         AddSource => "Stream created",
@@ -21,13 +22,16 @@ internal static class Messages
         PauseOrResume => "Query resumed.",
         AlterColumns { Source.IsTable: true } alter => $"Table {alter.Source.Name} altered.",
         AlterColumns alter => $"Stream {alter.Source.Name} altered.",
-        ChangeSetting setting => $"System property '{setting.Name}' was set to '{Redactor.Shown(setting.Name, setting.Value)}'.",
+        ChangeSetting setting =>
+            $"System property '{setting.Name}' was set to '{Redactor.Shown(setting.Name, setting.Value)}'.",
         AddType add => $"Type '{add.Name}' created as {add.Type}",
         RemoveType remove => $"Dropped type '{remove.Name}'",
         _ => "Statement executed",
     };
 
-    /// <summary>Warns of state without a bound, and if an INSERT INTO closes a loop. The loop is still accepted, as in ksqlDB.</summary>
+    /// <summary>
+    /// Warns of state without a bound, and if an INSERT INTO closes a loop. The loop is still accepted, as in ksqlDB.
+    /// </summary>
     /// <returns>Null where there is nothing to warn of.</returns>
     public static string? FindWarning(Change change, Catalog before)
     {

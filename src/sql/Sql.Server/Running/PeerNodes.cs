@@ -13,8 +13,8 @@ using Milena.Streams;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// Discovers the other nodes through the queries' consumer groups. Each node is a member of the group of every query that it runs, and
-/// publishes its address there.
+/// Discovers the other nodes through the queries' consumer groups. Each node is a member of the group of every query
+/// that it runs, and publishes its address there.
 /// </summary>
 /// <param name="self">The address of this node.</param>
 internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions options) : IDisposable
@@ -32,7 +32,8 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     public const string LagPath = "/lag";
 
     /// <summary>
-    /// The scheme of the Authorization header in which a node presents another node's secret. It reads that secret from the queries' groups.
+    /// The scheme of the Authorization header in which a node presents another node's secret. It reads that secret from
+    /// the queries' groups.
     /// </summary>
     public const string Scheme = "Node";
 
@@ -40,19 +41,22 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
 
     private readonly HttpClient _http = HttpClientFactory.CreateClient(
         options.NodesHandler?.Invoke()
-            ?? HttpClientFactory.CreateHandler(new HttpHandlerOptions { ConnectionLifetime = Timeout.InfiniteTimeSpan }),
+            ?? HttpClientFactory.CreateHandler(
+                new HttpHandlerOptions { ConnectionLifetime = Timeout.InfiniteTimeSpan }),
         new HttpClientOptions { Timeout = options.NodeRequestTimeout, MaxResponseBytes = MaxResponseBytes });
 
     /// <summary>The secret of each node that requires one, by address.</summary>
     private readonly ConcurrentDictionary<string, string> _secrets = new();
 
     /// <summary>
-    /// Nodes that once ran a query and still respond. They are remembered because a node whose queries have all failed or are paused is in no group.
-    /// Replaced, never modified.
+    /// Nodes that once ran a query and still respond. They are remembered because a node whose queries have all failed
+    /// or are paused is in no group. Replaced, never modified.
     /// </summary>
     private IReadOnlySet<string> _rememberedNodes = new HashSet<string>();
 
-    /// <summary>For the address of each node: the queries that it takes part in, and the partitions that it reads for them.</summary>
+    /// <summary>
+    /// For the address of each node: the queries that it takes part in, and the partitions that it reads for them.
+    /// </summary>
     public IReadOnlyDictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>> Known { get; private set; } =
         new Dictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>>();
 
@@ -60,7 +64,9 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     public IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>> Own { get; private set; } =
         new Dictionary<string, IReadOnlyList<TopicPartition>>();
 
-    /// <summary>For the address of each node that was asked: the queries whose part has failed there, and why.</summary>
+    /// <summary>
+    /// For the address of each node that was asked: the queries whose part has failed there, and why.
+    /// </summary>
     public IReadOnlyDictionary<string, IReadOnlyDictionary<string, QueryError>> Failures { get; private set; } =
         new Dictionary<string, IReadOnlyDictionary<string, QueryError>>();
 
@@ -70,7 +76,8 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task RefreshAsync(IReadOnlyList<Plan> queries, CancellationToken cancellation)
     {
-        var groups = (await client.Admin.DescribeGroupsAsync(queries.Select(options.GroupOf), cancellation: cancellation)).Values;
+        var groups = (await client.Admin.DescribeGroupsAsync(
+            queries.Select(options.GroupOf), cancellation: cancellation)).Values;
         var parts = from query in queries
                     where groups.ContainsKey(options.GroupOf(query))
                     from member in groups[options.GroupOf(query)].Members
@@ -81,7 +88,9 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
         var nodes = parts.GroupBy(part => part.address).ToDictionary(
             node => node.Key,
             node => (IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>)node.GroupBy(part => part.Id)
-                .ToDictionary(query => query.Key, query => (IReadOnlyList<TopicPartition>)[.. query.SelectMany(part => part.Partitions)]));
+                .ToDictionary(
+                    query => query.Key,
+                    query => (IReadOnlyList<TopicPartition>)[.. query.SelectMany(part => part.Partitions)]));
         Own = nodes.Remove(self, out var own) ? own : new Dictionary<string, IReadOnlyList<TopicPartition>>();
         Known = nodes;
 
@@ -92,10 +101,14 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
 
         var peers = nodes.Keys.Union(_rememberedNodes).ToList();
         var suspectPeers = peers.FindAll(node => !RunsAllQueries(node));
-        var dropped = Task.WhenAll(peers.Select(node => GetAsync(node, DroppedPath, ErrorsJson.Default.Dropped, cancellation)));
+        var dropped = Task.WhenAll(
+            peers.Select(node => GetAsync(node, DroppedPath, ErrorsJson.Default.Dropped, cancellation)));
         var responses = await Task.WhenAll(suspectPeers.Select(async node =>
-            (Node: node, Errors: await GetAsync(node, ErrorsPath, ErrorsJson.Default.IReadOnlyDictionaryStringQueryError, cancellation))));
-        Failures = responses.Where(response => response.Errors is not null).ToDictionary(response => response.Node, response => response.Errors!);
+            (Node: node,
+                Errors: await GetAsync(
+                    node, ErrorsPath, ErrorsJson.Default.IReadOnlyDictionaryStringQueryError, cancellation))));
+        Failures = responses.Where(response => response.Errors is not null)
+            .ToDictionary(response => response.Node, response => response.Errors!);
         _rememberedNodes = nodes.Keys.Union(Failures.Keys).ToHashSet();
         Dropped = [.. (await dropped).OfType<IReadOnlyDictionary<string, DropReport>>()];
     }
@@ -103,29 +116,38 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     /// <summary>Whether a node runs queries, or did so earlier and responded to the last request.</summary>
     public bool IsKnown(string node) => Known.ContainsKey(node) || _rememberedNodes.Contains(node);
 
-    /// <summary>Sends a heartbeat to all known nodes. Group membership is not enough, because a killed node stays a member for a while.</summary>
+    /// <summary>
+    /// Sends a heartbeat to all known nodes. Group membership is not enough, because a killed node stays a member for a
+    /// while.
+    /// </summary>
     /// <returns>The addresses of the nodes that respond.</returns>
     public async Task<IReadOnlySet<string>> HeartbeatAsync(CancellationToken cancellation)
     {
         var beat = new Heartbeat(self, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         var responses = await Task.WhenAll(
             Known.Keys.Select(async node =>
-                (Node: node, IsAlive: await PostAsync(node, HeartbeatPath, beat, ReportJson.Default.Heartbeat, cancellation))));
+                (Node: node,
+                    IsAlive: await PostAsync(node, HeartbeatPath, beat, ReportJson.Default.Heartbeat, cancellation))));
         return responses.Where(response => response.IsAlive).Select(response => response.Node).ToHashSet();
     }
 
     /// <summary>Sends this node's lag report to all known nodes.</summary>
     public Task ReportAsync(LagReport report, CancellationToken cancellation) =>
-        Task.WhenAll(Known.Keys.Select(node => PostAsync(node, LagPath, report, ReportJson.Default.LagReport, cancellation)));
+        Task.WhenAll(
+            Known.Keys.Select(node => PostAsync(node, LagPath, report, ReportJson.Default.LagReport, cancellation)));
 
     /// <summary>The <see cref="TopicStatistics"/> of the nodes that respond.</summary>
-    public async Task<IEnumerable<IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>>> StatisticsAsync(CancellationToken cancellation) =>
-        (await Task.WhenAll(_rememberedNodes.Select(node => GetAsync(node, StatisticsPath, ErrorsJson.Default.Statistics, cancellation))))
+    public async Task<IEnumerable<IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>>> StatisticsAsync(
+        CancellationToken cancellation) =>
+        (await Task.WhenAll(
+            _rememberedNodes.Select(
+                node => GetAsync(node, StatisticsPath, ErrorsJson.Default.Statistics, cancellation))))
             .OfType<IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>>();
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<bool> PostAsync<T>(string node, string path, T body, JsonTypeInfo<T> type, CancellationToken cancellation)
+    private async Task<bool> PostAsync<T>(
+        string node, string path, T body, JsonTypeInfo<T> type, CancellationToken cancellation)
     {
         try
         {
@@ -156,7 +178,9 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
         }
     }
 
-    /// <param name="reported">What a node publishes in a group: its address, preceded by <c>secret@</c> if it requires a secret.</param>
+    /// <param name="reported">
+    /// What a node publishes in a group: its address, preceded by <c>secret@</c> if it requires a secret.
+    /// </param>
     /// <returns>The address alone.</returns>
     private string? StoreSecretAndGetAddress(string? reported)
     {
@@ -202,6 +226,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
 /// <summary>The failures and dropped records of a node's queries by their ids, and its statistics by topic.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(IReadOnlyDictionary<string, QueryError>))]
-[JsonSerializable(typeof(IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>), TypeInfoPropertyName = "Statistics")]
+[JsonSerializable(
+    typeof(IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>), TypeInfoPropertyName = "Statistics")]
 [JsonSerializable(typeof(IReadOnlyDictionary<string, DropReport>), TypeInfoPropertyName = "Dropped")]
 internal sealed partial class ErrorsJson : JsonSerializerContext;

@@ -7,20 +7,32 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>This node's part of a persistent query. The other nodes' parts are members of the same consumer group.</summary>
+/// <summary>
+/// This node's part of a persistent query. The other nodes' parts are members of the same consumer group.
+/// </summary>
 /// <param name="before">
-/// Completes when this node's part of the replaced or paused query has ended. The new part must wait, because both have the same name in the group.
+/// Completes when this node's part of the replaced or paused query has ended. The new part must wait, because both have
+/// the same name in the group.
 /// </param>
 /// <param name="writers">The queries that its windows and joins may have to wait for.</param>
 /// <param name="changed">Called after an attempt has started or failed.</param>
 internal sealed partial class PersistentQuery(
-    Plan plan, Task before, TopicWriters writers, MilenaClient client, SqlOptions options, string address, ProcessingLog? processingLog,
-    Action changed, ILoggerFactory logs) : IAsyncDisposable
+    Plan plan,
+    Task before,
+    TopicWriters writers,
+    MilenaClient client,
+    SqlOptions options,
+    string address,
+    ProcessingLog? processingLog,
+    Action changed,
+    ILoggerFactory logs) : IAsyncDisposable
 {
     private const string BadRecordAdvice = "The query does not skip this record. If the cause lies in its values, replace the query with one whose WHERE "
         + "leaves the record out. A query with GROUP BY or a join has to be dropped and created again for that.";
 
-    /// <summary>The state of an ended query is collected at once if the heap is at most so many times as large.</summary>
+    /// <summary>
+    /// The state of an ended query is collected at once if the heap is at most so many times as large.
+    /// </summary>
     private const int MaxHeapPerState = 8;
 
     /// <summary>Longer than a failover, and than the session after which the tasks of a dead node move.</summary>
@@ -61,7 +73,8 @@ internal sealed partial class PersistentQuery(
 
     public void Start()
     {
-        _runLoop ??= SupervisedLoop.Restarts(RecordFailure).WithBackoff(options.MinRetryBackoff, options.MaxRetryBackoff)
+        _runLoop ??= SupervisedLoop.Restarts(RecordFailure)
+            .WithBackoff(options.MinRetryBackoff, options.MaxRetryBackoff)
             .On(ServiceThreads.Scheduler).Start(RunAttemptAsync, _stopping.Token);
         if (plan.Problem is null)
         {
@@ -79,7 +92,8 @@ internal sealed partial class PersistentQuery(
         _application = null;
         if (_stateBytes * MaxHeapPerState >= GC.GetTotalMemory(forceFullCollection: false))
         {
-            // State is in the oldest generation, which is otherwise collected only after the heap has grown by as much again.
+            // State is in the oldest generation, which is otherwise collected only after the heap has grown by as much
+            // again.
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
         }
     }
@@ -107,7 +121,10 @@ internal sealed partial class PersistentQuery(
         }
     }
 
-    /// <returns>True if it has stopped because it must wait for the writers of other topics. Tasks get their watermarks when they start.</returns>
+    /// <returns>
+    /// True if it has stopped because it must wait for the writers of other topics. Tasks get their watermarks when
+    /// they start.
+    /// </returns>
     private async Task<bool> RunTopologyAsync(Upstream upstream)
     {
         using var budget = StatementBudget.BeginPersistent(options.Memory);
@@ -188,7 +205,9 @@ internal sealed partial class PersistentQuery(
 
     private void RecordFailure(Exception error, TimeSpan pause)
     {
-        var reason = error is StreamsException { IsCausedByRecord: true } ? $"{error.Message} {BadRecordAdvice}" : error.Message;
+        var reason = error is StreamsException { IsCausedByRecord: true }
+            ? $"{error.Message} {BadRecordAdvice}"
+            : error.Message;
         LastError = (DateTimeOffset.UtcNow, reason);
         HasFailed = true;
         changed();
@@ -197,11 +216,15 @@ internal sealed partial class PersistentQuery(
     }
 
     /// <summary>The start offsets that were saved with the statement.</summary>
-    /// <remarks>Omits topics that have been recreated since, because all their records are newer than the statement.</remarks>
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> GetSavedStartOffsetsAsync(CancellationToken cancellation)
+    /// <remarks>
+    /// Omits topics that have been recreated since, because all their records are newer than the statement.
+    /// </remarks>
+    private async Task<IReadOnlyDictionary<TopicPartition, long>> GetSavedStartOffsetsAsync(
+        CancellationToken cancellation)
     {
         var descriptions = await client.Admin.DescribeTopicsAsync([.. plan.Begins!.Keys], cancellation: cancellation);
-        if (descriptions.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure)
+        if (descriptions.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition)
+            is { } failure)
         {
             throw failure;
         }
@@ -229,12 +252,16 @@ internal sealed partial class PersistentQuery(
         return offsets;
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The query {Query} has failed, and starts again in {Pause}: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The query {Query} has failed, and starts again in {Pause}: {Reason}")]
     private static partial void Failed(ILogger log, string query, TimeSpan pause, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The query {Query} has records to read, and has committed none of them for {Stall}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The query {Query} has records to read, and has committed none of them for {Stall}")]
     private static partial void Stalled(ILogger log, string query, TimeSpan stall);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "The progress of the query {Query} cannot be checked: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Information, Message = "The progress of the query {Query} cannot be checked: {Reason}")]
     private static partial void ProgressUnknown(ILogger log, string query, string reason);
 }

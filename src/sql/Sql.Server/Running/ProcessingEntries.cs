@@ -16,7 +16,9 @@ internal static class ProcessingEntries
         + "serializationError STRUCT<target STRING, errorMessage STRING, record STRING, cause ARRAY<STRING>, `topic` STRING>, "
         + "kafkaStreamsThreadError STRUCT<errorMessage STRING, threadName STRING, cause ARRAY<STRING>>>";
 
-    /// <summary>Larger records and rows are not included, and longer texts are cut, so that an entry fits into a record.</summary>
+    /// <summary>
+    /// Larger records and rows are not included, and longer texts are cut, so that an entry fits into a record.
+    /// </summary>
     private const int MaxRecordLength = 128 << 10;
     private const int MaxTextLength = 2000;
 
@@ -26,7 +28,13 @@ internal static class ProcessingEntries
 
     /// <summary>The member of a message that has its details, by the message's type.</summary>
     private static readonly string[] DetailMembers =
-        ["deserializationError", "recordProcessingError", "productionError", "serializationError", "kafkaStreamsThreadError"];
+        [
+            "deserializationError",
+            "recordProcessingError",
+            "productionError",
+            "serializationError",
+            "kafkaStreamsThreadError",
+        ];
 
     public static byte[] CreateDeserializationError(string query, FailedRecord failed, bool hasRows)
     {
@@ -56,12 +64,13 @@ internal static class ProcessingEntries
     }
 
     /// <param name="node">The address of the node whose part of the query has failed.</param>
-    public static byte[] CreateQueryFailure(string query, string node, Exception error) => SerializeEntry(query, ThreadErrorType, new JsonObject
-    {
-        ["errorMessage"] = "The query has failed, and starts again.",
-        ["threadName"] = node,
-        ["cause"] = ListCauses(error),
-    });
+    public static byte[] CreateQueryFailure(string query, string node, Exception error) =>
+        SerializeEntry(query, ThreadErrorType, new JsonObject
+        {
+            ["errorMessage"] = "The query has failed, and starts again.",
+            ["threadName"] = node,
+            ["cause"] = ListCauses(error),
+        });
 
     private static byte[] SerializeEntry(string query, int type, JsonObject details)
     {
@@ -92,7 +101,9 @@ internal static class ProcessingEntries
         return causes;
     }
 
-    /// <summary>Values as rows hold them: a STRUCT is an array of its fields, a MAP one of pairs, and times are numbers.</summary>
+    /// <summary>
+    /// Values as rows hold them: a STRUCT is an array of its fields, a MAP one of pairs, and times are numbers.
+    /// </summary>
     private static JsonNode? ToJson(object? value) => value switch
     {
         null => null,
@@ -103,7 +114,8 @@ internal static class ProcessingEntries
         decimal number => number,
         string text => text,
         byte[] bytes => Convert.ToBase64String(bytes),
-        IDictionary map => new JsonArray([.. map.Keys.Cast<object>().Select(key => new JsonArray(ToJson(key), ToJson(map[key])))]),
+        IDictionary map =>
+            new JsonArray([.. map.Keys.Cast<object>().Select(key => new JsonArray(ToJson(key), ToJson(map[key])))]),
         IEnumerable items => new JsonArray([.. items.Cast<object?>().Select(ToJson)]),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture),
     };

@@ -7,8 +7,12 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Writes to a topic which records this node's queries have left out, which values they could not compute, and why.</summary>
-/// <remarks>No query waits for it or fails because of it. Entries that cannot be written are counted in the node's log.</remarks>
+/// <summary>
+/// Writes to a topic which records this node's queries have left out, which values they could not compute, and why.
+/// </summary>
+/// <remarks>
+/// No query waits for it or fails because of it. Entries that cannot be written are counted in the node's log.
+/// </remarks>
 internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOptions options, ILogger logger)
 {
     /// <summary>The most bytes of entries that are on their way to the topic.</summary>
@@ -49,12 +53,15 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
 
     public void LogSetupFailure(Exception error) => NotSetUp(logger, options.Topic, error.Message);
 
-    public void WriteDeserializationError(Plan query, FailedRecord failed) => WriteInBackground(ProcessingEntries.CreateDeserializationError(query.Id, failed, options.HasRows));
+    public void WriteDeserializationError(Plan query, FailedRecord failed) =>
+        WriteInBackground(ProcessingEntries.CreateDeserializationError(query.Id, failed, options.HasRows));
 
     public void WriteProcessingError(Plan query, string message, Exception? cause, object?[]? row) =>
-        WriteInBackground(ProcessingEntries.CreateProcessingError(query.Id, message, cause, options.HasRows ? row : null));
+        WriteInBackground(
+            ProcessingEntries.CreateProcessingError(query.Id, message, cause, options.HasRows ? row : null));
 
-    public void WriteQueryFailure(Plan query, string node, Exception error) => WriteInBackground(ProcessingEntries.CreateQueryFailure(query.Id, node, error));
+    public void WriteQueryFailure(Plan query, string node, Exception error) =>
+        WriteInBackground(ProcessingEntries.CreateQueryFailure(query.Id, node, error));
 
     private async Task CreateTopicIfMissingAsync(CancellationToken stopping)
     {
@@ -104,6 +111,8 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
     [LoggerMessage(Level = LogLevel.Warning, Message = "The processing log in {Topic} cannot be set up: {Reason}")]
     private static partial void NotSetUp(ILogger log, string topic, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The processing log in {Topic} lacks {Count} entries of this node: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The processing log in {Topic} lacks {Count} entries of this node: {Reason}")]
     private static partial void Lost(ILogger log, string topic, long count, string reason);
 }

@@ -5,7 +5,8 @@ namespace Milena.Sql.Server.Running;
 /// <summary>The server's settings that begin with <c>ksql.logging.processing.</c></summary>
 /// <param name="Stream">The stream to create over the topic; null for none.</param>
 /// <param name="HasRows">Whether entries hold the data of their records.</param>
-internal sealed record ProcessingLogOptions(string Topic, bool CreatesTopic, int Partitions, int Replicas, string? Stream, bool HasRows)
+internal sealed record ProcessingLogOptions(
+    string Topic, bool CreatesTopic, int Partitions, int Replicas, string? Stream, bool HasRows)
 {
     private const string Prefix = "ksql.logging.processing.";
 
@@ -24,11 +25,13 @@ internal sealed record ProcessingLogOptions(string Topic, bool CreatesTopic, int
             ReadFlag("rows.include"));
         // Both names become part of a statement.
         Require("topic.name", topicName is null || IsTopicName(topicName), "the name of a topic");
-        Require("stream.name", options.Stream is null || IsStreamName(options.Stream), "letters, digits and underscores");
+        Require(
+            "stream.name", options.Stream is null || IsStreamName(options.Stream), "letters, digits and underscores");
         var isEnabled = options.CreatesTopic || options.Stream is not null || topicName is not null;
         return isEnabled ? options : null;
 
-        string? ReadText(string name) => settings.GetValueOrDefault(Prefix + name) is { Length: > 0 } text ? text : null;
+        string? ReadText(string name) =>
+            settings.GetValueOrDefault(Prefix + name) is { Length: > 0 } text ? text : null;
 
         bool ReadFlag(string name)
         {
@@ -52,7 +55,8 @@ internal sealed record ProcessingLogOptions(string Topic, bool CreatesTopic, int
         }
     }
 
-    private static bool IsTopicName(string name) => name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.');
+    private static bool IsTopicName(string name) =>
+        name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.');
 
     private static bool IsStreamName(string name) => name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_');
 }

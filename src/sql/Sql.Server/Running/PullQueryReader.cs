@@ -9,14 +9,16 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// Reads topics for pull queries. Streams are read from the cluster. Tables are read from a copy in memory, which is kept up to date
-/// from the first query on. Single keys of both are read through the topic's key index, if it has one.
+/// Reads topics for pull queries. Streams are read from the cluster. Tables are read from a copy in memory, which is
+/// kept up to date from the first query on. Single keys of both are read through the topic's key index, if it has one.
 /// </summary>
 internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogReader, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, Lazy<FollowedTable>> _tables = [];
 
-    /// <summary>Stale copies that were replaced. They are not disposed yet, because queries may still wait for them.</summary>
+    /// <summary>
+    /// Stale copies that were replaced. They are not disposed yet, because queries may still wait for them.
+    /// </summary>
     private readonly ConcurrentDictionary<FollowedTable, bool> _replaced = [];
 
     public ServiceMemory Memory { get; init; } = ServiceMemory.OfProcess;
@@ -24,7 +26,9 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     /// <summary>The limit of <see cref="Cache"/>; null for an eighth of <see cref="Memory"/>.</summary>
     public long? MaxCacheBytes { get; init; }
 
-    public ColumnCache Cache => LazyInitializer.EnsureInitialized(ref field, () => new ColumnCache(Memory, MaxCacheBytes ?? Memory.MaxBytes / 8));
+    public ColumnCache Cache =>
+        LazyInitializer.EnsureInitialized(
+            ref field, () => new ColumnCache(Memory, MaxCacheBytes ?? Memory.MaxBytes / 8));
 
     public ILogReader Logs => this;
 
@@ -37,12 +41,17 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     /// <summary>For fewer records, another reader costs more than it saves.</summary>
     public int RecordsPerReader { get; init; } = 10_000;
 
-    /// <summary>How many offsets one summary of <see cref="BlockSummaries"/> covers: less than a batch of columns has rows, or a multiple.</summary>
+    /// <summary>
+    /// How many offsets one summary of <see cref="BlockSummaries"/> covers: less than a batch of columns has rows, or a
+    /// multiple.
+    /// </summary>
     public int BlockLength { get; init; } = 16_384;
 
-    private KeyIndexReader Index => LazyInitializer.EnsureInitialized(ref field, () => new KeyIndexReader(client, Memory));
+    private KeyIndexReader Index =>
+        LazyInitializer.EnsureInitialized(ref field, () => new KeyIndexReader(client, Memory));
 
-    public Task<bool> HasKeyIndexAsync(string topic, byte[] key, CancellationToken cancellation) => Index.HasIndexAsync(topic, key, cancellation);
+    public Task<bool> HasKeyIndexAsync(string topic, byte[] key, CancellationToken cancellation) =>
+        Index.HasIndexAsync(topic, key, cancellation);
 
     public Task<IAsyncEnumerable<StoredRecord>?> LookUpAsync(
         Source source, IReadOnlyList<byte[]> keys, RecordRange range, CancellationToken cancellation) =>
@@ -93,7 +102,11 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         }
 
         var spans = await FindOffsetSpansAsync(source.Topic, range, cancellation);
-        return [.. DivideAmongReaders(spans, keepsPartitions).Select(part => ReadSpansAsync(source.Topic, part, cancellation))];
+        return
+        [
+            .. DivideAmongReaders(spans, keepsPartitions)
+                .Select(part => ReadSpansAsync(source.Topic, part, cancellation)),
+        ];
 
         IEnumerable<StoredRecord> ReadSlice(IReadOnlyList<StoredRecord> records, OffsetSpan span)
         {
@@ -117,7 +130,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         return spans.Sum(span => span.Length);
     }
 
-    public async Task<ScanPlan> PlanAsync(Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation)
+    public async Task<ScanPlan> PlanAsync(
+        Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation)
     {
         var chunkLength = Math.Min(BlockLength, ColumnBatch.MaxCount);
         var versions = new Dictionary<int, LogVersion>();
@@ -131,7 +145,10 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
     public KeylessRecords? FindKeyless(Source table) => _tables.GetValueOrDefault(GetTableKey(table))?.Value.Keyless;
 
-    /// <summary>Waits for a while, then releases idle copies. Otherwise they would hold their memory until a table is queried again.</summary>
+    /// <summary>
+    /// Waits for a while, then releases idle copies. Otherwise they would hold their memory until a table is queried
+    /// again.
+    /// </summary>
     public async Task SweepAsync(CancellationToken stopping)
     {
         await Task.Delay(Idle / 10, stopping);
@@ -162,13 +179,16 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         return OffsetSpan.Divide(spans, readerCount, keepsPartitions);
     }
 
-    private async Task<T> QueryTableAsync<T>(Source source, Func<FollowedTable, Task<T>> query, CancellationToken cancellation)
+    private async Task<T> QueryTableAsync<T>(
+        Source source, Func<FollowedTable, Task<T>> query, CancellationToken cancellation)
     {
         await DropIdleTablesAsync();
         var name = GetTableKey(source);
         while (true)
         {
-            var table = _tables.GetOrAdd(name, _ => new Lazy<FollowedTable>(() => new FollowedTable(client, source.Topic, source.Window, Memory)));
+            var table = _tables.GetOrAdd(
+                name,
+                _ => new Lazy<FollowedTable>(() => new FollowedTable(client, source.Topic, source.Window, Memory)));
             try
             {
                 return await query(table.Value);
@@ -224,8 +244,10 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     {
         try
         {
-            var configs = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation: cancellation);
-            if (configs.GetValueOrDefault("cleanup.policy")?.Value is { } policy && !policy.Contains("compact", StringComparison.OrdinalIgnoreCase))
+            var configs =
+                await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation: cancellation);
+            if (configs.GetValueOrDefault("cleanup.policy")?.Value is { } policy
+                && !policy.Contains("compact", StringComparison.OrdinalIgnoreCase))
             {
                 return true;
             }
@@ -247,7 +269,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
         var found = await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation);
         versions ??= [];
-        foreach (var partition in found.Partitions.Where(partition => found.Id != Guid.Empty && partition.LeaderEpoch >= 0))
+        foreach (var partition in found.Partitions.Where(
+            partition => found.Id != Guid.Empty && partition.LeaderEpoch >= 0))
         {
             versions[partition.Partition] = new LogVersion(found.Id, partition.LeaderEpoch, BlockLength);
         }
@@ -302,12 +325,15 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, buffers.Options);
         var spansByPartition = spans.GroupBy(span => span.Partition)
             .ToDictionary(group => group.Key, group => new Queue<OffsetSpan>(group));
-        consumer.Assign(spansByPartition.ToDictionary(pair => new TopicPartition(topic, pair.Key), pair => pair.Value.Peek().FromOffset));
+        consumer.Assign(
+            spansByPartition.ToDictionary(
+                pair => new TopicPartition(topic, pair.Key), pair => pair.Value.Peek().FromOffset));
         while (spansByPartition.Count > 0)
         {
             foreach (var record in await consumer.PollAsync(cancellation))
             {
-                if (spansByPartition.TryGetValue(record.Partition, out var partitionSpans) && record.Offset < partitionSpans.Peek().EndOffset)
+                if (spansByPartition.TryGetValue(record.Partition, out var partitionSpans)
+                    && record.Offset < partitionSpans.Peek().EndOffset)
                 {
                     yield return record.ToStoredRecord();
                 }

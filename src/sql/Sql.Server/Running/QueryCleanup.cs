@@ -9,10 +9,11 @@ namespace Milena.Sql.Server.Running;
 
 /// <summary>Deletes what terminated queries and dropped topics leave behind in the cluster.</summary>
 /// <remarks>
-/// Every node cleans up after every query, so that the work is done even if a node is killed. If all nodes were killed, the next start finds the
-/// leftovers, because the replayed statements show what should be gone.
+/// Every node cleans up after every query, so that the work is done even if a node is killed. If all nodes were killed,
+/// the next start finds the leftovers, because the replayed statements show what should be gone.
 /// </remarks>
-internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry schemas, ILogger logger) : IAsyncDisposable
+internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry schemas, ILogger logger)
+    : IAsyncDisposable
 {
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
 
@@ -42,7 +43,10 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         }
     }
 
-    /// <summary>Remembers a topic that a replayed statement dropped. For a new statement, the node that accepted it deletes the topic.</summary>
+    /// <summary>
+    /// Remembers a topic that a replayed statement dropped. For a new statement, the node that accepted it deletes the
+    /// topic.
+    /// </summary>
     public void RememberDroppedTopic(string topic, Guid id)
     {
         if (!_hasCaughtUp)
@@ -68,8 +72,8 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     }
 
     /// <summary>
-    /// Deletes a topic and its schemas, so that a later topic with the same name starts without them. Does nothing if such a
-    /// later topic already exists.
+    /// Deletes a topic and its schemas, so that a later topic with the same name starts without them. Does nothing if
+    /// such a later topic already exists.
     /// </summary>
     /// <param name="id">The id of the topic; all zeros if it had no id or did not exist.</param>
     /// <exception cref="ClientException">The cluster does not delete it.</exception>
@@ -116,7 +120,8 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         _stopping.Dispose();
     }
 
-    private async Task DeleteLeftoversAsync(Dictionary<string, IReadOnlyList<string>> groups, Dictionary<string, Guid> topics)
+    private async Task DeleteLeftoversAsync(
+        Dictionary<string, IReadOnlyList<string>> groups, Dictionary<string, Guid> topics)
     {
         if (groups.Count + topics.Count == 0)
         {
@@ -127,7 +132,9 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         {
             var existingTopics = (await client.Admin.ListTopicsAsync(includeInternal: true, _stopping.Token))
                 .ToDictionary(topic => topic.Name, topic => topic.Id);
-            var existingGroups = (await client.Admin.ListGroupsAsync(cancellation: _stopping.Token)).Select(group => group.Id).ToHashSet();
+            var existingGroups = (await client.Admin.ListGroupsAsync(cancellation: _stopping.Token))
+                .Select(group => group.Id)
+                .ToHashSet();
             foreach (var (topic, id) in topics)
             {
                 if (existingTopics.TryGetValue(topic, out var currentId) && currentId == id)
@@ -146,24 +153,25 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         });
     }
 
-    private Task DeleteGroupAndTopicsAsync(string group, IReadOnlyList<string> topics) => RetryDeletionAsync(group, async () =>
-    {
-        try
+    private Task DeleteGroupAndTopicsAsync(string group, IReadOnlyList<string> topics) =>
+        RetryDeletionAsync(group, async () =>
         {
-            // The broker refuses this while any node still runs its part of the query.
-            await client.Admin.DeleteGroupAsync(group, _stopping.Token);
-        }
-        catch (ClientException e) when (e.Code == ErrorCode.GroupIdNotFound)
-        {
-            // Another node has deleted the group, or the query never started.
-        }
+            try
+            {
+                // The broker refuses this while any node still runs its part of the query.
+                await client.Admin.DeleteGroupAsync(group, _stopping.Token);
+            }
+            catch (ClientException e) when (e.Code == ErrorCode.GroupIdNotFound)
+            {
+                // Another node has deleted the group, or the query never started.
+            }
 
-        foreach (var topic in topics)
-        {
-            // Deleting by name is safe: the name contains the group's name, which no other query has.
-            await DeleteIgnoringUnknownTopicAsync(() => client.Admin.DeleteTopicAsync(topic, _stopping.Token));
-        }
-    });
+            foreach (var topic in topics)
+            {
+                // Deleting by name is safe: the name contains the group's name, which no other query has.
+                await DeleteIgnoringUnknownTopicAsync(() => client.Admin.DeleteTopicAsync(topic, _stopping.Token));
+            }
+        });
 
     private static async Task DeleteIgnoringUnknownTopicAsync(Func<Task> delete)
     {
@@ -180,7 +188,8 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     private Task RetryDeletionAsync(string what, Func<Task> delete) => SupervisedLoop
         .Restarts((error, _) => NotYet(logger, what, error.Message))
         .Unless(
-            error => error is not ClientException { Code: ErrorCode.NonEmptyGroup } && !FailureClassifier.IsTransient(error),
+            error =>
+                error is not ClientException { Code: ErrorCode.NonEmptyGroup } && !FailureClassifier.IsTransient(error),
             error => Stays(logger, what, error.Message))
         .WithBackoff(RetryBackoff, RetryBackoff)
         .RunAsync(delete, _stopping.Token);
@@ -197,6 +206,8 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{What} cannot be deleted, and stays in the cluster: {Reason}")]
     private static partial void Stays(ILogger log, string what, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The schemas of {Subject} stay, though the topic {Topic} is deleted: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The schemas of {Subject} stay, though the topic {Topic} is deleted: {Reason}")]
     private static partial void SubjectStays(ILogger log, string subject, string topic, string reason);
 }

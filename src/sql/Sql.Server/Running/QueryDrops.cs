@@ -7,19 +7,30 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Counts and logs the records that this node's part of a persistent or push query leaves out because of an error.</summary>
+/// <summary>
+/// Counts and logs the records that this node's part of a persistent or push query leaves out because of an error.
+/// </summary>
 /// <param name="processingLog">Gets each problem; null for none.</param>
 internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog, ILogger logger)
 {
-    /// <summary>The offset that was counted last in each partition. A record counts once, even if it is late for several windows.</summary>
+    /// <summary>
+    /// The offset that was counted last in each partition. A record counts once, even if it is late for several
+    /// windows.
+    /// </summary>
     private readonly ConcurrentDictionary<TopicPartition, long> _lastCountedOffsets = new();
 
-    /// <summary>A query that reads the processing log would find a problem in its own entry again, without end.</summary>
-    private readonly ProcessingLog? _log = plan.Sources.Any(source => source.Topic == processingLog?.Topic) ? null : processingLog;
+    /// <summary>
+    /// A query that reads the processing log would find a problem in its own entry again, without end.
+    /// </summary>
+    private readonly ProcessingLog? _log = plan.Sources.Any(source => source.Topic == processingLog?.Topic)
+        ? null
+        : processingLog;
 
     public DropCounter Counter { get; } = new(TimeProvider.System);
 
-    /// <summary>Whether the query's internal topics are only in memory, so that a position in them means nothing to users.</summary>
+    /// <summary>
+    /// Whether the query's internal topics are only in memory, so that a position in them means nothing to users.
+    /// </summary>
     public bool IsPush { get; init; }
 
     /// <summary>Adds the handlers for the records that the topology reads and drops.</summary>
@@ -96,7 +107,8 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     /// <summary>Only sources count: the query deletes from its internal topics what it has processed.</summary>
     private void OnSkipped(TopicPartition partition, long offset, long nextOffset)
     {
-        if (FindSource(partition.Topic) is not null && DropCause.OfSkip(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
+        if (FindSource(partition.Topic) is not null
+            && DropCause.OfSkip(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
         {
             Counter.AddRead(nextOffset - offset);
             CountAndLog(cause, nextOffset - offset, error: null);
@@ -132,6 +144,8 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The query {Query} drops records, {Count} so far on this node. The last: {Cause}{Detail}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The query {Query} drops records, {Count} so far on this node. The last: {Cause}{Detail}")]
     private static partial void Dropped(ILogger log, string query, long count, DropCause cause, string detail);
 }

@@ -16,7 +16,8 @@ internal static class QueryOptions
     private const int DefaultCommitMs = 2000;
 
     /// <summary>
-    /// The interval with exactly-once. It is short because results become visible only at a commit, and each query in a chain adds one interval.
+    /// The interval with exactly-once. It is short because results become visible only at a commit, and each query in a
+    /// chain adds one interval.
     /// </summary>
     private const int ExactlyOnceCommitMs = 100;
     public const string Guarantee = "processing.guarantee";
@@ -30,18 +31,24 @@ internal static class QueryOptions
     private static readonly StreamsOptions Defaults = new();
 
     /// <summary>
-    /// More threads would be idle. Each thread has its own clients, so a statement that asks for a million would crash all nodes,
-    /// and again at every start.
+    /// More threads would be idle. Each thread has its own clients, so a statement that asks for a million would crash
+    /// all nodes, and again at every start.
     /// </summary>
     private const int MaxThreads = 100;
 
-    /// <param name="server">The server's settings. Its processing guarantee applies to queries whose statement sets none.</param>
+    /// <param name="server">
+    /// The server's settings. Its processing guarantee applies to queries whose statement sets none.
+    /// </param>
     public static StreamsOptions Of(Plan plan, SqlSettings server, ILoggerFactory logs)
     {
         if (plan.View is not null)
         {
             // Nothing is visible before a commit, so a view emits only the last change of each group until then.
-            return Of(WithViewGuarantee(plan.Settings), logs) with { EmitsEagerly = false, Tables = FindTableStoresByTopic(plan.Topology) };
+            return Of(WithViewGuarantee(plan.Settings), logs) with
+            {
+                EmitsEagerly = false,
+                Tables = FindTableStoresByTopic(plan.Topology),
+            };
         }
 
         var settings = plan.Settings;
@@ -61,7 +68,9 @@ internal static class QueryOptions
     /// <summary>A view always runs exactly once: a record that counted twice would leave wrong rows for ever.</summary>
     public static SqlSettings WithViewGuarantee(SqlSettings settings) => settings.With(Guarantee, "exactly_once_v2");
 
-    /// <summary>The topics of which a new persistent query reads only new records. A materialized view has none.</summary>
+    /// <summary>
+    /// The topics of which a new persistent query reads only new records. A materialized view has none.
+    /// </summary>
     public static IEnumerable<string> FindTopicsReadFromEnd(AddQuery query)
     {
         var sources = query.Planned?.From.Sources
@@ -78,7 +87,8 @@ internal static class QueryOptions
         MaxTaskIdle = GetMaxTaskIdle(settings),
         ReplicationFactor = FindPositiveInteger(settings, "replication.factor"),
         PurgeInterval = FindInterval(settings, Purge, MaxPurgeInterval) ?? Defaults.PurgeInterval,
-        // Read only committed records. Otherwise another query's uncommitted results would count twice if that query restarts.
+        // Read only committed records. Otherwise another query's uncommitted results would count twice if that query
+        // restarts.
         Consumer = Reading with { HeartbeatInterval = GetHeartbeatInterval(settings) },
         OnUnreadable = failed =>
         {
@@ -125,7 +135,8 @@ internal static class QueryOptions
             .ToLookup(use => FindSourceTopic(use.Node), use => use.Store);
         return tables.Count == 0 ? null : tables;
 
-        static string FindSourceTopic(NodeDefinition node) => node is SourceDefinition source ? source.Topics[0] : FindSourceTopic(node.Parents[0]);
+        static string FindSourceTopic(NodeDefinition node) =>
+            node is SourceDefinition source ? source.Topics[0] : FindSourceTopic(node.Parents[0]);
     }
 
     /// <summary>At most a third of the session timeout, so that a member stays in its group.</summary>
@@ -137,7 +148,10 @@ internal static class QueryOptions
             ?? Reading.HeartbeatInterval;
     }
 
-    /// <summary>Released versions accept any value, and queries have stored them. So a value is brought within bounds, and never refused.</summary>
+    /// <summary>
+    /// Released versions accept any value, and queries have stored them. So a value is brought within bounds, and never
+    /// refused.
+    /// </summary>
     /// <returns>Null if there is no whole number.</returns>
     private static TimeSpan? FindInterval(SqlSettings settings, string name, TimeSpan max)
     {
@@ -159,7 +173,8 @@ internal static class QueryOptions
         {
             case CreateView:
             case CreateAs create
-                when ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false) is not null:
+                when ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false)
+                    is not null:
                 Check(WithViewGuarantee(settings));
                 break;
             case CreateAs or InsertInto:
@@ -168,7 +183,10 @@ internal static class QueryOptions
         }
     }
 
-    /// <summary>Validates a query's settings before its statement is stored. With invalid settings, the query would fail forever.</summary>
+    /// <summary>
+    /// Validates a query's settings before its statement is stored. With invalid settings, the query would fail
+    /// forever.
+    /// </summary>
     /// <exception cref="SqlException">A query cannot run with these settings.</exception>
     public static void Check(SqlSettings settings)
     {
@@ -203,23 +221,28 @@ internal static class QueryOptions
     }
 
     /// <summary>
-    /// The consumer options of queries. They read only committed records, because another query's uncommitted results may be aborted.
+    /// The consumer options of queries. They read only committed records, because another query's uncommitted results
+    /// may be aborted.
     /// </summary>
     public static ConsumerOptions Reading { get; } = Defaults.Consumer with { ReadCommitted = true };
 
     /// <summary>
-    /// Whether a query reads only new records. By default, tables and views are read from the beginning: they consist of all their records.
+    /// Whether a query reads only new records. By default, tables and views are read from the beginning: they consist
+    /// of all their records.
     /// </summary>
     /// <exception cref="SqlException">The value of <c>auto.offset.reset</c> is invalid.</exception>
-    public static bool BeginsAtEnd(Source source, SqlSettings settings) => settings["auto.offset.reset"]?.ToLowerInvariant() switch
-    {
-        null => !source.IsTable && source.View is null,
-        "latest" => true,
-        "earliest" => false,
-        var other => throw new SqlException($"auto.offset.reset takes latest or earliest, and not '{other}'."),
-    };
+    public static bool BeginsAtEnd(Source source, SqlSettings settings) =>
+        settings["auto.offset.reset"]?.ToLowerInvariant() switch
+        {
+            null => !source.IsTable && source.View is null,
+            "latest" => true,
+            "earliest" => false,
+            var other => throw new SqlException($"auto.offset.reset takes latest or earliest, and not '{other}'."),
+        };
 
-    /// <summary>Whether a query runs with exactly-once processing. The older names of the guarantee mean the same.</summary>
+    /// <summary>
+    /// Whether a query runs with exactly-once processing. The older names of the guarantee mean the same.
+    /// </summary>
     /// <exception cref="SqlException">There is no such guarantee.</exception>
     public static bool IsExactlyOnce(SqlSettings settings) => settings[Guarantee]?.ToLowerInvariant() switch
     {

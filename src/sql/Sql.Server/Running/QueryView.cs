@@ -6,7 +6,9 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>What this node knows about each query: the state of its own part, and which other nodes run the query.</summary>
+/// <summary>
+/// What this node knows about each query: the state of its own part, and which other nodes run the query.
+/// </summary>
 /// <param name="address">The address at which clients reach this node.</param>
 /// <param name="findCoordinatorProblem">See <see cref="SqlOptions.FindCoordinatorProblem"/>.</param>
 internal sealed class QueryView(
@@ -16,7 +18,10 @@ internal sealed class QueryView(
     private const string Running = "RUNNING";
     private const string Error = "ERROR";
 
-    /// <summary>The queries that read a deleted topic, by id. They do not fail, since the topic may come back, and would look healthy.</summary>
+    /// <summary>
+    /// The queries that read a deleted topic, by id. They do not fail, since the topic may come back, and would look
+    /// healthy.
+    /// </summary>
     private volatile IReadOnlyDictionary<string, QueryError> _missingTopicErrors = new Dictionary<string, QueryError>();
 
     /// <summary>What the last refresh has found for each query, by id; null for a healthy one.</summary>
@@ -37,16 +42,22 @@ internal sealed class QueryView(
             // Requests for a group without a coordinator would last until their timeout.
             await others.RefreshAsync([.. plans.Where(HasCoordinator)], cancellation);
             var inputs = plans.SelectMany(plan => plan.Sources.Select(source => (plan.Id, source.Topic))).ToList();
-            var topics = await admin.DescribeTopicsAsync(plans.SelectMany(ListTopics).Distinct(), cancellation: cancellation);
-            var leaderless = topics.Values.Values.Where(topic => topic.Partitions.Any(partition => partition.Leader is null))
+            var topics =
+                await admin.DescribeTopicsAsync(plans.SelectMany(ListTopics).Distinct(), cancellation: cancellation);
+            var leaderless = topics.Values.Values.Where(
+                topic => topic.Partitions.Any(partition => partition.Leader is null))
                 .Select(topic => topic.Name)
                 .ToHashSet();
-            _health = plans.ToDictionary(plan => plan.Id, plan => leaderless.Overlaps(ListTopics(plan)) ? WorkHealth.Leaderless : null);
-            _missingTopicErrors = inputs.Where(entry => topics.Errors.GetValueOrDefault(entry.Topic)?.Code == ErrorCode.UnknownTopicOrPartition)
+            _health = plans.ToDictionary(
+                plan => plan.Id, plan => leaderless.Overlaps(ListTopics(plan)) ? WorkHealth.Leaderless : null);
+            _missingTopicErrors = inputs.Where(
+                entry => topics.Errors.GetValueOrDefault(entry.Topic)?.Code == ErrorCode.UnknownTopicOrPartition)
                 .DistinctBy(entry => entry.Id)
                 .ToDictionary(
                     entry => entry.Id,
-                    entry => ToQueryError((DateTimeOffset.UtcNow, $"The topic {entry.Topic} does not exist. Create it again, or terminate the query.")));
+                    entry => ToQueryError(
+                        (DateTimeOffset.UtcNow,
+                            $"The topic {entry.Topic} does not exist. Create it again, or terminate the query.")));
         }
         catch (ClientException)
         {
@@ -92,7 +103,10 @@ internal sealed class QueryView(
 
     public async Task<IReadOnlyList<TaskMetadata>> TasksOfAsync(string query, CancellationToken cancellation)
     {
-        var partitions = others.Known.Values.Append(others.Own).SelectMany(node => node.GetValueOrDefault(query) ?? []).Distinct().ToList();
+        var partitions = others.Known.Values.Append(others.Own)
+            .SelectMany(node => node.GetValueOrDefault(query) ?? [])
+            .Distinct()
+            .ToList();
         var plan = catalog().Queries.FirstOrDefault(candidate => candidate.Id == query);
         if (partitions.Count == 0 || plan is null || !HasCoordinator(plan))
         {
@@ -100,12 +114,15 @@ internal sealed class QueryView(
         }
 
         var committed = await admin.ListGroupOffsetsAsync(host.GroupOf(plan), cancellation);
-        // The client would retry a partition without a leader until its timeout, and hold up the states of all other queries.
-        var topics = await admin.DescribeTopicsAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation: cancellation);
+        // The client would retry a partition without a leader until its timeout, and hold up the states of all other
+        // queries.
+        var topics = await admin.DescribeTopicsAsync(
+            partitions.Select(partition => partition.Topic).Distinct(), cancellation: cancellation);
         var partitionsWithLeader = topics.Values.Values.SelectMany(topic => topic.Partitions
             .Where(partition => partition.Leader is not null)
             .Select(partition => new TopicPartition(topic.Name, partition.Partition)));
-        var specs = partitions.Intersect(partitionsWithLeader).ToDictionary(partition => partition, _ => OffsetSpec.Latest);
+        var specs = partitions.Intersect(partitionsWithLeader)
+            .ToDictionary(partition => partition, _ => OffsetSpec.Latest);
         var ends = await admin.ListOffsetsAsync(specs, cancellation: cancellation);
         var names = plan.Topology.CreateTopicNames(host.GroupOf(plan));
         var tasks =
@@ -114,13 +131,17 @@ internal sealed class QueryView(
             where subtopology.Sources.Any(source => source.Reads(partition.Topic, names))
             orderby subtopology.Id, partition.Partition
             group GetTaskOffset(partition) by new TaskId(subtopology.Id, partition.Partition);
-        return [.. tasks.Select(task => new TaskMetadata(task.Key.ToString(), [.. task], TimeCurrentIdlingStarted: null))];
+        return
+        [
+            .. tasks.Select(task => new TaskMetadata(task.Key.ToString(), [.. task], TimeCurrentIdlingStarted: null)),
+        ];
 
         TaskOffset GetTaskOffset(TopicPartition partition)
         {
             var endOffset = ends.Values.TryGetValue(partition, out var end) ? end.Offset : null;
             var committedOffset = committed.TryGetValue(partition, out var position) ? position.Offset : -1;
-            return new TaskOffset(new TaskPartition(partition.Topic, partition.Partition), endOffset ?? -1, committedOffset);
+            return new TaskOffset(
+                new TaskPartition(partition.Topic, partition.Partition), endOffset ?? -1, committedOffset);
         }
     }
 
@@ -190,7 +211,9 @@ internal sealed class QueryView(
 
     private bool HasCoordinator(Plan plan) => findCoordinatorProblem(host.GroupOf(plan)) is null;
 
-    private static IEnumerable<string> ListTopics(Plan plan) => plan.Sources.Append(plan.Sink).Select(source => source.Topic);
+    private static IEnumerable<string> ListTopics(Plan plan) =>
+        plan.Sources.Append(plan.Sink).Select(source => source.Topic);
 
-    private static QueryError ToQueryError((DateTimeOffset At, string Message) error) => new(error.At.ToUnixTimeMilliseconds(), error.Message, "UNKNOWN");
+    private static QueryError ToQueryError((DateTimeOffset At, string Message) error) =>
+        new(error.At.ToUnixTimeMilliseconds(), error.Message, "UNKNOWN");
 }

@@ -6,13 +6,17 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>The topics that one SELECT or PRINT reads. Its client gets results only as long as the user may read them all.</summary>
+/// <summary>
+/// The topics that one SELECT or PRINT reads. Its client gets results only as long as the user may read them all.
+/// </summary>
 /// <param name="granted">Topics that <see cref="UserPermissions"/> has already allowed for this statement.</param>
 internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<string> granted)
 {
     private ImmutableArray<string> _topics = [.. granted.Distinct()];
 
-    /// <summary>Adds a source while a pull query is planned. It asks once for each topic, because each decision is audited.</summary>
+    /// <summary>
+    /// Adds a source while a pull query is planned. It asks once for each topic, because each decision is audited.
+    /// </summary>
     /// <exception cref="RejectedException">The user may not read it.</exception>
     public void Require(Source source)
     {
@@ -32,10 +36,14 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
         }
     }
 
-    /// <summary>The same results, each checked after it was computed: computing may wait for records that come after a denial.</summary>
-    public IAsyncEnumerable<T> Guard<T>(IAsyncEnumerable<T> results) => rights.Caller is null ? results : CheckEachResultAsync(results);
+    /// <summary>
+    /// The same results, each checked after it was computed: computing may wait for records that come after a denial.
+    /// </summary>
+    public IAsyncEnumerable<T> Guard<T>(IAsyncEnumerable<T> results) =>
+        rights.Caller is null ? results : CheckEachResultAsync(results);
 
-    private async IAsyncEnumerable<T> CheckEachResultAsync<T>(IAsyncEnumerable<T> results, [EnumeratorCancellation] CancellationToken cancellation = default)
+    private async IAsyncEnumerable<T> CheckEachResultAsync<T>(
+        IAsyncEnumerable<T> results, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         await using var items = results.GetAsyncEnumerator(cancellation);
         while (await MoveNextAndCheckAsync(items))
@@ -44,7 +52,9 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
         }
     }
 
-    /// <summary>Also checks at the end of the results and after an error: both reveal facts about the records.</summary>
+    /// <summary>
+    /// Also checks at the end of the results and after an error: both reveal facts about the records.
+    /// </summary>
     private async ValueTask<bool> MoveNextAndCheckAsync<T>(IAsyncEnumerator<T> items)
     {
         try

@@ -14,7 +14,8 @@ namespace Milena.Sql.Server.Running;
 
 /// <summary>The push queries on this node. Each serves one client, and ends when that client disconnects.</summary>
 /// <param name="changed">Called after a query has started or ended.</param>
-internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, ProcessingLog? processingLog, Action changed, ILoggerFactory logs)
+internal sealed class ReaderQueries(
+    MilenaClient client, TopicWriters writers, ProcessingLog? processingLog, Action changed, ILoggerFactory logs)
 {
     private readonly ConcurrentDictionary<string, (Plan Plan, Principal? User, CancellationTokenSource Ending, DropCounter Dropped)> _running = [];
 
@@ -59,11 +60,13 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
     {
         var push = Prepare(select, catalog, settings, rights);
         var results = new Queue<ResultRow>();
-        var budget = StatementBudget.Current ?? throw new InvalidOperationException("A push query needs the budget of its statement.");
+        var budget = StatementBudget.Current
+            ?? throw new InvalidOperationException("A push query needs the budget of its statement.");
         var buffers = new FetchBuffers(budget.Memory);
         budget.Add(buffers.Bytes);
 
-        // One record can have any number of results, as with EXPLODE. The queue is emptied before the next record is processed.
+        // One record can have any number of results, as with EXPLODE. The queue is emptied before the next record is
+        // processed.
         var queueGuard = new CallGuard(Growth.None);
         var queuedBytes = 0L;
         var id = string.Create(CultureInfo.InvariantCulture, $"transient_{push.Name}_{Random.Shared.NextInt64()}");
@@ -79,7 +82,12 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
             results.Enqueue(new ResultRow(row, isGone));
         });
         var upstream = await writers.UpstreamOfAsync(plan, cancellation);
-        var options = QueryOptions.Of(settings, logs) with { Consumer = buffers.Options, ReserveMemory = budget.Add, Upstream = upstream };
+        var options = QueryOptions.Of(settings, logs) with
+        {
+            Consumer = buffers.Options,
+            ReserveMemory = budget.Add,
+            Upstream = upstream,
+        };
         var drops = new QueryDrops(plan, processingLog, logs.CreateLogger("Milena.Sql")) { IsPush = true };
         var run = new SingleInstanceRun(plan.Topology, client, id, drops.AddHandlers(options));
         var topicsReadFromEnd = plan.Sources
@@ -90,11 +98,13 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
         try
         {
             // Fix the start offsets before responding: the client may write records at once, and expects to see them.
-            var startOffsets = await run.FindStartOffsetsAsync(topic => topicsReadFromEnd.Contains(topic) ? OffsetReset.Latest : OffsetReset.Earliest, cancellation);
+            var startOffsets = await run.FindStartOffsetsAsync(
+                topic => topicsReadFromEnd.Contains(topic) ? OffsetReset.Latest : OffsetReset.Earliest, cancellation);
             var follow = (CancellationToken token) => run.RunAsync(startOffsets, results, token);
             if (push.FindWholeView(select) is { } view && !topicsReadFromEnd.Contains(view.Topic))
             {
-                var ranges = await new ViewTopics(client).FetchOffsetRangesAsync([view.Topic], isStable: true, cancellation);
+                var ranges =
+                    await new ViewTopics(client).FetchOffsetRangesAsync([view.Topic], isStable: true, cancellation);
                 follow = token => new ViewFollower(client, view, buffers.Options, budget.Add).ReadAsync(ranges, token);
             }
 
@@ -135,9 +145,15 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
         }
     }
 
-    /// <returns>False at the end of the rows, and if the query was closed. Cancellation by the client's own request throws.</returns>
+    /// <returns>
+    /// False at the end of the rows, and if the query was closed. Cancellation by the client's own request throws.
+    /// </returns>
     private static async Task<bool> MoveNextAsync(
-        QueryDrops drops, Func<TaskContext?> task, IAsyncEnumerator<ResultRow> rows, CancellationToken ending, CancellationToken reader)
+        QueryDrops drops,
+        Func<TaskContext?> task,
+        IAsyncEnumerator<ResultRow> rows,
+        CancellationToken ending,
+        CancellationToken reader)
     {
         // Register the listener for each row, because an iterator resumes in its caller's execution context.
         drops.ListenToRows(task);

@@ -4,7 +4,9 @@ using Milena.Http;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Statements and inserted rows become records, which have to fit into a request of the node's producer.</summary>
+/// <summary>
+/// Statements and inserted rows become records, which have to fit into a request of the node's producer.
+/// </summary>
 internal static class RecordSize
 {
     /// <summary>Bytes reserved for the headers of the batch and of the record.</summary>
@@ -19,7 +21,8 @@ internal static class RecordSize
         if (bytes + FramingBytes > MaxRequestBytes)
         {
             throw new RejectedException(
-                StatusCodes.Status413PayloadTooLarge, $"The {what} has {bytes} bytes, too many for a request of {MaxRequestBytes} (max.request.size).");
+                StatusCodes.Status413PayloadTooLarge,
+                $"The {what} has {bytes} bytes, too many for a request of {MaxRequestBytes} (max.request.size).");
         }
     }
 }

@@ -20,7 +20,12 @@ internal readonly record struct ResultRow(object?[] Values, bool IsGone = false)
 /// <param name="Dropped">The records that were left out because of an error, as far as the rows were read.</param>
 /// <param name="Access">Guards the rows. Check it before the client is told of dropped records.</param>
 internal sealed record RowStream(
-    string Id, IReadOnlyList<ResultColumn> Columns, bool IsPushQuery, int? Limit, IAsyncEnumerable<ResultRow> Rows, DropCounter Dropped,
+    string Id,
+    IReadOnlyList<ResultColumn> Columns,
+    bool IsPushQuery,
+    int? Limit,
+    IAsyncEnumerable<ResultRow> Rows,
+    DropCounter Dropped,
     ReadAccess Access)
 {
     public IAsyncEnumerable<ResultRow> Rows { get; } = Access.Guard(Rows);

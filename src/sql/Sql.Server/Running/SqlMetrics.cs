@@ -4,8 +4,13 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>The throughput of this process's parts of persistent queries, for OpenTelemetry: <c>AddMeter(SqlMetrics.Name)</c>.</summary>
-/// <remarks>The instruments have the names of ksqlDB's <c>ksql-engine-query-stats</c>, with one value for each query instead of their sum.</remarks>
+/// <summary>
+/// The throughput of this process's parts of persistent queries, for OpenTelemetry: <c>AddMeter(SqlMetrics.Name)</c>.
+/// </summary>
+/// <remarks>
+/// The instruments have the names of ksqlDB's <c>ksql-engine-query-stats</c>, with one value for each query instead of
+/// their sum.
+/// </remarks>
 public static class SqlMetrics
 {
     /// <summary>The id of the query that each application runs.</summary>
@@ -29,11 +34,21 @@ public static class SqlMetrics
         void AddInstruments(string direction, string description, Func<StreamThread, Throughput> getThroughput)
         {
             var name = $"ksql.ksql-engine-query-stats.messages-{direction}";
-            meter.CreateObservableCounter($"{name}-total", () => MeasureEachQuery(thread => getThroughput(thread).Total), "{record}", $"{description}.");
-            meter.CreateObservableGauge($"{name}-per-sec", () => MeasureEachQuery(thread => getThroughput(thread).GetRatePerSecond()), "{record}/s", $"{description}, a second.");
+            meter.CreateObservableCounter(
+                $"{name}-total",
+                () => MeasureEachQuery(thread => getThroughput(thread).Total),
+                "{record}",
+                $"{description}.");
+            meter.CreateObservableGauge(
+                $"{name}-per-sec",
+                () => MeasureEachQuery(thread => getThroughput(thread).GetRatePerSecond()),
+                "{record}/s",
+                $"{description}, a second.");
         }
     }
 
     private static IEnumerable<Measurement<double>> MeasureEachQuery(Func<StreamThread, double> read) =>
-        Queries.Select(query => new Measurement<double>(query.Key.Threads.Sum(read), new KeyValuePair<string, object?>("query", query.Value)));
+        Queries.Select(
+            query => new Measurement<double>(
+                query.Key.Threads.Sum(read), new KeyValuePair<string, object?>("query", query.Value)));
 }

@@ -20,7 +20,8 @@ using Milena.Sql.Server.Mirroring;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// Follows the command topic, and applies its statements on this node. The effect of a statement depends only on the topic, so that all nodes agree.
+/// Follows the command topic, and applies its statements on this node. The effect of a statement depends only on the
+/// topic, so that all nodes agree.
 /// </summary>
 internal sealed partial class SqlNode : IAsyncDisposable
 {
@@ -61,7 +62,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private long _nextOffset;
     private volatile bool _hasLostStatements;
 
-    /// <param name="schemasOf">Returns the schema registry with a user's rights; null if every user may use all schemas.</param>
+    /// <param name="schemasOf">
+    /// Returns the schema registry with a user's rights; null if every user may use all schemas.
+    /// </param>
     /// <param name="address">The address at which clients reach this node.</param>
     public SqlNode(
         MilenaClient client,
@@ -77,13 +80,16 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _logger = logs.CreateLogger("Milena.Sql");
         var following = new FollowOptions<string>(options.CommandTopic, OnCommandRecord)
         {
-            Failed = (error, pause) => Waiting(_logger, Volatile.Read(ref _nextOffset), options.CommandTopic, pause, error.Message),
+            Failed = (error, pause) =>
+                Waiting(_logger, Volatile.Read(ref _nextOffset), options.CommandTopic, pause, error.Message),
             Truncated = OnTruncated,
             IsOrdered = true,
             Scheduler = ServiceThreads.Scheduler,
         };
         _commandTopic = new SharedTopic(client, following, partitions: 1, options.InternalReplicas, InfiniteRetention);
-        _processingLog = options.ReadProcessingLog() is { } logging ? new ProcessingLog(client, logging, _logger) : null;
+        _processingLog = options.ReadProcessingLog() is { } logging
+            ? new ProcessingLog(client, logging, _logger)
+            : null;
         _host = new ClusterHost(client, schemas, options, address, _processingLog, _changes.Notify, logs);
         Engine = new Engine(_host, options.Settings, LoadFunctions(options, _logger), PostgresViews.Instance);
         Readers = new ReaderQueries(client, _host.Writers, _processingLog, _changes.Notify, logs);
@@ -101,9 +107,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
             () => _host.Queries.SelectMany(query => query.Value.Restoring.Select(progress => (query.Key, progress))),
             _logger);
         _lagReportLoop = Lags.Start(_stopping.Token);
-        _queries = new QueryView(address, _host, Readers, () => Engine.Catalog, Others, client.Admin, options.FindCoordinatorProblem);
+        _queries = new QueryView(
+            address, _host, Readers, () => Engine.Catalog, Others, client.Admin, options.FindCoordinatorProblem);
         _topics = new ClusterTopics(client);
-        _sweepLoop = SupervisedLoop.Restarts((error, _) => NotSwept(_logger, error.Message)).Start(SweepIdleTablesAsync, _stopping.Token);
+        _sweepLoop = SupervisedLoop.Restarts((error, _) => NotSwept(_logger, error.Message))
+            .Start(SweepIdleTablesAsync, _stopping.Token);
         Printer = new TopicPrinter(client, schemas);
         if (options.QueriesFile is { } file)
         {
@@ -112,7 +120,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
         else
         {
-            _startupTask = following.Retrying.On(ServiceThreads.Scheduler).Start(ReplayCommandTopicAsync, _stopping.Token);
+            _startupTask = following.Retrying.On(ServiceThreads.Scheduler)
+                .Start(ReplayCommandTopicAsync, _stopping.Token);
         }
     }
 
@@ -143,7 +152,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _host.Queries.ToDictionary(query => query.Key, query => query.Value.Drops.Counter.Report());
 
     /// <inheritdoc cref="TopicStatistics"/>
-    public IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>> Statistics => TopicStatistics.Of(_host.Queries.Values, Address);
+    public IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>> Statistics =>
+        TopicStatistics.Of(_host.Queries.Values, Address);
 
     public SqlOptions Options => _options;
 
@@ -153,35 +163,49 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <summary>Completes when all statements that existed at startup are applied.</summary>
     public Task WhenReadyAsync(CancellationToken cancellation) => _ready.Task.WaitAsync(cancellation);
 
-    /// <summary>Completes when this node has applied a statement, or one of its queries has started, failed or ended.</summary>
+    /// <summary>
+    /// Completes when this node has applied a statement, or one of its queries has started, failed or ended.
+    /// </summary>
     /// <remarks>How far a query has processed its input is the committed offset of its consumer group.</remarks>
     public Task NextChange() => _changes.Next();
 
-    /// <summary>Serves a statement that does not go through the command topic. The response contains only what the user may see.</summary>
+    /// <summary>
+    /// Serves a statement that does not go through the command topic. The response contains only what the user may see.
+    /// </summary>
     /// <returns>Null for statements that have no response.</returns>
     /// <exception cref="RejectedException">The user may not ask that.</exception>
     /// <inheritdoc cref="StatementResponses.RespondAsync"/>
-    public async Task<Entity?> RespondAsync(Statement statement, Session session, UserPermissions rights, CancellationToken cancellation)
+    public async Task<Entity?> RespondAsync(
+        Statement statement, Session session, UserPermissions rights, CancellationToken cancellation)
     {
         var catalog = Engine.Catalog;
         var userView = new UserView(_queries, _topics, rights, catalog);
         rights.Check(statement, catalog, Engine.Settings);
         var response = await new StatementResponses(userView, userView, _connect, GetSchemaRegistry(rights))
             .RespondAsync(statement, rights.FilterVisible(catalog), Engine.Settings, session, cancellation);
-        if (statement is not Explain { Explained: Select { Expression: not null } select } || response is not QueryDescriptionEntity explained)
+        if (statement is not Explain { Explained: Select { Expression: not null } select }
+            || response is not QueryDescriptionEntity explained)
         {
             return response;
         }
 
-        var lookups = await ExplainLookupsAsync(select, Engine.Functions.Dialect, session.Settings, rights, cancellation);
+        var lookups =
+            await ExplainLookupsAsync(select, Engine.Functions.Dialect, session.Settings, rights, cancellation);
         var plan = explained.QueryDescription.ExecutionPlan + string.Concat(lookups.Select(line => $"{line}\n"));
         return explained with { QueryDescription = explained.QueryDescription with { ExecutionPlan = plan } };
     }
 
     /// <summary>The lines of EXPLAIN for the sources that a pull query would read through a key index.</summary>
-    /// <returns>None if the query is not valid as a pull query, or names a source that the user may not see. EXPLAIN has its own errors.</returns>
+    /// <returns>
+    /// None if the query is not valid as a pull query, or names a source that the user may not see. EXPLAIN has its own
+    /// errors.
+    /// </returns>
     public async Task<IReadOnlyList<string>> ExplainLookupsAsync(
-        Select select, IDialect dialect, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation)
+        Select select,
+        IDialect dialect,
+        IReadOnlyDictionary<string, string> settings,
+        UserPermissions rights,
+        CancellationToken cancellation)
     {
         var maySeeAllSources = true;
         IReadOnlyList<PullQueries.SourceRows> sources;
@@ -209,16 +233,21 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <exception cref="RejectedException">The user may not read a topic that the query reads.</exception>
     /// <exception cref="SqlException">The query is invalid.</exception>
     public async Task<RowStream> QueryAsync(
-        Select select, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation)
+        Select select,
+        IReadOnlyDictionary<string, string> settings,
+        UserPermissions rights,
+        CancellationToken cancellation)
     {
         QueryOptions.CheckDenyList(settings, Engine.Settings);
         if (select.Query.Emits is not null)
         {
-            return await Readers.StartAsync(select, Engine.Catalog, Engine.Settings.With(settings), rights, cancellation);
+            return await Readers.StartAsync(
+                select, Engine.Catalog, Engine.Settings.With(settings), rights, cancellation);
         }
 
         var access = new ReadAccess(rights);
-        var response = Engine.Ask(select, _reader, Engine.Settings.With(settings), access.Require, rights.ForLookups(Engine.Catalog));
+        var response = Engine.Ask(
+            select, _reader, Engine.Settings.With(settings), access.Require, rights.ForLookups(Engine.Catalog));
         return new RowStream(
             $"query_{DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}",
             [.. response.Columns.Select(column => new ResultColumn(column.Name, column.Type, column.IsKey))],
@@ -231,7 +260,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     /// <summary>Serves a pull query in another dialect.</summary>
     /// <inheritdoc cref="QueryAsync"/>
-    public PullQueries.PullQueryResult RunPullQuery(Select select, IDialect dialect, IReadOnlyDictionary<string, string> settings, ReadAccess access)
+    public PullQueries.PullQueryResult RunPullQuery(
+        Select select, IDialect dialect, IReadOnlyDictionary<string, string> settings, ReadAccess access)
     {
         QueryOptions.CheckDenyList(settings, Engine.Settings);
         var response = Engine.Ask(select, _reader, dialect, Engine.Settings.With(settings), access.Require);
@@ -249,7 +279,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Checks PARTITIONS against an existing topic. Only for new statements: those in a command topic that was taken over may have outdated counts.
+    /// Checks PARTITIONS against an existing topic. Only for new statements: those in a command topic that was taken
+    /// over may have outdated counts.
     /// </summary>
     /// <exception cref="SqlException">The topic already exists with a different number of partitions.</exception>
     private void CheckPartitions(Statement statement, Change? change)
@@ -279,18 +310,23 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <exception cref="SqlException">The statement is invalid. It is not written.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<Outcome> SubmitAsync(
-        Statement statement, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation)
+        Statement statement,
+        IReadOnlyDictionary<string, string> settings,
+        UserPermissions rights,
+        CancellationToken cancellation)
     {
         if (statement is RefreshView refresh)
         {
             rights.Check(refresh, Engine.Catalog, Engine.Settings);
             await new ViewRefresh(_client, Engine, _host).WaitAsync(refresh.Name, cancellation);
-            return new Outcome($"table/`{refresh.Name}`/refresh", -1, Outcome.Success, $"{refresh.Name} is up to date.");
+            return new Outcome(
+                $"table/`{refresh.Name}`/refresh", -1, Outcome.Success, $"{refresh.Name} is up to date.");
         }
 
         if (_options.QueriesFile is { } file)
         {
-            throw new SqlException($"This server runs the statements of {file}, and takes no others that change streams, tables or queries.");
+            throw new SqlException(
+                $"This server runs the statements of {file}, and takes no others that change streams, tables or queries.");
         }
 
         ThrowIfStatementsAreLost();
@@ -303,7 +339,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         {
             var before = Engine.Catalog;
             // Preparing blocks on the cluster, so it must not run on a thread that serves requests.
-            var change = await ServiceThreads.Run(() => PrepareChange(statement, before, settings, rights), cancellation);
+            var change =
+                await ServiceThreads.Run(() => PrepareChange(statement, before, settings, rights), cancellation);
             if (change is null)
             {
                 return new Outcome(id, -1, Outcome.Success, Messages.DescribeNoChange(statement, before));
@@ -311,12 +348,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
             change = await AddClusterStateAsync(change, before, cancellation);
             var text = change is AddQuery { View: not null } view ? Command.PlaceholderFor(view.Sink) : statement.Text;
-            var command = JsonSerializer.SerializeToUtf8Bytes(Command.Of(text, settings, _options.Settings), CommandJson.Default.Command);
+            var command = JsonSerializer.SerializeToUtf8Bytes(
+                Command.Of(text, settings, _options.Settings), CommandJson.Default.Command);
             var plan = SavedPlan.Write(change);
             RecordSize.Check("statement with its plan", Encoding.UTF8.GetByteCount(id) + command.Length + plan.Length);
             ThrowIfStatementsAreLost();
             var endedBefore = _host.Ending;
-            var number = (await _commandTopic.SendAsync(id, command, [new(SavedPlan.Header, plan)], _stopping.Token)).Offset;
+            var number =
+                (await _commandTopic.SendAsync(id, command, [new(SavedPlan.Header, plan)], _stopping.Token)).Offset;
             // Otherwise the outcome would be that of a lost statement with the same offset.
             ThrowIfStatementsAreLost();
             // The statement is written, so the topic must be deleted even if the client stops waiting.
@@ -340,9 +379,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
         finally
         {
             _submitLock.Release();
-            // A query that is still stopping would process what the client writes next. One that is stuck does not undo the statement.
+            // A query that is still stopping would process what the client writes next. One that is stuck does not undo
+            // the statement.
             await queriesStopped.WaitAsync(_options.ResponseTimeout, cancellation)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
     }
 
@@ -420,7 +461,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
             return await views.AssignStartOffsetsAsync(query, cancellation);
         }
 
-        if (change is RemoveSource { DeletesTopic: true } drop && catalog.Sources.TryGetValue(drop.Name, out var source))
+        if (change is RemoveSource { DeletesTopic: true } drop
+            && catalog.Sources.TryGetValue(drop.Name, out var source))
         {
             // Save the topic's id: by the time of the deletion, the name may belong to another topic.
             var topicId = await ServiceThreads.Run(() => _host.FindTopicId(source.Topic), cancellation);
@@ -440,7 +482,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         number < 0 ? Task.CompletedTask : _commandTopic.WaitAsync(partition: 0, number, cancellation);
 
     /// <summary>
-    /// Looks the outcome up by number, not by command id: another node may have written a statement with the same id right after it.
+    /// Looks the outcome up by number, not by command id: another node may have written a statement with the same id
+    /// right after it.
     /// </summary>
     private Outcome GetOutcome(long number) => _recentOutcomes[number];
 
@@ -504,7 +547,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
         try
         {
-            await SubmitAsync(Engine.Parse(statement)[0], new Dictionary<string, string>(), new UserPermissions(null), _stopping.Token);
+            await SubmitAsync(
+                Engine.Parse(statement)[0],
+                new Dictionary<string, string>(),
+                new UserPermissions(null),
+                _stopping.Token);
         }
         catch (Exception e) when (e is SqlException or ClientException && !FailureClassifier.IsTransient(e))
         {
@@ -513,8 +560,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Applies the next statement. After an error that is local to this node, it is retried and all later ones wait, because the other nodes
-    /// have applied it.
+    /// Applies the next statement. After an error that is local to this node, it is retried and all later ones wait,
+    /// because the other nodes have applied it.
     /// </summary>
     private void OnCommandRecord(ConsumedRecord<string, byte[]> record)
     {
@@ -605,7 +652,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private static bool FailsOnEveryNode(Exception error) =>
         error is not LaterVersionException && !FailureClassifier.IsTransient(error);
 
-    /// <summary>Applies one record. It refuses only statements that every node refuses, so that a bad record does not block the later ones.</summary>
+    /// <summary>
+    /// Applies one record. It refuses only statements that every node refuses, so that a bad record does not block the
+    /// later ones.
+    /// </summary>
     /// <exception cref="Exception">The error is local to this node. Nothing was changed.</exception>
     private Outcome ApplyRecord(ConsumedRecord<string, byte[]> record)
     {
@@ -640,7 +690,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 _host.CancelDeletion(usedTopic);
             }
 
-            return new Outcome(id, record.Offset, Outcome.Success, Messages.DescribeChange(change, before, query), query?.Id);
+            return new Outcome(
+                id, record.Offset, Outcome.Success, Messages.DescribeChange(change, before, query), query?.Id);
         }
         catch (Exception e) when (FailsOnEveryNode(e) || !ReferenceEquals(before, Engine.Catalog))
         {
@@ -667,9 +718,13 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Message = "The topic {Topic} has lost SQL statements that this node has applied. Its queries go on, but it takes no changes until a restart")]
     private static partial void LostStatements(ILogger log, string topic);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The SQL statement at offset {Offset} of {Topic} is not carried out: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The SQL statement at offset {Offset} of {Topic} is not carried out: {Reason}")]
     private static partial void NotDone(ILogger log, long offset, string topic, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "SQL cannot continue at offset {Offset} of {Topic}, and tries again in {Pause}: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "SQL cannot continue at offset {Offset} of {Topic}, and tries again in {Pause}: {Reason}")]
     private static partial void Waiting(ILogger log, long offset, string topic, TimeSpan pause, string reason);
 }

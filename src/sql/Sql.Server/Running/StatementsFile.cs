@@ -9,17 +9,20 @@ namespace Milena.Sql.Server.Running;
 
 /// <summary>Runs the statements of a file instead of statements from users (<c>ksql.queries.file</c>).</summary>
 /// <remarks>
-/// Nodes with the same file share its queries, because query ids are derived from the positions of the statements. After a restart, a query
-/// continues where it stopped.
+/// Nodes with the same file share its queries, because query ids are derived from the positions of the statements.
+/// After a restart, a query continues where it stopped.
 /// </remarks>
-internal sealed partial class StatementsFile(string path, Engine engine, ClusterHost host, ViewTopics views, ILogger logger)
+internal sealed partial class StatementsFile(
+    string path, Engine engine, ClusterHost host, ViewTopics views, ILogger logger)
 {
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, string> _settings = [];
     private readonly Dictionary<string, string> _variables = [];
 
-    /// <exception cref="SqlException">A statement is invalid, or is not allowed in a file. The statements before it are applied.</exception>
+    /// <exception cref="SqlException">
+    /// A statement is invalid, or is not allowed in a file. The statements before it are applied.
+    /// </exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -33,7 +36,8 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
             end = start + text.Length;
             try
             {
-                foreach (var statement in engine.Parse(StatementTexts.Substitute(text[leadingCommentLength..], _variables)))
+                foreach (var statement in engine.Parse(
+                    StatementTexts.Substitute(text[leadingCommentLength..], _variables)))
                 {
                     await ExecuteStatementAsync(statement, number, cancellation);
                 }
@@ -51,7 +55,10 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
     {
         try
         {
-            return TextFile.Decode(await File.ReadAllBytesAsync(path, cancellation), Comments.Sql, notice => HasNotice(logger, path, notice));
+            return TextFile.Decode(
+                await File.ReadAllBytesAsync(path, cancellation),
+                Comments.Sql,
+                notice => HasNotice(logger, path, notice));
         }
         catch (EncodingException e)
         {
@@ -116,14 +123,16 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
         }
     }
 
-    private async Task<AddQuery> AssignIdAndStartOffsetsAsync(AddQuery query, int number, CancellationToken cancellation)
+    private async Task<AddQuery> AssignIdAndStartOffsetsAsync(
+        AddQuery query, int number, CancellationToken cancellation)
     {
         if (query.View is not { } view)
         {
             return await host.AssignIdAndStartOffsetsAsync(query, number, cancellation);
         }
 
-        // No plan is saved here. A view whose plan has changed gets another group, and so cannot go on with state that has another meaning.
+        // No plan is saved here. A view whose plan has changed gets another group, and so cannot go on with state that
+        // has another meaning.
         var sources = $"{string.Join(' ', query.Expected!.Values)} {string.Join(' ', view.Partitions.Values)}";
         var plan = $"{view.Version} {view.Grace} {view.Query.TimeZone} {sources} {view.Query.Text}";
         var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(plan)), 0, 4);
@@ -135,6 +144,7 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
     [LoggerMessage(Level = LogLevel.Warning, Message = "{File}: {Notice}")]
     private static partial void HasNotice(ILogger log, string file, string notice);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "SQL statement {Number} of {File} waits, and is tried again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "SQL statement {Number} of {File} waits, and is tried again: {Reason}")]
     private static partial void Waiting(ILogger log, int number, string file, string reason);
 }

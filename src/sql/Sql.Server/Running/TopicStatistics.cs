@@ -3,7 +3,9 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>What the persistent queries of this node have read from each topic and written to it, by the names of ksqlDB.</summary>
+/// <summary>
+/// What the persistent queries of this node have read from each topic and written to it, by the names of ksqlDB.
+/// </summary>
 internal static class TopicStatistics
 {
     /// <param name="node">The address of this node.</param>

@@ -7,8 +7,13 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>The persistent queries that write or have written each topic. Windows and joins over such a topic wait for them. Thread-safe.</summary>
-/// <remarks>Every node applies all statements, so every node knows all writers. An ended query is kept, because its records are.</remarks>
+/// <summary>
+/// The persistent queries that write or have written each topic. Windows and joins over such a topic wait for them.
+/// Thread-safe.
+/// </summary>
+/// <remarks>
+/// Every node applies all statements, so every node knows all writers. An ended query is kept, because its records are.
+/// </remarks>
 internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
 {
     /// <summary>By query id and topic.</summary>
@@ -18,8 +23,10 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
     /// <summary>Call it before the query starts.</summary>
     public void Add(Plan plan)
     {
-        var running = new UpstreamWriter(options.GroupOf(plan), plan.Topology, KeepsTimes: plan.Sink.TimeColumn is null);
-        _writers[(plan.Id, plan.Sink.Topic)] = new Writer([.. plan.Sources.Select(source => source.Topic)], plan.Sink.TimeColumn, running);
+        var running =
+            new UpstreamWriter(options.GroupOf(plan), plan.Topology, KeepsTimes: plan.Sink.TimeColumn is null);
+        _writers[(plan.Id, plan.Sink.Topic)] = new Writer(
+            [.. plan.Sources.Select(source => source.Topic)], plan.Sink.TimeColumn, running);
         _changed.Notify();
     }
 
@@ -44,21 +51,26 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         }
     }
 
-    /// <summary>Finds the input streams of a query's windows and joins that interleave results of several tasks.</summary>
+    /// <summary>
+    /// Finds the input streams of a query's windows and joins that interleave results of several tasks.
+    /// </summary>
     /// <remarks>A single task writes in the order of its input, so a query treats it like any producer.</remarks>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<Upstream> UpstreamOfAsync(Plan plan, CancellationToken cancellation)
     {
         var streams = plan.Sources.Where(source => !source.IsTable).ToList();
         var topics = new Dictionary<string, bool>();
-        foreach (var topic in TimedTopic.FindAll(plan.Topology, streams.Select(source => source.Topic)).Where(topic => topic.Sink is null))
+        foreach (var topic in TimedTopic.FindAll(plan.Topology, streams.Select(source => source.Topic))
+            .Where(topic => topic.Sink is null))
         {
             // The queries of a loop would wait for each other for ever.
-            if (!IsFedBy(topic.Name, plan.Sink.Topic, []) && await HasInterleavedWritersAsync(topic.Name, [], cancellation))
+            if (!IsFedBy(topic.Name, plan.Sink.Topic, [])
+                && await HasInterleavedWritersAsync(topic.Name, [], cancellation))
             {
                 // A query gives its results the time of their TIMESTAMP column as timestamp.
                 var column = streams.First(source => source.Topic == topic.Name).TimeColumn;
-                topics[topic.Name] = column is null || ListWriters(topic.Name).TrueForAll(writer => writer.TimeColumn == column);
+                topics[topic.Name] = column is null
+                    || ListWriters(topic.Name).TrueForAll(writer => writer.TimeColumn == column);
             }
         }
 
@@ -82,7 +94,8 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         }
     }
 
-    private List<Writer> ListWriters(string topic) => [.. _writers.Where(entry => entry.Key.Topic == topic).Select(entry => entry.Value)];
+    private List<Writer> ListWriters(string topic) =>
+        [.. _writers.Where(entry => entry.Key.Topic == topic).Select(entry => entry.Value)];
 
     /// <returns>Null if no query has written the topic.</returns>
     private List<UpstreamWriter>? FindRunningWriters(string topic)
@@ -108,12 +121,15 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
             return false;
         }
 
-        var sources = ListWriters(topic).Where(writer => writer.Running is not null).SelectMany(writer => writer.Sources);
+        var sources = ListWriters(topic)
+            .Where(writer => writer.Running is not null)
+            .SelectMany(writer => writer.Sources);
         return sources.Any(source => IsFedBy(source, upstreamTopic, visited));
     }
 
     /// <param name="visited">The topics that were looked at, since INSERT INTO may close a loop.</param>
-    private async Task<bool> HasInterleavedWritersAsync(string topic, HashSet<string> visited, CancellationToken cancellation)
+    private async Task<bool> HasInterleavedWritersAsync(
+        string topic, HashSet<string> visited, CancellationToken cancellation)
     {
         if (!visited.Add(topic))
         {
@@ -135,7 +151,8 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         foreach (var source in writer.Sources)
         {
             // A topic that is gone may have had several partitions.
-            var hasOnePartition = found.Values.TryGetValue(source, out var description) && description.Partitions.Count <= 1;
+            var hasOnePartition = found.Values.TryGetValue(source, out var description)
+                && description.Partitions.Count <= 1;
             if (!hasOnePartition || await HasInterleavedWritersAsync(source, visited, cancellation))
             {
                 return true;

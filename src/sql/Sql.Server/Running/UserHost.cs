@@ -5,7 +5,8 @@ using Milena.Sql.Execution;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// Creates the topics and schemas that a statement needs, with the rights of its user. The query itself runs with the rights of the service.
+/// Creates the topics and schemas that a statement needs, with the rights of its user. The query itself runs with the
+/// rights of the service.
 /// </summary>
 /// <param name="schemas">The schema registry, with the rights of the user.</param>
 internal sealed class UserHost(IStreamHost host, ISchemaRegistry schemas, UserPermissions rights) : IStreamHost
@@ -34,5 +35,6 @@ internal sealed class UserHost(IStreamHost host, ISchemaRegistry schemas, UserPe
 
     public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) => throw CreatePrepareOnlyError();
 
-    private static InvalidOperationException CreatePrepareOnlyError() => new("A statement that is prepared runs nothing yet.");
+    private static InvalidOperationException CreatePrepareOnlyError() =>
+        new("A statement that is prepared runs nothing yet.");
 }

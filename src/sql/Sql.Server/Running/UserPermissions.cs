@@ -7,8 +7,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// What a user may do through SQL: the same as its topic rights allow a Kafka client. Statements run with the rights of the service, so the user's
-/// rights are checked first.
+/// What a user may do through SQL: the same as its topic rights allow a Kafka client. Statements run with the rights of
+/// the service, so the user's rights are checked first.
 /// </summary>
 /// <param name="caller">Null where clients need not log in: they may do everything.</param>
 internal sealed class UserPermissions(HttpCaller? caller)
@@ -16,8 +16,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
     public HttpCaller? Caller => caller;
 
     /// <summary>
-    /// Checks any statement except SELECT, PRINT and INSERT VALUES. The right to create a topic is checked at its creation, in
-    /// <see cref="UserHost"/>.
+    /// Checks any statement except SELECT, PRINT and INSERT VALUES. The right to create a topic is checked at its
+    /// creation, in <see cref="UserHost"/>.
     /// </summary>
     /// <param name="settings">Those that the statement is carried out with.</param>
     /// <exception cref="RejectedException">The user may not do what the statement does.</exception>
@@ -31,7 +31,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
 
         switch (statement)
         {
-            case SetProperty or DefineVariable or DescribeFunction or ShowList { What: Listed.Functions or Listed.Types or Listed.Variables }:
+            case SetProperty or DefineVariable or DescribeFunction
+                or ShowList { What: Listed.Functions or Listed.Types or Listed.Variables }:
             // The responses to these statements are filtered to what the user may see.
             case ShowSources or DescribeSource or ShowQueries or ShowTopics or Explain or AssertTopic or AssertSchema:
                 break;
@@ -96,7 +97,9 @@ internal sealed class UserPermissions(HttpCaller? caller)
         }
     }
 
-    /// <summary>Checks the sources of a query for ksqlDB's planner. FROM and JOIN are enough, because it takes no subqueries.</summary>
+    /// <summary>
+    /// Checks the sources of a query for ksqlDB's planner. FROM and JOIN are enough, because it takes no subqueries.
+    /// </summary>
     /// <exception cref="RejectedException">The user may not read all that the query reads.</exception>
     /// <exception cref="SqlException">The query names a stream or table that does not exist.</exception>
     public void CheckReads(Query query, Catalog catalog)
@@ -114,7 +117,9 @@ internal sealed class UserPermissions(HttpCaller? caller)
 
     /// <summary>Checks the right to end a push query. Only its own user and operators have it.</summary>
     /// <param name="user">The user that started the query.</param>
-    /// <exception cref="RejectedException">The query belongs to another user, and the caller is not an operator.</exception>
+    /// <exception cref="RejectedException">
+    /// The query belongs to another user, and the caller is not an operator.
+    /// </exception>
     public void CheckMayCloseQuery(Principal? user)
     {
         if (caller is not null && !Principal.ByName.Equals(caller.Principal, user))
@@ -133,7 +138,9 @@ internal sealed class UserPermissions(HttpCaller? caller)
         }
     }
 
-    /// <summary>Checks the topic of a stream or table. The error names that topic only if the user may see it.</summary>
+    /// <summary>
+    /// Checks the topic of a stream or table. The error names that topic only if the user may see it.
+    /// </summary>
     /// <param name="shownAs">How the user has referred to the source; null for by its name.</param>
     /// <exception cref="RejectedException">The user is denied this operation, or Describe, on the topic.</exception>
     public void Require(Operation operation, Source source, string? shownAs = null)
@@ -153,7 +160,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
     }
 
     /// <summary>
-    /// Repeats a check during a long request, because the user may lose the right meanwhile. Only a denial is written to the audit log.
+    /// Repeats a check during a long request, because the user may lose the right meanwhile. Only a denial is written
+    /// to the audit log.
     /// </summary>
     /// <exception cref="RejectedException">The user may not do that with the topic any more.</exception>
     public void Reauthorize(Operation operation, string topic)
@@ -188,17 +196,23 @@ internal sealed class UserPermissions(HttpCaller? caller)
         if (caller is not null && !caller.May(operation, Resource.Cluster))
         {
             throw new RejectedException(
-                HttpAccess.Forbidden, $"{caller.Principal} is denied the operation {operation} on the cluster, which this needs.");
+                HttpAccess.Forbidden,
+                $"{caller.Principal} is denied the operation {operation} on the cluster, which this needs.");
         }
     }
 
     /// <summary>Whether the user may know that there is such a topic.</summary>
     public bool MaySee(string topic) => caller is null || caller.WouldAllow(Operation.Describe, Resource.Topic(topic));
 
-    /// <summary>A persistent query is visible if its sink is. A push query has no sink, and is visible if all its sources are.</summary>
+    /// <summary>
+    /// A persistent query is visible if its sink is. A push query has no sink, and is visible if all its sources are.
+    /// </summary>
     public bool MaySee(Plan query) => query.Sink.Topic.Length > 0 ? MaySee(query.Sink.Topic) : MaySeeSources(query);
 
-    /// <summary>The streams, tables and queries that the user may know of. A statement that reads any other source is left empty.</summary>
+    /// <summary>
+    /// The streams, tables and queries that the user may know of. A statement that reads any other source is left
+    /// empty.
+    /// </summary>
     public Catalog FilterVisible(Catalog catalog)
     {
         if (caller is null)
@@ -212,7 +226,11 @@ internal sealed class UserPermissions(HttpCaller? caller)
             sources.Add(source.Name, MaySeeOrigin(source, catalog) ? source : WithoutText(source));
         }
 
-        return catalog with { Sources = sources, Queries = [.. catalog.Queries.Where(MaySee).Select(HideInvisibleSources)] };
+        return catalog with
+        {
+            Sources = sources,
+            Queries = [.. catalog.Queries.Where(MaySee).Select(HideInvisibleSources)],
+        };
     }
 
     public bool MaySeeSources(Plan query) => query.Sources.All(source => MaySee(source.Topic));
@@ -237,7 +255,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
         return text;
     }
 
-    private static Source WithoutText(Source source) => source with { Text = "", View = source.View is { } view ? view with { Text = "" } : null };
+    private static Source WithoutText(Source source) =>
+        source with { Text = "", View = source.View is { } view ? view with { Text = "" } : null };
 
     private Plan HideInvisibleSources(Plan query)
     {
@@ -271,14 +290,15 @@ internal sealed class UserPermissions(HttpCaller? caller)
         return caller.May(Operation.Describe, Resource.Topic(topic)) ? null : Operation.Describe;
     }
 
-    private static Source? FindSink(string query, Catalog catalog) => catalog.Queries.FirstOrDefault(plan => plan.Id == query)?.Sink;
+    private static Source? FindSink(string query, Catalog catalog) =>
+        catalog.Queries.FirstOrDefault(plan => plan.Id == query)?.Sink;
 
     private static RejectedException CreateDeniedError(Operation operation, string topic) =>
         new(HttpAccess.Forbidden, $"Authorization denied to {operation} on topic(s): [{topic}]");
 
     /// <summary>
-    /// Changing a stream or table needs Write on its topic, because other users depend on it. Operators need only Alter on the cluster, so that they
-    /// can stop what harms it.
+    /// Changing a stream or table needs Write on its topic, because other users depend on it. Operators need only Alter
+    /// on the cluster, so that they can stop what harms it.
     /// </summary>
     /// <param name="source">Null if the source does not exist; the statement's own checks report that.</param>
     private void CheckMayChange(Source? source, string? shownAs = null)

@@ -4,9 +4,11 @@ using Milena.Sql.Server.Entities;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>The topics and queries that a user may know of.</summary>
-internal sealed class UserView(IQueryView queries, ITopicView topics, UserPermissions rights, Catalog catalog) : IQueryView, ITopicView
+internal sealed class UserView(IQueryView queries, ITopicView topics, UserPermissions rights, Catalog catalog)
+    : IQueryView, ITopicView
 {
-    private const string HiddenCause = "The cause is hidden, because you may not describe all topics that the query reads.";
+    private const string HiddenCause =
+        "The cause is hidden, because you may not describe all topics that the query reads.";
 
     public IReadOnlyList<Plan> PushQueries => [.. queries.PushQueries.Where(rights.MaySee)];
 
@@ -63,10 +65,12 @@ internal sealed class UserView(IQueryView queries, ITopicView topics, UserPermis
     public async Task<IReadOnlyList<TopicView>> ListAsync(CancellationToken cancellation) =>
         [.. (await topics.ListAsync(cancellation)).Where(topic => rights.MaySee(topic.Name))];
 
-    public Task<IReadOnlyDictionary<string, TopicView>> FindAsync(IReadOnlyCollection<string> names, CancellationToken cancellation) =>
+    public Task<IReadOnlyDictionary<string, TopicView>> FindAsync(
+        IReadOnlyCollection<string> names, CancellationToken cancellation) =>
         topics.FindAsync([.. names.Where(rights.MaySee)], cancellation);
 
-    public Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(CancellationToken cancellation) =>
+    public Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(
+        CancellationToken cancellation) =>
         topics.CountReadersAsync(cancellation);
 
     public async Task<IReadOnlyList<TopicOffsets>> OffsetsOfAsync(string group, CancellationToken cancellation) =>

@@ -8,7 +8,9 @@ using Milena.Sql.Formats;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>Serves <c>SELECT * FROM view EMIT CHANGES</c>: the current rows, and then their changes.</summary>
-/// <remarks>A topology would begin with every earlier version of each row that compaction has not removed yet.</remarks>
+/// <remarks>
+/// A topology would begin with every earlier version of each row that compaction has not removed yet.
+/// </remarks>
 /// <param name="view">A table that only its query writes.</param>
 /// <param name="reserve">Counts the bytes of the rows that are kept.</param>
 internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOptions options, Action<long> reserve)
@@ -25,9 +27,11 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
     /// <param name="ranges">The records that exist.</param>
     /// <returns>As <see cref="PushPlan.Columns"/> describes them.</returns>
     public async IAsyncEnumerable<ResultRow> ReadAsync(
-        Dictionary<TopicPartition, (long From, long End)> ranges, [EnumeratorCancellation] CancellationToken cancellation)
+        Dictionary<TopicPartition, (long From, long End)> ranges,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options with { OffsetReset = OffsetReset.Earliest });
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(
+            null, options with { OffsetReset = OffsetReset.Earliest });
         consumer.Assign(ranges.ToDictionary(range => range.Key, range => range.Value.From));
         while (ranges.Any(range => (consumer.Position(range.Key) ?? range.Value.From) < range.Value.End))
         {
@@ -76,7 +80,8 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
         }
     }
 
-    private static long EstimateSize(byte[] key, byte[]? value) => value is null ? 0 : (3L * Sizes.Entry) + key.Length + value.Length;
+    private static long EstimateSize(byte[] key, byte[]? value) =>
+        value is null ? 0 : (3L * Sizes.Entry) + key.Length + value.Length;
 
     /// <returns>The value that the key had.</returns>
     private byte[]? ReplaceRow(byte[] key, byte[]? value)
@@ -102,7 +107,8 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
         }
         catch (Exception e) when (e is FormatException or JsonException)
         {
-            throw new SqlException($"The topic {view.Topic} has a record that the query of {view.Name} has not written: {e.Message}", e);
+            throw new SqlException(
+                $"The topic {view.Topic} has a record that the query of {view.Name} has not written: {e.Message}", e);
         }
     }
 }

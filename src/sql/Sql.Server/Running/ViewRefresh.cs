@@ -4,7 +4,9 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Serves REFRESH MATERIALIZED VIEW: waits until a view's topic has the results of all records that existed.</summary>
+/// <summary>
+/// Serves REFRESH MATERIALIZED VIEW: waits until a view's topic has the results of all records that existed.
+/// </summary>
 /// <remarks>It judges by committed offsets, so it works whichever nodes run the query.</remarks>
 internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHost host)
 {
@@ -15,7 +17,8 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
 
     /// <summary>Waits for the views that it reads first.</summary>
     /// <exception cref="SqlException">There is no such view, or one of the queries does not run.</exception>
-    public Task WaitAsync(string name, CancellationToken cancellation) => WaitAsync(GetRunningQuery(name, name), name, cancellation);
+    public Task WaitAsync(string name, CancellationToken cancellation) =>
+        WaitAsync(GetRunningQuery(name, name), name, cancellation);
 
     private async Task WaitAsync(Plan plan, string requestedView, CancellationToken cancellation)
     {
@@ -106,7 +109,9 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
         if (plan.IsPaused || host.Queries.GetValueOrDefault(plan.Id) is { HasFailed: true })
         {
             var state = plan.IsPaused ? "is paused" : "has failed";
-            var subject = name == requestedView ? $"The query {plan.Id}" : $"The query of a view that {requestedView} reads";
+            var subject = name == requestedView
+                ? $"The query {plan.Id}"
+                : $"The query of a view that {requestedView} reads";
             throw new SqlException($"{subject} {state}. SHOW QUERIES EXTENDED has the details.");
         }
 

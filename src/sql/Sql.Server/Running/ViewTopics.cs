@@ -4,7 +4,9 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Checks that the topic, the state and the offsets of a view belong together. Other queries pass unchanged.</summary>
+/// <summary>
+/// Checks that the topic, the state and the offsets of a view belong together. Other queries pass unchanged.
+/// </summary>
 /// <remarks>A view writes only what changes. If its rows and its state differ once, it stays wrong.</remarks>
 internal sealed class ViewTopics(MilenaClient client)
 {
@@ -40,7 +42,8 @@ internal sealed class ViewTopics(MilenaClient client)
     }
 
     /// <summary>
-    /// Gives a new view start offsets in all its topics. It commits them even before the first record, so a view that has run always has offsets.
+    /// Gives a new view start offsets in all its topics. It commits them even before the first record, so a view that
+    /// has run always has offsets.
     /// </summary>
     public async Task<AddQuery> AssignStartOffsetsAsync(AddQuery query, CancellationToken cancellation)
     {
@@ -56,7 +59,8 @@ internal sealed class ViewTopics(MilenaClient client)
         foreach (var (topic, description) in found.Values)
         {
             var starts = await client.Admin.ListOffsetsAsync(topic, OffsetSpec.Earliest, cancellation: cancellation);
-            begins[topic] = new TopicStart([.. starts.OrderBy(start => start.Key).Select(start => start.Value.Offset ?? 0)], description.Id);
+            begins[topic] = new TopicStart(
+                [.. starts.OrderBy(start => start.Key).Select(start => start.Value.Offset ?? 0)], description.Id);
         }
 
         var sinkTopicId = await FindTopicIdAsync(query.Sink.Topic, cancellation);
@@ -69,13 +73,17 @@ internal sealed class ViewTopics(MilenaClient client)
     {
         if (plan.View is not null && await FindDataLossAsync(plan, group, cancellation) is { } loss)
         {
-            throw new SqlException($"{plan.Sink.Name} cannot be kept current: {loss}. Drop it with its topic, and create it again.");
+            throw new SqlException(
+                $"{plan.Sink.Name} cannot be kept current: {loss}. Drop it with its topic, and create it again.");
         }
     }
 
-    /// <summary>Whether committed records lie in any of these ranges. It waits for open transactions within them.</summary>
+    /// <summary>
+    /// Whether committed records lie in any of these ranges. It waits for open transactions within them.
+    /// </summary>
     /// <remarks>Offsets alone do not show that: they also count transaction markers and aborted records.</remarks>
-    public async Task<bool> HasRecordsAsync(IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
+    public async Task<bool> HasRecordsAsync(
+        IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
     {
         var nonEmptyRanges = ranges.Where(range => range.Value.From < range.Value.End).ToDictionary();
         if (nonEmptyRanges.Count == 0)
@@ -83,9 +91,11 @@ internal sealed class ViewTopics(MilenaClient client)
             return false;
         }
 
-        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading with { OffsetReset = OffsetReset.Earliest });
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(
+            null, QueryOptions.Reading with { OffsetReset = OffsetReset.Earliest });
         consumer.Assign(nonEmptyRanges.ToDictionary(range => range.Key, range => range.Value.From));
-        while (!nonEmptyRanges.All(range => consumer.Position(range.Key) is { } position && position >= range.Value.End))
+        while (!nonEmptyRanges.All(
+            range => consumer.Position(range.Key) is { } position && position >= range.Value.End))
         {
             var records = await consumer.PollAsync(cancellation);
             if (records.Any(record => record.Offset < nonEmptyRanges[record.TopicPartition].End))
@@ -104,9 +114,11 @@ internal sealed class ViewTopics(MilenaClient client)
     {
         var found = await client.Admin.DescribeTopicsAsync([.. topics], cancellation: cancellation);
         found.ThrowIfFailed();
-        var partitions = found.Values.SelectMany(topic => topic.Value.Partitions.Select(part => new TopicPartition(topic.Key, part.Partition)))
+        var partitions = found.Values.SelectMany(
+            topic => topic.Value.Partitions.Select(part => new TopicPartition(topic.Key, part.Partition)))
             .ToList();
-        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading with { ReadCommitted = isStable });
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(
+            null, QueryOptions.Reading with { ReadCommitted = isStable });
         var starts = await consumer.BeginningOffsetsAsync(partitions, cancellation);
         var ends = await consumer.EndOffsetsAsync(partitions, cancellation);
         return partitions.ToDictionary(partition => partition, partition => (starts[partition], ends[partition]));
@@ -144,7 +156,9 @@ internal sealed class ViewTopics(MilenaClient client)
             return $"its topic {plan.Sink.Topic} was deleted, or is a copy from a backup or a mirror";
         }
 
-        var changelogs = plan.Topology.Stores.Where(store => store.Value.IsLogged).Select(store => $"{group}-{store.Key}-changelog").ToList();
+        var changelogs = plan.Topology.Stores.Where(store => store.Value.IsLogged)
+            .Select(store => $"{group}-{store.Key}-changelog")
+            .ToList();
         var sources = plan.Sources.Select(source => source.Topic).Distinct().ToList();
         // Offsets come first: whatever was created before they were committed must exist afterwards.
         var committed = await client.Admin.ListGroupOffsetsAsync(group, cancellation);

@@ -5,7 +5,8 @@ internal static class Arithmetic
     /// <param name="rejectsNull">Whether a null operand throws; otherwise the result is null.</param>
     /// <param name="isRounded">As <see cref="Parsing.Binary.IsRounded"/>.</param>
     /// <exception cref="SqlException">The types have no such operation.</exception>
-    public static Compiled Compile(string sign, Compiled left, Compiled right, bool rejectsNull = false, bool isRounded = false)
+    public static Compiled Compile(
+        string sign, Compiled left, Compiled right, bool rejectsNull = false, bool isRounded = false)
     {
         if (left.Type == SqlType.String && right.Type == SqlType.String && sign == "+")
         {

@@ -4,7 +4,9 @@ namespace Milena.Sql.Analysis;
 
 internal static class Comparisons
 {
-    /// <summary>Columns that hold times in milliseconds. A string that is compared with one of them is parsed as a time.</summary>
+    /// <summary>
+    /// Columns that hold times in milliseconds. A string that is compared with one of them is parsed as a time.
+    /// </summary>
     private static readonly string[] TimeColumns = ["ROWTIME", "WINDOWSTART", "WINDOWEND"];
 
     /// <exception cref="SqlException">The types cannot be compared.</exception>
@@ -25,7 +27,9 @@ internal static class Comparisons
             throw new SqlException($"Operator {sign} cannot be used to compare {left.Type} and {right.Type}.");
         }
 
-        var compare = type == SqlType.Double ? CreateDoubleComparer(sign, left.Type, right.Type) : CreateValueComparer(sign);
+        var compare = type == SqlType.Double
+            ? CreateDoubleComparer(sign, left.Type, right.Type)
+            : CreateValueComparer(sign);
         // A DOUBLE beside a DECIMAL is compared by its digits, and needs no cast.
         var hasDecimal = left.Type is DecimalType || right.Type is DecimalType;
         var comparesDigits = type == SqlType.Double && hasDecimal;
@@ -59,7 +63,8 @@ internal static class Comparisons
         return comparison with { Left = left, Right = right };
     }
 
-    private static bool IsTimeColumn(Expression value) => value is ColumnReference column && TimeColumns.Contains(column.Name);
+    private static bool IsTimeColumn(Expression value) =>
+        value is ColumnReference column && TimeColumns.Contains(column.Name);
 
     private static Expression ParseTimestampLiteral(Expression value)
     {
@@ -103,7 +108,8 @@ internal static class Comparisons
         };
     }
 
-    private static object ToDecimal(object value) => value is double number ? Decimals.Of(Math.Clamp(number, double.MinValue, double.MaxValue)) : value;
+    private static object ToDecimal(object value) =>
+        value is double number ? Decimals.Of(Math.Clamp(number, double.MinValue, double.MaxValue)) : value;
 
     /// <summary>The type in which both operands are compared; null if they cannot be compared.</summary>
     private static SqlType? FindComparisonType(SqlType left, SqlType right)

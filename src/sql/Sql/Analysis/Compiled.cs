@@ -8,10 +8,16 @@ namespace Milena.Sql.Analysis;
 /// <param name="Evaluate">Gets the values of the scope's columns.</param>
 internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate)
 {
-    /// <summary>Whether the value is the same for all rows, so that it can be evaluated without one. ksqlDB's dialect never sets it.</summary>
+    /// <summary>
+    /// Whether the value is the same for all rows, so that it can be evaluated without one. ksqlDB's dialect never sets
+    /// it.
+    /// </summary>
     public bool IsConstant { get; init; }
 
-    /// <summary>Gives a type to a quoted literal, NULL or parameter of PostgreSQL's dialect, which takes the type that its place needs.</summary>
+    /// <summary>
+    /// Gives a type to a quoted literal, NULL or parameter of PostgreSQL's dialect, which takes the type that its place
+    /// needs.
+    /// </summary>
     public Func<SqlType, Compiled>? Typed { get; init; }
 
     /// <summary>The expression, for naming its columns when it fails. Null where that is not needed.</summary>
@@ -34,7 +40,8 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
             return this with { Type = type };
         }
 
-        var cast = Casts.Find(Type, type, isExact) ?? throw new SqlException($"There is no cast from {Type} to {type}.");
+        var cast = Casts.Find(Type, type, isExact)
+            ?? throw new SqlException($"There is no cast from {Type} to {type}.");
         cast = CallGuard.GuardConversion(Type, cast);
         return new Compiled(type, row => Evaluate(row) is { } value ? cast(value) : null);
     }
@@ -46,7 +53,10 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
         return this with { Evaluate = row => guard.ReserveResult(Evaluate(row)) };
     }
 
-    /// <summary>Makes the expression return null if its evaluation fails, so that the enclosing expression can still be evaluated.</summary>
+    /// <summary>
+    /// Makes the expression return null if its evaluation fails, so that the enclosing expression can still be
+    /// evaluated.
+    /// </summary>
     /// <param name="source">The expression; null if it is not known.</param>
     public Compiled OrNull(Expression? source = null) => this with { Evaluate = row => EvaluateOrNull(row, source) };
 
@@ -58,7 +68,8 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
             return Evaluate(row);
         }
         catch (Exception e)
-            when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException or RegexMatchTimeoutException)
+            when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException
+                or RegexMatchTimeoutException)
         {
             RowProblems.ReportFailure(e, row, source);
             return null;

@@ -7,14 +7,17 @@ namespace Milena.Sql.Analysis;
 
 /// <summary>Compiles expressions of ksqlDB's dialect to delegates, and infers their types.</summary>
 /// <param name="isLambda">
-/// Whether the expression is the body of a lambda. Arithmetic on null then throws, so that the whole call that received the lambda returns null.
+/// Whether the expression is the body of a lambda. Arithmetic on null then throws, so that the whole call that received
+/// the lambda returns null.
 /// </param>
-internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions, bool isLambda = false) : IExpressionCompiler
+internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions, bool isLambda = false)
+    : IExpressionCompiler
 {
     /// <summary>IN uses a hash set if it has more values than this and all are literals.</summary>
     private const int MaxLinearSearchValues = 8;
 
-    public Compiled Condition(Expression expression) => CompileBoolean(expression, "WHERE expression") with { Source = expression };
+    public Compiled Condition(Expression expression) =>
+        CompileBoolean(expression, "WHERE expression") with { Source = expression };
 
     public Compiled Compile(Expression expression)
     {
@@ -33,9 +36,16 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         Binary { Operator: "AND" or "OR" } logical => CompileAndOr(logical),
         Binary { Operator: "||" } texts => CompileCall(new Call("CONCAT", [texts.Left, texts.Right])),
         Binary { Operator: "+" or "-" or "*" or "/" or "%" } arithmetic =>
-            Arithmetic.Compile(arithmetic.Operator, Compile(arithmetic.Left), Compile(arithmetic.Right), isLambda, arithmetic.IsRounded),
+            Arithmetic.Compile(
+                arithmetic.Operator,
+                Compile(arithmetic.Left),
+                Compile(arithmetic.Right),
+                isLambda,
+                arithmetic.IsRounded),
         Binary comparison => CompileComparison(comparison),
-        Between between => Compile(new Binary("AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
+        Between between => Compile(
+            new Binary(
+                "AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
         In @in => CompileIn(@in),
         Like like => LikePattern.Compile(Compile(like.Value), Compile(like.Pattern), like.Escape),
         IsNull isNull => CompileIsNull(Compile(isNull.Value)),
@@ -64,7 +74,8 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         var compiled = Compile(expression);
         if (compiled.Type != SqlType.Boolean)
         {
-            throw new SqlException($"{clause} needs a BOOLEAN condition, and this one has the type {compiled.Type?.ToString() ?? "NULL"}.");
+            throw new SqlException(
+                $"{clause} needs a BOOLEAN condition, and this one has the type {compiled.Type?.ToString() ?? "NULL"}.");
         }
 
         return compiled;
@@ -112,7 +123,8 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
 
     private static Compiled CompileFieldAccess(Compiled value, string name)
     {
-        var fields = value.Type as StructType ?? throw new SqlException($"Only a STRUCT has fields, and the value before -> is {value.Type}.");
+        var fields = value.Type as StructType
+            ?? throw new SqlException($"Only a STRUCT has fields, and the value before -> is {value.Type}.");
         var index = fields.Fields.ToList().FindIndex(field => field.Name == name);
         if (index < 0)
         {
@@ -131,19 +143,21 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
             case MapType map:
                 return CompileMapSubscript(map, value, index.As(map.Key));
             default:
-                throw new SqlException($"[] needs an ARRAY and a number, or a MAP and a key, and not {value.Type} and {index.Type}.");
+                throw new SqlException(
+                    $"[] needs an ARRAY and a number, or a MAP and a key, and not {value.Type} and {index.Type}.");
         }
     }
 
-    private static Compiled CompileArraySubscript(ArrayType type, Compiled array, Compiled index) => new(type.Item, row =>
-    {
-        if (array.Evaluate(row) is not IList items || index.Evaluate(row) is not int number)
+    private static Compiled CompileArraySubscript(ArrayType type, Compiled array, Compiled index) =>
+        new(type.Item, row =>
         {
-            return null;
-        }
+            if (array.Evaluate(row) is not IList items || index.Evaluate(row) is not int number)
+            {
+                return null;
+            }
 
-        return GetArrayItem(items, number);
-    });
+            return GetArrayItem(items, number);
+        });
 
     private static Compiled CompileMapSubscript(MapType type, Compiled map, Compiled index) => new(type.Value, row =>
     {
@@ -245,7 +259,8 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
             if (value.Type is not null)
             {
                 type = Casts.Common(type, value.Type)
-                    ?? throw new SqlException($"All values of {what} need one type, and there are {type} and {value.Type}.");
+                    ?? throw new SqlException(
+                        $"All values of {what} need one type, and there are {type} and {value.Type}.");
             }
         }
 
@@ -272,7 +287,8 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     private Compiled CompileMap(MapOf map)
     {
         var (keyType, keys) = new OneType(Compile).ConvertToCommonType([.. map.Entries.Select(entry => entry.Key)]);
-        var (valueType, values) = new OneType(Compile).ConvertToCommonType([.. map.Entries.Select(entry => entry.Value)]);
+        var (valueType, values) = new OneType(Compile)
+            .ConvertToCommonType([.. map.Entries.Select(entry => entry.Value)]);
         if (keys.Count == 0)
         {
             throw new SqlException("MAP() has no entry to take its types from. Give it an entry, as in MAP('a' := 1).");
@@ -288,26 +304,27 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return CreateMapConstructor(new MapType(keyType, valueType), keys, values);
     }
 
-    internal static Compiled CreateMapConstructor(MapType type, List<Compiled> keys, List<Compiled> values) => new(type, row =>
-    {
-        var entries = new Dictionary<object, object?>();
-        for (var i = 0; i < keys.Count; i++)
+    internal static Compiled CreateMapConstructor(MapType type, List<Compiled> keys, List<Compiled> values) =>
+        new(type, row =>
         {
-            var key = keys[i].Evaluate(row);
-            if (key is null && type.Key == SqlType.String)
+            var entries = new Dictionary<object, object?>();
+            for (var i = 0; i < keys.Count; i++)
             {
-                // A null string key becomes the key "null", as in ksqlDB.
-                key = "null";
+                var key = keys[i].Evaluate(row);
+                if (key is null && type.Key == SqlType.String)
+                {
+                    // A null string key becomes the key "null", as in ksqlDB.
+                    key = "null";
+                }
+
+                if (key is not null)
+                {
+                    entries[key] = values[i].Evaluate(row);
+                }
             }
 
-            if (key is not null)
-            {
-                entries[key] = values[i].Evaluate(row);
-            }
-        }
-
-        return entries;
-    });
+            return entries;
+        });
 
     /// <exception cref="SqlException">Two fields have one name.</exception>
     internal static void CheckUniqueFieldNames(StructOf fields)

@@ -3,7 +3,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>Compiles calls of functions that take lambdas, such as <c>TRANSFORM(prices, price => price * 2)</c>.</summary>
+/// <summary>
+/// Compiles calls of functions that take lambdas, such as <c>TRANSFORM(prices, price => price * 2)</c>.
+/// </summary>
 internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
 {
     private const int MaxDigits = 28;
@@ -26,7 +28,8 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
         {
             if (call.Arguments[i] is Lambda lambda)
             {
-                arguments[i] = CompileLambda(call.Name, lambda, (LambdaType)function.Signature.ParameterAt(i), typeBindings);
+                arguments[i] = CompileLambda(
+                    call.Name, lambda, (LambdaType)function.Signature.ParameterAt(i), typeBindings);
             }
         }
 
@@ -37,7 +40,8 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
                 continue;
             }
 
-            if (function.Signature.ParameterAt(i) is AnyType any && typeBindings.TryGetValue(any.Name, out var boundType))
+            if (function.Signature.ParameterAt(i) is AnyType any
+                && typeBindings.TryGetValue(any.Name, out var boundType))
             {
                 argument = argument.As(boundType);
             }
@@ -67,7 +71,8 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
     }
 
     /// <summary>Compiles a lambda. Its parameters are appended to the columns of the row.</summary>
-    private Compiled CompileLambda(string function, Lambda lambda, LambdaType type, Dictionary<string, SqlType> typeBindings)
+    private Compiled CompileLambda(
+        string function, Lambda lambda, LambdaType type, Dictionary<string, SqlType> typeBindings)
     {
         if (lambda.Parameters.Count != type.Parameters.Count)
         {
@@ -76,7 +81,8 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
                     + $"{string.Join(", ", lambda.Parameters)}.");
         }
 
-        var parameters = lambda.Parameters.Select((name, index) => new ScopeColumn(null, name, Signature.Bind(type.Parameters[index], typeBindings)))
+        var parameters = lambda.Parameters.Select(
+            (name, index) => new ScopeColumn(null, name, Signature.Bind(type.Parameters[index], typeBindings)))
             .ToList();
         // Parameters hide columns of their names.
         var outerColumns = scope.Columns
@@ -101,7 +107,8 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
             }
             else if (type.Result is not AnyType && type.Result != body.Type)
             {
-                throw new SqlException($"The function given to another has to give {type.Result}, and gives {body.Type}.");
+                throw new SqlException(
+                    $"The function given to another has to give {type.Result}, and gives {body.Type}.");
             }
         }
 
@@ -116,7 +123,10 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
         _ => Casts.Common(type, given) == type,
     };
 
-    /// <summary>A wider type that holds both types. A decimal gets the maximum precision, because a sum needs more digits with each item.</summary>
+    /// <summary>
+    /// A wider type that holds both types. A decimal gets the maximum precision, because a sum needs more digits with
+    /// each item.
+    /// </summary>
     private static SqlType? FindWiderType(SqlType type, SqlType given)
     {
         if (!type.IsNumber)

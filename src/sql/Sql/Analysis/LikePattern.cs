@@ -19,7 +19,8 @@ internal static class LikePattern
             throw new SqlException($"LIKE compares two STRING values, and not {value.Type} and {pattern.Type}.");
         }
 
-        // Cache the pattern and its regex in one object: threads share the cache, and must not pair a pattern with the regex of another.
+        // Cache the pattern and its regex in one object: threads share the cache, and must not pair a pattern with the
+        // regex of another.
         var cached = new ParsedPattern("", new Regex("^$"));
         var guard = new CallGuard(Growth.None);
         return new Compiled(SqlType.Boolean, row =>
@@ -70,7 +71,8 @@ internal static class LikePattern
             });
         }
 
-        return new Regex(pattern.Append(@"\z").ToString(), RegexOptions.Singleline | RegexOptions.CultureInvariant, Timeout);
+        return new Regex(
+            pattern.Append(@"\z").ToString(), RegexOptions.Singleline | RegexOptions.CultureInvariant, Timeout);
     }
 
     private sealed record ParsedPattern(string Like, Regex Regex);

@@ -3,13 +3,21 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>Converts a list of values to a common type: the items of an ARRAY, the keys or values of a MAP, or the operands of IN.</summary>
-/// <remarks>A string literal may be converted to a number, a Boolean, a date or a time. A string column may not.</remarks>
+/// <summary>
+/// Converts a list of values to a common type: the items of an ARRAY, the keys or values of a MAP, or the operands of
+/// IN.
+/// </summary>
+/// <remarks>
+/// A string literal may be converted to a number, a Boolean, a date or a time. A string column may not.
+/// </remarks>
 internal sealed class OneType(Func<Expression, Compiled> compile)
 {
     private const int DecimalPrecision = 28;
 
-    /// <summary>A value is needed for its type and for its conversion. Compiling it twice would double the work with each nested array.</summary>
+    /// <summary>
+    /// A value is needed for its type and for its conversion. Compiling it twice would double the work with each nested
+    /// array.
+    /// </summary>
     private readonly Dictionary<Expression, Compiled> _compiled = new(ReferenceEqualityComparer.Instance);
 
     /// <returns>A null type where all values are NULL.</returns>
@@ -68,7 +76,9 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
                 }
 
                 return type;
-            case (Literal { Value: string }, _) when type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp:
+            case (Literal { Value: string }, _) when type == SqlType.Date
+                || type == SqlType.Time
+                || type == SqlType.Timestamp:
             case (Literal, _) when type == SqlType.String:
                 return type;
             case (ArrayOf items, ArrayType array):

@@ -11,7 +11,8 @@ internal static class Projection
 {
     /// <param name="all">The columns that a star stands for.</param>
     /// <exception cref="SqlException">Two columns have one name.</exception>
-    public static List<ResultItem> Of(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
+    public static List<ResultItem> Of(
+        IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
     {
         var results = new List<ResultItem>();
         var isJoin = all.Select(column => column.Source).OfType<string>().Distinct().Count() > 1;
@@ -43,7 +44,8 @@ internal static class Projection
                 var columns = all.Where(column => item.Of is null || column.Source == item.Of).ToList();
                 if (columns.Count == 0)
                 {
-                    throw new SqlException($"{item.Of}.* names no source of this query. Use a name or alias from FROM.");
+                    throw new SqlException(
+                        $"{item.Of}.* names no source of this query. Use a name or alias from FROM.");
                 }
 
                 foreach (var column in columns)

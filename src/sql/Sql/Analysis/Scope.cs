@@ -3,10 +3,14 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Analysis;
 
-/// <param name="Source">The name or alias by which the query refers to the column's source; null if the column belongs to no source.</param>
+/// <param name="Source">
+/// The name or alias by which the query refers to the column's source; null if the column belongs to no source.
+/// </param>
 internal sealed record ScopeColumn(string? Source, string Name, SqlType Type)
 {
-    /// <summary>Its name in results of PostgreSQL's dialect, where names may repeat; null if a star does not show it.</summary>
+    /// <summary>
+    /// Its name in results of PostgreSQL's dialect, where names may repeat; null if a star does not show it.
+    /// </summary>
     public string? Label { get; init; }
 
     /// <summary>Whether its name alone stands for another column, because USING has merged it.</summary>
@@ -70,7 +74,8 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
         // The names that the planner generates begin with a dollar sign.
         var names = candidates.Select(column => column.Name).Where(name => !name.StartsWith('$'));
         var similar = Spelling.FindMistyped(reference.Name, names);
-        var mayBeString = reference.IsInDoubleQuotes && !reference.Name.Equals(similar, StringComparison.OrdinalIgnoreCase);
+        var mayBeString = reference.IsInDoubleQuotes
+            && !reference.Name.Equals(similar, StringComparison.OrdinalIgnoreCase);
         var spellingHint = similar is null ? "" : $" Did you mean {similar}?";
         if (!mayBeString)
         {

@@ -17,7 +17,8 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
     public static TargetTyping OfResults { get; } = new(CastLiteralOrWiden);
 
     /// <returns>An expression of the type; or the same expression, if its type does not depend on its target.</returns>
-    public Expression Apply(Expression value, SqlType type) => IsIncomplete(value, type) ? AssignType(value, type) : value;
+    public Expression Apply(Expression value, SqlType type) =>
+        IsIncomplete(value, type) ? AssignType(value, type) : value;
 
     private static Compiled CastLiteralOrWiden(Compiled part, SqlType type)
     {
@@ -64,7 +65,8 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
 
     /// <summary>A NULL among other items takes their type.</summary>
     private bool AreIncomplete(IReadOnlyList<Expression> items, SqlType type) =>
-        items.All(item => item is Literal { Value: null }) || items.Any(item => item is not Literal && IsIncomplete(item, type));
+        items.All(item => item is Literal { Value: null })
+        || items.Any(item => item is not Literal && IsIncomplete(item, type));
 
     private Computed AssignType(Expression value, SqlType type)
     {
@@ -80,7 +82,8 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
                 var values = map.Entries.Select(entry => AssignType(entry.Value, mapType.Value));
                 return new Computed(text, [.. keys, .. values], parts => CompileMap(mapType, parts, map.Entries.Count));
             case (StructOf fields, StructType structType):
-                return new Computed(text, [.. AssignFieldTypes(fields, structType)], parts => CompileStruct(structType, parts));
+                return new Computed(
+                    text, [.. AssignFieldTypes(fields, structType)], parts => CompileStruct(structType, parts));
             default:
                 return new Computed(text, [value], parts => convert(parts[0] with { Source = value }, type));
         }
@@ -91,7 +94,8 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
 
     /// <param name="parts">All keys, followed by all values.</param>
     private static Compiled CompileMap(MapType type, IReadOnlyList<Compiled> parts, int entryCount) =>
-        ExpressionCompiler.CreateMapConstructor(type, [.. parts.Take(entryCount)], [.. parts.Skip(entryCount)]).WithMemoryReservation();
+        ExpressionCompiler.CreateMapConstructor(type, [.. parts.Take(entryCount)], [.. parts.Skip(entryCount)])
+            .WithMemoryReservation();
 
     private static Compiled CompileStruct(StructType type, IReadOnlyList<Compiled> fields) =>
         new Compiled(type, row => fields.Select(field => field.Evaluate(row)).ToArray()).WithMemoryReservation();

@@ -3,7 +3,8 @@ using System.Runtime.CompilerServices;
 namespace Milena.Sql.Columns;
 
 /// <summary>As <see cref="PullQueries.Split"/>, for rows in batches.</summary>
-internal delegate Task<IReadOnlyList<IAsyncEnumerable<Batch>>> BatchSplit(bool keepsPartitions, CancellationToken cancellation);
+internal delegate Task<IReadOnlyList<IAsyncEnumerable<Batch>>> BatchSplit(
+    bool keepsPartitions, CancellationToken cancellation);
 
 /// <summary>Consecutive rows of a relation. Valid until its reader is asked for the next batch.</summary>
 internal abstract class Batch
@@ -11,7 +12,10 @@ internal abstract class Batch
     public abstract IAsyncEnumerable<object?[]> ReadRows();
 }
 
-/// <summary>Rows that take the row path. They are computed as they are read, so errors and dropped records come in the order of the rows.</summary>
+/// <summary>
+/// Rows that take the row path. They are computed as they are read, so errors and dropped records come in the order of
+/// the rows.
+/// </summary>
 internal sealed class RowBatch(IAsyncEnumerable<object?[]> rows) : Batch
 {
     /// <summary>Makes one batch of each part.</summary>
@@ -34,7 +38,9 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
 
     public Scratch Scratch => scratch;
 
-    /// <summary>The test by which the row path leaves out records before any condition can fail on them; null for none.</summary>
+    /// <summary>
+    /// The test by which the row path leaves out records before any condition can fail on them; null for none.
+    /// </summary>
     public Func<object?[], bool>? Admits { get; set; }
 
     /// <summary>Converts rows of one width.</summary>

@@ -3,7 +3,10 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>How the values of an aggregate function can be reduced before its <see cref="Accumulator"/> gets them. Nulls are left out.</summary>
+/// <summary>
+/// How the values of an aggregate function can be reduced before its <see cref="Accumulator"/> gets them. Nulls are
+/// left out.
+/// </summary>
 internal enum Reduction
 {
     Count,
@@ -20,11 +23,13 @@ internal sealed record BatchCall(Reduction Reduction, VectorFunction Argument);
 
 /// <summary>Adds the batches of one reader to the accumulators of the row path, which compute the results.</summary>
 /// <remarks>
-/// Counts, and the sums and extremes of exact numbers, are kept in arrays until <see cref="Flush"/>. Sums have 128 bits, and cannot overflow.
-/// Other values, such as floating-point numbers, reach their accumulators one by one, in the order of the rows.
+/// Counts, and the sums and extremes of exact numbers, are kept in arrays until <see cref="Flush"/>. Sums have 128
+/// bits, and cannot overflow. Other values, such as floating-point numbers, reach their accumulators one by one, in the
+/// order of the rows.
 /// </remarks>
 /// <param name="statesOf">Finds or begins the accumulators of a key, which it may keep.</param>
-internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, Func<object?[], Accumulator[]> statesOf, Run.Holding held)
+internal sealed class BatchAggregator(
+    VectorFunction[] keys, BatchCall[] calls, Func<object?[], Accumulator[]> statesOf, Run.Holding held)
 {
     private readonly KeyTable[] _keyTables = Array.ConvertAll(keys, _ => new KeyTable(held));
     private readonly VectorFunction[] _arguments = Array.ConvertAll(calls, call => call.Argument);
@@ -62,7 +67,8 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
             else if (calls[call].Reduction == Reduction.Count || argument.Layout.IsExact)
             {
                 var rowGroups = keys.Length == 0 ? null : groups;
-                pending.Add(calls[call].Reduction, argument.Codes.AsSpan(0, batch.Count), rowGroups, _states.Count, held);
+                pending.Add(
+                    calls[call].Reduction, argument.Codes.AsSpan(0, batch.Count), rowGroups, _states.Count, held);
             }
             else
             {
@@ -74,7 +80,9 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
         return true;
     }
 
-    /// <summary>Brings the accumulators up to date. Must be called before a row is added to them, and at the end.</summary>
+    /// <summary>
+    /// Brings the accumulators up to date. Must be called before a row is added to them, and at the end.
+    /// </summary>
     public void Flush()
     {
         for (var call = 0; call < calls.Length; call++)

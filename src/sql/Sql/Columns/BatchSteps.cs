@@ -9,11 +9,14 @@ namespace Milena.Sql.Columns;
 /// <summary>Filters and projections. They work on batches where a relation has them, and otherwise on rows.</summary>
 internal static class BatchSteps
 {
-    /// <summary>A step with more expressions works on rows, because each takes memory for its plan and its buffer.</summary>
+    /// <summary>
+    /// A step with more expressions works on rows, because each takes memory for its plan and its buffer.
+    /// </summary>
     private const int MaxExpressions = 64;
 
     /// <summary>The rows that satisfy all conditions, which are applied in their order.</summary>
-    public static Relation Where(this Relation rows, IReadOnlyList<Expression> conditions, FunctionCatalog functions, Run run)
+    public static Relation Where(
+        this Relation rows, IReadOnlyList<Expression> conditions, FunctionCatalog functions, Run run)
     {
         Compiled[] compiled = [.. conditions.Select(functions.CreateCompiler(rows.Scope).Condition)];
         if (rows.Batches is null || compiled.Length is 0 or > MaxExpressions)
@@ -27,7 +30,12 @@ internal static class BatchSteps
     /// <summary>Computes other columns from each row.</summary>
     /// <param name="values">The compiled expressions.</param>
     public static Relation Select(
-        this Relation rows, IReadOnlyList<ScopeColumn> columns, List<Expression> expressions, Compiled[] values, FunctionCatalog functions, Run run)
+        this Relation rows,
+        IReadOnlyList<ScopeColumn> columns,
+        List<Expression> expressions,
+        Compiled[] values,
+        FunctionCatalog functions,
+        Run run)
     {
         var mapped = rows.Map(columns, SelectRows);
 
@@ -41,9 +49,11 @@ internal static class BatchSteps
         var batches = MapBatches(rows, expressions, functions, run, SelectBatch);
         return mapped.WithBatches(batches.Batches!, run);
 
-        Batch SelectBatch(Batch batch, VectorFunction[] vectors) => (Batch?)TryProject(batch, vectors) ?? new RowBatch(SelectRows(batch.ReadRows()));
+        Batch SelectBatch(Batch batch, VectorFunction[] vectors) =>
+            (Batch?)TryProject(batch, vectors) ?? new RowBatch(SelectRows(batch.ReadRows()));
 
-        IAsyncEnumerable<object?[]> SelectRows(IAsyncEnumerable<object?[]> read) => read.Select(row => Parts.EvaluateAll(values, row));
+        IAsyncEnumerable<object?[]> SelectRows(IAsyncEnumerable<object?[]> read) =>
+            read.Select(row => Parts.EvaluateAll(values, row));
     }
 
     /// <returns>Null if no row is left.</returns>
@@ -104,10 +114,15 @@ internal static class BatchSteps
     }
 
     private static Relation MapBatches(
-        Relation rows, IReadOnlyList<Expression> expressions, FunctionCatalog functions, Run run, Func<Batch, VectorFunction[], Batch?> step)
+        Relation rows,
+        IReadOnlyList<Expression> expressions,
+        FunctionCatalog functions,
+        Run run,
+        Func<Batch, VectorFunction[], Batch?> step)
     {
         // Parameters have no values yet while a statement is only described.
-        var compiled = new Lazy<VectorFunction[]>(() => [.. expressions.Select(new VectorCompiler(rows.Scope, functions).Compile)]);
+        var compiled = new Lazy<VectorFunction[]>(
+            () => [.. expressions.Select(new VectorCompiler(rows.Scope, functions).Compile)]);
         return rows.WithBatches(
             async (keepsPartitions, cancellation) =>
             {

@@ -3,7 +3,10 @@ using Milena.Sql.Analysis;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>Evaluates a pure expression for a batch with the row path's own code. Over one text column, it runs once for each text.</summary>
+/// <summary>
+/// Evaluates a pure expression for a batch with the row path's own code. Over one text column, it runs once for each
+/// text.
+/// </summary>
 /// <param name="columns">Those that the expression reads.</param>
 /// <param name="usual">The layout of the result if it has only nulls.</param>
 internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usual)
@@ -13,7 +16,9 @@ internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usu
 
     private const long NotEvaluated = -1;
 
-    /// <returns>False if the expression or a part of it fails. The row path reports that, if it comes to the row.</returns>
+    /// <returns>
+    /// False if the expression or a part of it fails. The row path reports that, if it comes to the row.
+    /// </returns>
     public static bool TryEvaluate(Compiled compiled, object?[] row, out object? value)
     {
         try
@@ -21,8 +26,10 @@ internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usu
             value = compiled.Evaluate(row);
             return RowProblems.TakeFailure(row, null) is null;
         }
-        catch (Exception e) when (e is SqlException or ArithmeticException or FormatException or ArgumentException or InvalidCastException
-            or RegexMatchTimeoutException)
+        catch (Exception e)
+            when (e is SqlException or ArithmeticException or FormatException or ArgumentException
+                or InvalidCastException
+                or RegexMatchTimeoutException)
         {
             value = null;
             return false;

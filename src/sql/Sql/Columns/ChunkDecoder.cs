@@ -9,7 +9,9 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Columns;
 
 /// <summary>Decodes some columns of record batches into chunks, for one reader.</summary>
-/// <remarks>It drops no record itself. One that it cannot decode stays in the chunk as it is, and the row path decides about it.</remarks>
+/// <remarks>
+/// It drops no record itself. One that it cannot decode stays in the chunk as it is, and the row path decides about it.
+/// </remarks>
 internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
 {
     /// <summary>What a reader needs for each row of a column: to build it, to pack it and to unpack it.</summary>
@@ -56,7 +58,13 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         _maxBytes = Math.Min(run.Topics.Memory.MaxBytes >> 8, MaxChunkBytes);
 
         // The last three slots hold each record's timestamp, partition and offset.
-        SqlType[] types = [.. source.Keys.Concat(source.Values).Select(column => column.Type), SqlType.Bigint, SqlType.Integer, SqlType.Bigint];
+        SqlType[] types =
+        [
+            .. source.Keys.Concat(source.Values).Select(column => column.Type),
+            SqlType.Bigint,
+            SqlType.Integer,
+            SqlType.Bigint,
+        ];
         var hasNestedTypes = types.Any(type => type is ArrayType or MapType or StructType);
         _growth = hasNestedTypes ? SourceRows.NestedGrowth : SourceRows.FlatGrowth;
         var timeSlot = FindTimeSlot(source);
@@ -70,14 +78,19 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             }
         }
 
-        _objectBuilders = [.. _builders.Where((_, slot) => layouts[slot].Kind == ValueKind.Object).OfType<ColumnBuilder>()];
+        _objectBuilders =
+        [
+            .. _builders.Where((_, slot) => layouts[slot].Kind == ValueKind.Object).OfType<ColumnBuilder>(),
+        ];
         _time = _builders[^3];
         _partition = _builders[^2];
         _offset = _builders[^1];
         _timeColumn = timeSlot < 0 ? null : _builders[timeSlot];
 
         var valueBuilders = _builders[source.Keys.Count..^3];
-        var needed = source.Values.Where((_, index) => valueBuilders[index] is not null).Select(column => column.Name).ToHashSet();
+        var needed = source.Values.Where((_, index) => valueBuilders[index] is not null)
+            .Select(column => column.Name)
+            .ToHashSet();
         _keyFormat = source.CreateKeyFormat();
         _valueFormat = source.CreateValueFormat().Only(needed.Contains);
         _json = _valueFormat is JsonFormat { IsBare: false } ? new JsonScanner(source.Values, valueBuilders) : null;
@@ -107,7 +120,8 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     }
 
     /// <summary>The column of a chunk that TIMESTAMP names; -1 for none.</summary>
-    public static int FindTimeSlot(Source source) => source.Keys.Concat(source.Values).ToList().FindIndex(column => column.Name == source.TimeColumn);
+    public static int FindTimeSlot(Source source) =>
+        source.Keys.Concat(source.Values).ToList().FindIndex(column => column.Name == source.TimeColumn);
 
     public void Begin(OffsetSpan span)
     {
@@ -159,7 +173,8 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             else
             {
                 var key = record.KeyLength < 0 ? null : records.Slice(record.KeyStart, record.KeyLength).ToArray();
-                AddIrregular(key, value[..record.ValueLength].ToArray(), GetTimestampMs(header, record.TimestampDelta), offset);
+                AddIrregular(
+                    key, value[..record.ValueLength].ToArray(), GetTimestampMs(header, record.TimestampDelta), offset);
             }
         }
 
@@ -181,7 +196,9 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
 
     /// <summary>As consumers report it.</summary>
     private static long GetTimestampMs(in RecordBatchHeader header, long delta) => Math.Clamp(
-        header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + delta, 0, MaxTimeMs);
+        header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + delta,
+        0,
+        MaxTimeMs);
 
     /// <summary>Reserves the memory for decoding the next record, and some more.</summary>
     /// <returns>False if the chunk is full.</returns>

@@ -7,18 +7,23 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Columns;
 
 /// <summary>One read of a stream. It takes each chunk from the cache, or else fetches and decodes it.</summary>
-/// <param name="slots">The columns that the chunks must have. None for a source with its own decoder, which has a row for each record.</param>
+/// <param name="slots">
+/// The columns that the chunks must have. None for a source with its own decoder, which has a row for each record.
+/// </param>
 internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogReader logs, IDialect dialect, Run run)
 {
     private readonly long _startedAt = Stopwatch.GetTimestamp();
     private readonly Dictionary<int, ColumnCache.Log> _cachedLogs = OpenCachedLogs(source, plan, logs);
 
     /// <summary>Reads the part of one reader.</summary>
-    public async IAsyncEnumerable<Chunk> ReadAsync(List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<Chunk> ReadAsync(
+        List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var cursor = logs.Open(source.Topic);
         var capacity = (int)Math.Min(plan.ChunkLength, spans.Max(span => span.Length));
-        using var columnDecoder = source.Decoder is null ? new ChunkDecoder(source, slots, capacity, dialect, run) : null;
+        using var columnDecoder = source.Decoder is null
+            ? new ChunkDecoder(source, slots, capacity, dialect, run)
+            : null;
         var decoder = columnDecoder ?? (IChunkDecoder)new RecordCounter();
         foreach (var span in spans)
         {

@@ -8,7 +8,9 @@ namespace Milena.Sql.Columns;
 /// <summary>Collects the values of one column of a chunk. A row may be set again.</summary>
 internal sealed class ColumnBuilder(Layout layout, int capacity)
 {
-    /// <summary>After so many probes, a text is added to the dictionary again. This bounds the cost of collisions.</summary>
+    /// <summary>
+    /// After so many probes, a text is added to the dictionary again. This bounds the cost of collisions.
+    /// </summary>
     private const int MaxProbes = 4;
 
     private const ulong HashedTextTag = 0xFFUL << 56;
@@ -103,7 +105,8 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
         return HashedTextTag | ComputeHash(bytes[..length]);
     }
 
-    private static bool AreEqual(ReadOnlySpan<byte> utf8, string text) => Ascii.Equals(utf8, text) || Encoding.UTF8.GetString(utf8) == text;
+    private static bool AreEqual(ReadOnlySpan<byte> utf8, string text) =>
+        Ascii.Equals(utf8, text) || Encoding.UTF8.GetString(utf8) == text;
 
     private static uint ComputeHash(ReadOnlySpan<byte> bytes)
     {

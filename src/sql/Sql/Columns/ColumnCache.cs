@@ -7,8 +7,9 @@ namespace Milena.Sql.Columns;
 
 /// <summary>Keeps decoded chunks for later queries, and drops the least recently used. Thread-safe.</summary>
 /// <remarks>
-/// A chunk is found only under the definition of its stream and the version of its log. A query asks only for chunks that lie wholly between the
-/// log start offset and the last stable offset, so deleted records and open transactions need no handling here.
+/// A chunk is found only under the definition of its stream and the version of its log. A query asks only for chunks
+/// that lie wholly between the log start offset and the last stable offset, so deleted records and open transactions
+/// need no handling here.
 /// </remarks>
 internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache, IDisposable
 {
@@ -23,7 +24,10 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
 
     public long Bytes => _reservation.Bytes;
 
-    /// <summary>Begins a read of a partition. The chunks of another definition or version are dropped, and those of the span count as used.</summary>
+    /// <summary>
+    /// Begins a read of a partition. The chunks of another definition or version are dropped, and those of the span
+    /// count as used.
+    /// </summary>
     public Log Open(Source source, OffsetSpan span, LogVersion version)
     {
         lock (_gate)
@@ -33,7 +37,9 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
             // The chunks of a source with its own decoder only count records, which no definition changes.
             var definition = source.Decoder is null ? source : null;
             var key = (definition?.Name, source.Topic, span.Partition);
-            if (!_logs.TryGetValue(key, out var log) || !ReferenceEquals(log.Definition, definition) || log.Version != version)
+            if (!_logs.TryGetValue(key, out var log)
+                || !ReferenceEquals(log.Definition, definition)
+                || log.Version != version)
             {
                 if (log is not null)
                 {
@@ -67,8 +73,8 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
 
     /// <summary>Keeps a chunk if there is space.</summary>
     /// <param name="scanStartedAt">
-    /// When the scan began, by <see cref="Stopwatch"/>. Chunks that were used since then stay. Otherwise a scan that is larger than the cache would
-    /// drop each chunk just before its repetition needs it.
+    /// When the scan began, by <see cref="Stopwatch"/>. Chunks that were used since then stay. Otherwise a scan that is
+    /// larger than the cache would drop each chunk just before its repetition needs it.
     /// </param>
     public void Add(Log log, Chunk chunk, long scanStartedAt)
     {

@@ -4,7 +4,9 @@ namespace Milena.Sql.Columns;
 
 /// <summary>The values of one column in a batch.</summary>
 /// <param name="Codes">A buffer from <see cref="Scratch"/> with one code per row. The rest is undefined.</param>
-/// <param name="Dictionary">The values of the kind <see cref="ValueKind.Object"/>. They may repeat, and some may belong to no row.</param>
+/// <param name="Dictionary">
+/// The values of the kind <see cref="ValueKind.Object"/>. They may repeat, and some may belong to no row.
+/// </param>
 internal sealed record ColumnVector(Layout Layout, long[] Codes, object[]? Dictionary = null)
 {
     public object? this[int row]
@@ -22,7 +24,9 @@ internal sealed record ColumnVector(Layout Layout, long[] Codes, object[]? Dicti
     }
 
     /// <summary>Encodes boxed values in the layout of the first, if that holds all of them.</summary>
-    /// <param name="indexes">For each row, an index into the values or <see cref="Layout.Null"/>. The result takes this array over.</param>
+    /// <param name="indexes">
+    /// For each row, an index into the values or <see cref="Layout.Null"/>. The result takes this array over.
+    /// </param>
     /// <param name="defaultLayout">The layout if there are no values.</param>
     public static ColumnVector Of(List<object> values, long[] indexes, int count, Layout defaultLayout, Scratch scratch)
     {
@@ -51,7 +55,10 @@ internal sealed record ColumnVector(Layout Layout, long[] Codes, object[]? Dicti
     }
 }
 
-/// <summary>The buffers of one reader. Each batch uses them again, so a batch is valid only until the reader is asked for the next.</summary>
+/// <summary>
+/// The buffers of one reader. Each batch uses them again, so a batch is valid only until the reader is asked for the
+/// next.
+/// </summary>
 internal sealed class Scratch(MemoryAccount memory) : IDisposable
 {
     /// <summary>Loops run on to the end of a hardware vector, which has at most so many items.</summary>

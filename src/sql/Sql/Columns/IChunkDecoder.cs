@@ -5,7 +5,9 @@ namespace Milena.Sql.Columns;
 /// <summary>Turns the record batches of one reader into chunks.</summary>
 internal interface IChunkDecoder
 {
-    /// <summary>Whether the values take so much memory that <see cref="Take"/> must be called before the next record.</summary>
+    /// <summary>
+    /// Whether the values take so much memory that <see cref="Take"/> must be called before the next record.
+    /// </summary>
     bool IsFull { get; }
 
     /// <summary>Begins the chunk of some offsets.</summary>
@@ -20,7 +22,9 @@ internal interface IChunkDecoder
     Chunk Take();
 }
 
-/// <summary>Makes a row without columns for each record. It reads only the header of a batch that lies within a chunk.</summary>
+/// <summary>
+/// Makes a row without columns for each record. It reads only the header of a batch that lies within a chunk.
+/// </summary>
 internal sealed class RecordCounter : IChunkDecoder
 {
     private OffsetSpan _span;
@@ -40,7 +44,9 @@ internal sealed class RecordCounter : IChunkDecoder
     {
         var header = batch.Header;
         var records = batch.Records;
-        var isWithinChunk = !records.IsEmpty && header.BaseOffset >= _nextOffset && header.NextOffset <= _span.EndOffset;
+        var isWithinChunk = !records.IsEmpty
+            && header.BaseOffset >= _nextOffset
+            && header.NextOffset <= _span.EndOffset;
         if (isWithinChunk)
         {
             _count += header.RecordCount;

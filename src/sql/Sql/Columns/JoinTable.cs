@@ -8,7 +8,9 @@ namespace Milena.Sql.Columns;
 /// </summary>
 internal sealed class JoinTable
 {
-    /// <summary>Up to so many different texts of a column are kept once, and all batches share them as their dictionary.</summary>
+    /// <summary>
+    /// Up to so many different texts of a column are kept once, and all batches share them as their dictionary.
+    /// </summary>
     private const int MaxSharedTexts = 256;
 
     /// <summary>How many rows of the row path are converted to columns together, and how large they may be.</summary>
@@ -94,7 +96,8 @@ internal sealed class JoinTable
         }
     }
 
-    public IEnumerable<object?[]> EnumerateRows() => Enumerable.Range(0, _count).Select(row => Array.ConvertAll(_columns, column => column?[row]));
+    public IEnumerable<object?[]> EnumerateRows() =>
+        Enumerable.Range(0, _count).Select(row => Array.ConvertAll(_columns, column => column?[row]));
 
     /// <returns>For each row of a batch, its first match or -1; null if the batch must take the row path.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -132,12 +135,15 @@ internal sealed class JoinTable
             var capacity = Math.Max(batch.Count, Math.Min(_count, ColumnBatch.MaxCount));
             var probeRows = scratch.Rent(capacity);
             var buildRows = scratch.Rent(capacity);
-            var count = CollectRowPairs(matches.AsSpan(0, batch.Count), ref row, keepsAll, probeRows.AsSpan(0, capacity), buildRows);
+            var count = CollectRowPairs(
+                matches.AsSpan(0, batch.Count), ref row, keepsAll, probeRows.AsSpan(0, capacity), buildRows);
             if (count > 0)
             {
                 var probeColumns = batch.Columns.Select(column => GatherRows(column, probeRows, count, scratch));
                 var buildColumns = _columns.Select(column => GatherRows(column, buildRows, count, scratch));
-                ColumnVector?[] columns = isLeft ? [.. buildColumns, .. probeColumns] : [.. probeColumns, .. buildColumns];
+                ColumnVector?[] columns = isLeft
+                    ? [.. buildColumns, .. probeColumns]
+                    : [.. probeColumns, .. buildColumns];
                 yield return new ColumnBatch(columns, count, scratch);
             }
         }
@@ -247,7 +253,8 @@ internal sealed class JoinTable
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private bool TryBuildIndex(List<Piece> pieces, VectorFunction[] keys, Scratch scratch, CancellationToken cancellation)
+    private bool TryBuildIndex(
+        List<Piece> pieces, VectorFunction[] keys, Scratch scratch, CancellationToken cancellation)
     {
         // From the last row to the first, so that each row is put before the later ones of its chain.
         Array.Fill(_firstRowByKey, -1);

@@ -9,22 +9,33 @@ using Milena.Sql.Formats;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>Reads JSON records that have the shape of an earlier one. It compares the text between the values, and does not parse it.</summary>
+/// <summary>
+/// Reads JSON records that have the shape of an earlier one. It compares the text between the values, and does not
+/// parse it.
+/// </summary>
 /// <remarks>
-/// It accepts a record only if <see cref="JsonFormat"/> would give the same values, so it checks the columns that are not needed too.
-/// An unusual value is read by the general reader alone, and a record of an unknown shape is declined.
+/// It accepts a record only if <see cref="JsonFormat"/> would give the same values, so it checks the columns that are
+/// not needed too. An unusual value is read by the general reader alone, and a record of an unknown shape is declined.
 /// </remarks>
 /// <param name="builders">For each column; null for those that are not needed.</param>
 internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[] builders)
 {
-    /// <summary>A step begins within the record, and loads less than so many bytes from there. Loops check the record's end too.</summary>
+    /// <summary>
+    /// A step begins within the record, and loads less than so many bytes from there. Loops check the record's end too.
+    /// </summary>
     private const int PaddingBytes = 128;
     private const int MaxShapes = 8;
 
-    /// <summary>Learning takes longer than the general reader. After the first few shapes, only one in so many unknown records is learned.</summary>
+    /// <summary>
+    /// Learning takes longer than the general reader. After the first few shapes, only one in so many unknown records
+    /// is learned.
+    /// </summary>
     private const int MissesPerShape = 32;
 
-    /// <summary>A double holds every number with so many digits, and each power of ten up to it. So their quotient is rounded correctly.</summary>
+    /// <summary>
+    /// A double holds every number with so many digits, and each power of ten up to it. So their quotient is rounded
+    /// correctly.
+    /// </summary>
     private const int ExactDigits = 15;
 
     private const int VectorBytes = 16;
@@ -97,7 +108,9 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         return at <= length;
     }
 
-    /// <summary>Skips simple values of unneeded columns: numbers without sign or exponent, and unescaped ASCII.</summary>
+    /// <summary>
+    /// Skips simple values of unneeded columns: numbers without sign or exponent, and unescaped ASCII.
+    /// </summary>
     /// <remarks>It makes no call and builds no value, so its variables stay in registers.</remarks>
     /// <returns>The first step that was not skipped, and its position. The step is null after the last.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization | MethodImplOptions.NoInlining)]
@@ -164,9 +177,13 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool HasExpectedText(ref byte first, int at, int length, JsonStep step) =>
-        (uint)at < (uint)length && (~Vector128.Equals(LoadVector(ref first, at), step.Text).ExtractMostSignificantBits() & step.Mask) == 0;
+        (uint)at < (uint)length
+        && (~Vector128.Equals(LoadVector(ref first, at), step.Text).ExtractMostSignificantBits() & step.Mask) == 0;
 
-    /// <returns>The position of the next quote, backslash, control character or byte beyond ASCII; at least the length if there is none.</returns>
+    /// <returns>
+    /// The position of the next quote, backslash, control character or byte beyond ASCII; at least the length if there
+    /// is none.
+    /// </returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int FindSpecialByte(ref byte first, int at, int length)
     {
@@ -208,7 +225,9 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     private static bool IsValidIntegerPart(ref byte first, int at, int digits) =>
         (uint)(digits - 1) < VectorBytes - 1 && ((ByteAt(ref first, at) != '0') | (digits == 1));
 
-    /// <summary>Whether a number ends with this byte. Which bytes may follow a value is for the next step to check.</summary>
+    /// <summary>
+    /// Whether a number ends with this byte. Which bytes may follow a value is for the next step to check.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool EndsNumber(byte next) => next == ',' || (next != '.' && (next | 0x20) != 'e');
 
@@ -226,11 +245,15 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         return (high * 100_000_000) + low;
     }
 
-    /// <summary>Adds neighbouring digits, then pairs, then groups of four. The shift drops the bytes after the number, and brings in zeros.</summary>
+    /// <summary>
+    /// Adds neighbouring digits, then pairs, then groups of four. The shift drops the bytes after the number, and
+    /// brings in zeros.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static long ParseUpToEightDigits(ref byte first, int at, int digits)
     {
-        var word = BinaryPrimitives.ReadUInt64LittleEndian(MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref first, (uint)at), sizeof(ulong)));
+        var word = BinaryPrimitives.ReadUInt64LittleEndian(
+            MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref first, (uint)at), sizeof(ulong)));
         word = (word << (64 - (8 * digits))) & 0x0F0F_0F0F_0F0F_0F0F;
         word = ((word * 10) + (word >> 8)) & 0x00FF_00FF_00FF_00FF;
         word = ((word * 100) + (word >> 16)) & 0x0000_FFFF_0000_FFFF;
@@ -249,7 +272,9 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         }
 
         var digits = BitOperations.TrailingZeroCount(GetNonDigitMask(ref first, at));
-        if (!IsValidIntegerPart(ref first, at, digits) || digits > step.WholeDigits || !EndsNumber(ByteAt(ref first, at + digits)))
+        if (!IsValidIntegerPart(ref first, at, digits)
+            || digits > step.WholeDigits
+            || !EndsNumber(ByteAt(ref first, at + digits)))
         {
             return Declined;
         }
@@ -282,7 +307,9 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             }
         }
 
-        if (!IsValidIntegerPart(ref first, at, digits) || places > step.Scale || !EndsNumber(ByteAt(ref first, at + length)))
+        if (!IsValidIntegerPart(ref first, at, digits)
+            || places > step.Scale
+            || !EndsNumber(ByteAt(ref first, at + length)))
         {
             return Declined;
         }
@@ -299,7 +326,9 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
         if (step.Builder is { } builder)
         {
-            var fraction = places == 0 ? 0 : ParseDigits(ref first, at + digits + 1, places) * Layout.Powers[step.Scale - places];
+            var fraction = places == 0
+                ? 0
+                : ParseDigits(ref first, at + digits + 1, places) * Layout.Powers[step.Scale - places];
             var magnitude = (ParseDigits(ref first, at, digits) * Layout.Powers[step.Scale]) + fraction;
             builder.Codes[row] = sign * magnitude;
 
@@ -394,7 +423,9 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         return end + 1;
     }
 
-    /// <returns>The position of the closing quote; negative unless the rest of the text is valid UTF-8 without escapes.</returns>
+    /// <returns>
+    /// The position of the closing quote; negative unless the rest of the text is valid UTF-8 without escapes.
+    /// </returns>
     private static int FindEndOfUnicode(ReadOnlySpan<byte> json, int at)
     {
         var length = json[at..].IndexOfAny((byte)'"', (byte)'\\');
@@ -437,7 +468,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
         try
         {
-            // The record itself is the first level. An escaped half of a surrogate pair fails here: the general reader repairs it first.
+            // The record itself is the first level. An escaped half of a surrogate pair fails here: the general reader
+            // repairs it first.
             var reader = new Utf8JsonReader(rest, new JsonReaderOptions { MaxDepth = 63 });
             reader.Read();
             if (step.Type is null)
@@ -498,7 +530,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         }
 
         _learningCredit -= MissesPerShape;
-        if (JsonShape.Learn(bytes[..length], columns, builders) is not { } shape || !TryReadWithShape(shape, bytes, length, row))
+        if (JsonShape.Learn(bytes[..length], columns, builders) is not { } shape
+            || !TryReadWithShape(shape, bytes, length, row))
         {
             return false;
         }

@@ -63,7 +63,10 @@ internal sealed class JsonStep
     }
 }
 
-/// <summary>The exact text between the values of a JSON object: its names in their order and spelling, its punctuation and its spaces.</summary>
+/// <summary>
+/// The exact text between the values of a JSON object: its names in their order and spelling, its punctuation and its
+/// spaces.
+/// </summary>
 /// <param name="Missing">The needed columns that such a record has no field for.</param>
 internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
 {
@@ -134,7 +137,8 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
             steps[index].LinkTo(steps.ElementAtOrDefault(index + 1));
         }
 
-        return new JsonShape(steps[0], [.. builders.Where((_, column) => !foundColumns.Contains(column)).OfType<ColumnBuilder>()]);
+        return new JsonShape(
+            steps[0], [.. builders.Where((_, column) => !foundColumns.Contains(column)).OfType<ColumnBuilder>()]);
     }
 
     /// <summary>As <see cref="JsonFormat"/> does: by the exact name, or else by the name in upper case.</summary>
@@ -157,25 +161,27 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
         {
             var length = Math.Min(text.Length, padded.Length);
             text[..length].CopyTo(padded);
-            steps.Add(new JsonStep { Text = Vector128.Create<byte>(padded), Mask = (1u << length) - 1, Length = length });
+            steps.Add(
+                new JsonStep { Text = Vector128.Create<byte>(padded), Mask = (1u << length) - 1, Length = length });
             text = text[length..];
         }
 
         return text.IsEmpty;
     }
 
-    private static (JsonValue Value, int WholeDigits, int Scale) ChooseValueReader(SqlType? type, JsonTokenType token) => type switch
-    {
-        null when token == JsonTokenType.Number => (JsonValue.Double, Layout.MaxDigits, 0),
-        null when token is JsonTokenType.True or JsonTokenType.False => (JsonValue.Boolean, 0, 0),
-        null => (JsonValue.Text, 0, 0),
-        DecimalType { Scale: <= Layout.MaxDigits } digits =>
-            (JsonValue.Decimal, Math.Min(digits.Precision, Layout.MaxDigits) - digits.Scale, digits.Scale),
-        _ when type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time => (JsonValue.Integer, 9, 0),
-        _ when type == SqlType.Bigint || type == SqlType.Timestamp => (JsonValue.Integer, Layout.MaxDigits, 0),
-        _ when type == SqlType.Double => (JsonValue.Double, Layout.MaxDigits, 0),
-        _ when type == SqlType.String => (JsonValue.Text, 0, 0),
-        _ when type == SqlType.Boolean => (JsonValue.Boolean, 0, 0),
-        _ => (JsonValue.Other, 0, 0),
-    };
+    private static (JsonValue Value, int WholeDigits, int Scale) ChooseValueReader(
+        SqlType? type, JsonTokenType token) => type switch
+        {
+            null when token == JsonTokenType.Number => (JsonValue.Double, Layout.MaxDigits, 0),
+            null when token is JsonTokenType.True or JsonTokenType.False => (JsonValue.Boolean, 0, 0),
+            null => (JsonValue.Text, 0, 0),
+            DecimalType { Scale: <= Layout.MaxDigits } digits =>
+                (JsonValue.Decimal, Math.Min(digits.Precision, Layout.MaxDigits) - digits.Scale, digits.Scale),
+            _ when type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time => (JsonValue.Integer, 9, 0),
+            _ when type == SqlType.Bigint || type == SqlType.Timestamp => (JsonValue.Integer, Layout.MaxDigits, 0),
+            _ when type == SqlType.Double => (JsonValue.Double, Layout.MaxDigits, 0),
+            _ when type == SqlType.String => (JsonValue.Text, 0, 0),
+            _ when type == SqlType.Boolean => (JsonValue.Boolean, 0, 0),
+            _ => (JsonValue.Other, 0, 0),
+        };
 }

@@ -6,7 +6,9 @@ using Lanes = System.Numerics.Vector<long>;
 namespace Milena.Sql.Columns;
 
 /// <summary>Loops over whole columns. Logic has three values.</summary>
-/// <remarks>No kernel throws or rounds. It returns null if the layouts do not suit it, or if a result might not fit.</remarks>
+/// <remarks>
+/// No kernel throws or rounds. It returns null if the layouts do not suit it, or if a result might not fit.
+/// </remarks>
 internal static class Kernels
 {
     private interface IOperation
@@ -34,14 +36,16 @@ internal static class Kernels
         var flags = sign switch
         {
             "=" or "<>" => Map<Strict<Equal>>(first, second, Layout.Boolean, batch),
-            _ when first.Layout.Kind == ValueKind.Double => Map<Strict<LessDouble>>(first, second, Layout.Boolean, batch),
+            _ when first.Layout.Kind == ValueKind.Double =>
+                Map<Strict<LessDouble>>(first, second, Layout.Boolean, batch),
             _ => Map<Strict<Less>>(first, second, Layout.Boolean, batch),
         };
         return sign is "=" or "<" or ">" ? flags : Not(flags, batch);
     }
 
     /// <param name="kind">That of the result: an integer or a decimal.</param>
-    public static ColumnVector? Calculate(char sign, ColumnVector left, ColumnVector right, ValueKind kind, ColumnBatch batch)
+    public static ColumnVector? Calculate(
+        char sign, ColumnVector left, ColumnVector right, ValueKind kind, ColumnBatch batch)
     {
         if (!left.Layout.IsExact || !right.Layout.IsExact)
         {
@@ -62,14 +66,18 @@ internal static class Kernels
         var secondMagnitude = (Int128)FindMaxMagnitude(second, batch);
         var result = sign switch
         {
-            '+' when firstMagnitude + secondMagnitude <= long.MaxValue => Map<Strict<Sum>>(first, second, layout, batch),
-            '-' when firstMagnitude + secondMagnitude <= long.MaxValue => Map<Strict<Difference>>(first, second, layout, batch),
+            '+' when firstMagnitude + secondMagnitude <= long.MaxValue =>
+                Map<Strict<Sum>>(first, second, layout, batch),
+            '-' when firstMagnitude + secondMagnitude <= long.MaxValue =>
+                Map<Strict<Difference>>(first, second, layout, batch),
             '*' when firstMagnitude * secondMagnitude <= long.MaxValue && layout.Scale <= Layout.MaxDigits =>
                 Map<Strict<Product>>(first, second, layout, batch),
             '/' or '%' when layout.IsInteger => Divide(sign, first, second, layout, batch),
             _ => null,
         };
-        var overflowsInt32 = result is not null && kind == ValueKind.Int32 && FindMaxMagnitude(result, batch) > int.MaxValue;
+        var overflowsInt32 = result is not null
+            && kind == ValueKind.Int32
+            && FindMaxMagnitude(result, batch) > int.MaxValue;
         return overflowsInt32 ? null : result;
     }
 
@@ -112,7 +120,9 @@ internal static class Kernels
     }
 
     public static ColumnVector? ToDoubles(ColumnVector integers, ColumnBatch batch) =>
-        integers.Layout.IsInteger ? Map<Strict<AsDouble>>(integers, integers, new Layout(ValueKind.Double), batch) : null;
+        integers.Layout.IsInteger
+            ? Map<Strict<AsDouble>>(integers, integers, new Layout(ValueKind.Double), batch)
+            : null;
 
     public static ColumnVector? CombineFlags(bool isOr, ColumnVector left, ColumnVector right, ColumnBatch batch)
     {
@@ -128,14 +138,17 @@ internal static class Kernels
         flags.Layout == Layout.Boolean ? Map<Strict<Negation>>(flags, flags, Layout.Boolean, batch) : null;
 
     /// <summary>Turns null into false.</summary>
-    public static ColumnVector IsTrue(ColumnVector flags, ColumnBatch batch) => Map<LowestBit>(flags, flags, Layout.Boolean, batch);
+    public static ColumnVector IsTrue(ColumnVector flags, ColumnBatch batch) =>
+        Map<LowestBit>(flags, flags, Layout.Boolean, batch);
 
-    public static ColumnVector IsNull(ColumnVector values, ColumnBatch batch) => Map<NullTest>(values, values, Layout.Boolean, batch);
+    public static ColumnVector IsNull(ColumnVector values, ColumnBatch batch) =>
+        Map<NullTest>(values, values, Layout.Boolean, batch);
 
     /// <summary>Takes the first value where a condition is true, and otherwise the second.</summary>
     /// <param name="otherwise">Has the layout and dictionary of the first, or only nulls.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static ColumnVector Choose(ColumnVector condition, ColumnVector then, ColumnVector otherwise, ColumnBatch batch)
+    public static ColumnVector Choose(
+        ColumnVector condition, ColumnVector then, ColumnVector otherwise, ColumnBatch batch)
     {
         var codes = batch.Rent();
         var result = AsLanes(codes, batch);
@@ -228,11 +241,13 @@ internal static class Kernels
             return null;
         }
 
-        return Map<Strict<Product>>(values, batch.CreateConstant(factor, default), new Layout(ValueKind.Decimal, scale), batch);
+        return Map<Strict<Product>>(
+            values, batch.CreateConstant(factor, default), new Layout(ValueKind.Decimal, scale), batch);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static ColumnVector? Divide(char sign, ColumnVector left, ColumnVector right, Layout layout, ColumnBatch batch)
+    private static ColumnVector? Divide(
+        char sign, ColumnVector left, ColumnVector right, Layout layout, ColumnBatch batch)
     {
         if (right.Codes.AsSpan(0, batch.Count).Contains(0))
         {
@@ -282,7 +297,8 @@ internal static class Kernels
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public static Lanes Apply(Lanes left, Lanes right) =>
-            Vector.ConditionalSelect(Vector.Equals(left, Nulls) | Vector.Equals(right, Nulls), Nulls, TOperation.Apply(left, right));
+            Vector.ConditionalSelect(
+                Vector.Equals(left, Nulls) | Vector.Equals(right, Nulls), Nulls, TOperation.Apply(left, right));
     }
 
     private readonly struct Sum : IOperation
@@ -317,7 +333,8 @@ internal static class Kernels
 
     private readonly struct LessDouble : IOperation
     {
-        public static Lanes Apply(Lanes left, Lanes right) => Vector.LessThan(Vector.AsVectorDouble(left), Vector.AsVectorDouble(right)) & Lanes.One;
+        public static Lanes Apply(Lanes left, Lanes right) =>
+            Vector.LessThan(Vector.AsVectorDouble(left), Vector.AsVectorDouble(right)) & Lanes.One;
     }
 
     private readonly struct Negation : IOperation
@@ -348,6 +365,7 @@ internal static class Kernels
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public static Lanes Apply(Lanes left, Lanes right) =>
-            Vector.ConditionalSelect(Vector.Equals((left | right) & Lanes.One, Lanes.One), Lanes.One, Vector.Min(left, right));
+            Vector.ConditionalSelect(
+                Vector.Equals((left | right) & Lanes.One, Lanes.One), Lanes.One, Vector.Min(left, right));
     }
 }

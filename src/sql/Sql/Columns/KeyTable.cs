@@ -17,7 +17,8 @@ internal sealed class KeyTable(Run.Holding held)
     /// <summary>Producers choose the values, and must not be able to choose collisions.</summary>
     private static readonly long Seed = Random.Shared.NextInt64();
 
-    private readonly Dictionary<object, int> _codesByObject = new(EqualityComparer<object>.Create(Values.AreEqual, Values.HashOf));
+    private readonly Dictionary<object, int> _codesByObject =
+        new(EqualityComparer<object>.Create(Values.AreEqual, Values.HashOf));
     private Entry[] _entries = new Entry[2];
     private Layout? _layout;
 

@@ -16,11 +16,16 @@ internal enum ValueKind
     /// <summary>The digits without the point.</summary>
     Decimal,
 
-    /// <summary>The bits of a finite number other than the negative zero. So equal numbers have equal codes in both dialects.</summary>
+    /// <summary>
+    /// The bits of a finite number other than the negative zero. So equal numbers have equal codes in both dialects.
+    /// </summary>
     Double,
 }
 
-/// <summary>Converts between the boxed values of rows and the codes of a column. A value comes back exactly as it was, with its scale.</summary>
+/// <summary>
+/// Converts between the boxed values of rows and the codes of a column. A value comes back exactly as it was, with its
+/// scale.
+/// </summary>
 /// <param name="Scale">The digits behind the point of a decimal.</param>
 internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
 {
@@ -34,8 +39,10 @@ internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
 
     public static ReadOnlySpan<long> Powers =>
     [
-        1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_000, 100_000_000, 1_000_000_000, 10_000_000_000, 100_000_000_000, 1_000_000_000_000,
-        10_000_000_000_000, 100_000_000_000_000, 1_000_000_000_000_000, 10_000_000_000_000_000, 100_000_000_000_000_000, 1_000_000_000_000_000_000,
+        1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_000, 100_000_000, 1_000_000_000, 10_000_000_000,
+        100_000_000_000, 1_000_000_000_000,
+        10_000_000_000_000, 100_000_000_000_000, 1_000_000_000_000_000, 10_000_000_000_000_000,
+        100_000_000_000_000_000, 1_000_000_000_000_000_000,
     ];
 
     public static Layout Boolean => new(ValueKind.Boolean);
@@ -66,7 +73,8 @@ internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
     };
 
     /// <returns><see cref="Null"/> if the number has no code.</returns>
-    public static long EncodeDouble(double number) => double.IsFinite(number) ? BitConverter.DoubleToInt64Bits(number) : Null;
+    public static long EncodeDouble(double number) =>
+        double.IsFinite(number) ? BitConverter.DoubleToInt64Bits(number) : Null;
 
     /// <returns>False if this layout has no code for the value.</returns>
     public bool TryEncode(object value, out long code)

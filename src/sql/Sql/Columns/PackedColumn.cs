@@ -4,7 +4,10 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>An immutable column that stores each code as its distance from the smallest, in 1, 2, 4 or 8 bytes. Null is stored as 0.</summary>
+/// <summary>
+/// An immutable column that stores each code as its distance from the smallest, in 1, 2, 4 or 8 bytes. Null is stored
+/// as 0.
+/// </summary>
 internal sealed class PackedColumn
 {
     private const int OverheadBytes = 128;

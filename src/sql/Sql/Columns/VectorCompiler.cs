@@ -6,17 +6,22 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Columns;
 
 /// <summary>Evaluates an expression for all rows of a batch, without any other effect.</summary>
-/// <returns>Null if the batch must take the row path, for example because the expression fails for a row. May be a column of the batch.</returns>
+/// <returns>
+/// Null if the batch must take the row path, for example because the expression fails for a row. May be a column of the
+/// batch.
+/// </returns>
 internal delegate ColumnVector? VectorFunction(ColumnBatch batch);
 
 /// <summary>Compiles valid expressions for batches. Must be used when parameters have their values.</summary>
 /// <remarks>
-/// Types, casts and constants come from the dialect's compiler. An expression without a kernel, or whose kernel declines a batch, is evaluated by
-/// <see cref="BoxedFunction"/>.
+/// Types, casts and constants come from the dialect's compiler. An expression without a kernel, or whose kernel
+/// declines a batch, is evaluated by <see cref="BoxedFunction"/>.
 /// </remarks>
 internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
 {
-    /// <summary>Each part takes a buffer, and is compiled again for each level above it. Larger expressions get no kernels.</summary>
+    /// <summary>
+    /// Each part takes a buffer, and is compiled again for each level above it. Larger expressions get no kernels.
+    /// </summary>
     private const int MaxKernelParts = 48;
 
     /// <summary>A larger expression takes the row path, so that it is compiled only once.</summary>
@@ -60,32 +65,43 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         return batch => kernel(batch) ?? boxed(batch);
     }
 
-    private static bool IsExact(SqlType? type) => type is DecimalType || type == SqlType.Integer || type == SqlType.Bigint;
+    private static bool IsExact(SqlType? type) =>
+        type is DecimalType || type == SqlType.Integer || type == SqlType.Bigint;
 
-    private static bool IsTime(SqlType? type) => type == SqlType.Timestamp || type == SqlType.Date || type == SqlType.Time;
+    private static bool IsTime(SqlType? type) =>
+        type == SqlType.Timestamp || type == SqlType.Date || type == SqlType.Time;
 
-    private static VectorFunction ApplyKernel(VectorFunction operand, Func<ColumnVector, ColumnBatch, ColumnVector?> kernel) =>
+    private static VectorFunction ApplyKernel(
+        VectorFunction operand, Func<ColumnVector, ColumnBatch, ColumnVector?> kernel) =>
         batch => operand(batch) is { } values ? kernel(values, batch) : null;
 
     private static VectorFunction ApplyKernel(
-        VectorFunction left, VectorFunction right, Func<ColumnVector, ColumnVector, ColumnBatch, ColumnVector?> kernel) =>
+        VectorFunction left,
+        VectorFunction right,
+        Func<ColumnVector, ColumnVector, ColumnBatch, ColumnVector?> kernel) =>
         batch => left(batch) is { } first && right(batch) is { } second ? kernel(first, second, batch) : null;
 
     private Layout GetLayout(SqlType? type) => Layout.Of(type, functions.Dialect);
 
-    /// <summary>Whether the value depends only on the row, so that it may be computed early, again, or once for equal rows.</summary>
+    /// <summary>
+    /// Whether the value depends only on the row, so that it may be computed early, again, or once for equal rows.
+    /// </summary>
     private bool IsPure(Expression expression)
     {
         if (!functions.Dialect.Rules.MarksConstants)
         {
-            return expression.All.All(part => part is Literal or ColumnReference or Unary or Binary or Between or In or Like or IsNull or Case or Cast
-                or Field or Subscript);
+            return expression.All.All(
+                part => part is Literal or ColumnReference or Unary or Binary or Between or In or Like or IsNull
+                    or Case or Cast
+                    or Field or Subscript);
         }
 
-        // The dialect knows which functions are volatile: only without them is the expression constant for constant columns.
+        // The dialect knows which functions are volatile: only without them is the expression constant for constant
+        // columns.
         try
         {
-            return !expression.All.Any(part => part is Computed or Lambda) && _compiler.Compile(expression.ReplaceColumns(AsConstant)).IsConstant;
+            return !expression.All.Any(part => part is Computed or Lambda)
+                && _compiler.Compile(expression.ReplaceColumns(AsConstant)).IsConstant;
         }
         catch (SqlException e) when (e.State != SqlError.OutOfMemory)
         {
@@ -101,14 +117,17 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
             }
 
             return new Computed(
-                column.Name, [], _ => new Compiled(scope.Columns[scope.Find(column)].Type, _ => null) { IsConstant = true });
+                column.Name,
+                [],
+                _ => new Compiled(scope.Columns[scope.Find(column)].Type, _ => null) { IsConstant = true });
         }
     }
 
     private VectorFunction CompileConstant(Compiled constant)
     {
         // A constant is not evaluated before a row needs it.
-        var known = new Lazy<(bool IsKnown, object? Value)>(() => (BoxedFunction.TryEvaluate(constant, [null], out var value), value));
+        var known = new Lazy<(bool IsKnown, object? Value)>(
+            () => (BoxedFunction.TryEvaluate(constant, [null], out var value), value));
         var layout = GetLayout(constant.Type);
         return batch => known.Value.IsKnown ? batch.CreateConstant(known.Value.Value, layout) : null;
     }
@@ -117,13 +136,16 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
     {
         Binary { Operator: "AND" or "OR" } logical => CompileAndOr(logical),
         Binary { Operator: "=" or "<>" or "<" or "<=" or ">" or ">=" } comparison => CompileComparison(comparison),
-        Binary { Operator: "+" or "-" or "*" or "/" or "%", IsRounded: false } arithmetic when type is { IsNumber: true } =>
+        Binary { Operator: "+" or "-" or "*" or "/" or "%", IsRounded: false } arithmetic
+            when type is { IsNumber: true } =>
             CompileArithmetic(arithmetic, type),
         Unary { Operator: "NOT" } not => ApplyKernel(Compile(not.Operand), Kernels.Not),
         Unary { Operator: "IS NOT NULL", Operand: ColumnReference column } =>
             ApplyKernel(ApplyKernel(Compile(column), Kernels.IsNull), Kernels.Not),
         IsNull { Value: ColumnReference column } => ApplyKernel(Compile(column), Kernels.IsNull),
-        Between between => Compile(new Binary("AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
+        Between between => Compile(
+            new Binary(
+                "AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
         In { Value: ColumnReference column, Values.Count: > 0 and <= MaxExpandedInValues } @in =>
             CompileIn(column, @in.Values),
         Case { Value: null } @case when GetLayout(type).Kind != ValueKind.Object => CompileCase(@case, type!),
@@ -131,14 +153,16 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
     };
 
     /// <summary>In ksqlDB's dialect, comparisons, AND and OR are never null.</summary>
-    private VectorFunction ApplyNullLogic(VectorFunction flags) => HasThreeValuedLogic ? flags : ApplyKernel(flags, Kernels.IsTrue);
+    private VectorFunction ApplyNullLogic(VectorFunction flags) =>
+        HasThreeValuedLogic ? flags : ApplyKernel(flags, Kernels.IsTrue);
 
     private VectorFunction CompileAndOr(Binary logical)
     {
         var isOr = logical.Operator == "OR";
         var left = Compile(logical.Left);
         var right = Compile(logical.Right);
-        return ApplyNullLogic(ApplyKernel(left, right, (first, second, batch) => Kernels.CombineFlags(isOr, first, second, batch)));
+        return ApplyNullLogic(
+            ApplyKernel(left, right, (first, second, batch) => Kernels.CombineFlags(isOr, first, second, batch)));
     }
 
     private VectorFunction? CompileIn(ColumnReference column, IReadOnlyList<Expression> values)
@@ -166,7 +190,8 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
 
         var (left, right) = operands;
         var sign = comparison.Operator;
-        return ApplyNullLogic(ApplyKernel(left, right, (first, second, batch) => Kernels.Compare(sign, first, second, batch)));
+        return ApplyNullLogic(
+            ApplyKernel(left, right, (first, second, batch) => Kernels.Compare(sign, first, second, batch)));
     }
 
     private VectorFunction? CompileArithmetic(Binary arithmetic, SqlType type)
@@ -182,7 +207,8 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         var kind = type is DecimalType ? ValueKind.Decimal : GetLayout(type).Kind;
         if (kind == ValueKind.Double)
         {
-            return ApplyKernel(left, right, (first, second, batch) => Kernels.CalculateDoubles(sign, first, second, batch));
+            return ApplyKernel(
+                left, right, (first, second, batch) => Kernels.CalculateDoubles(sign, first, second, batch));
         }
 
         return ApplyKernel(left, right, (first, second, batch) => Kernels.Calculate(sign, first, second, kind, batch));
@@ -193,7 +219,8 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
     {
         var left = _compiler.Compile(binary.Left);
         var right = _compiler.Compile(binary.Right);
-        if (!isComparison && Array.Exists([left, right], operand => !operand.IsUntyped && operand.Type is not { IsNumber: true }))
+        if (!isComparison
+            && Array.Exists([left, right], operand => !operand.IsUntyped && operand.Type is not { IsNumber: true }))
         {
             return null;
         }
@@ -234,7 +261,8 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
             return isIntegerToDouble ? ApplyKernel(Compile(expression), Kernels.ToDoubles) : null;
         }
 
-        // ksqlDB's dialect compares a DECIMAL with the digits of a DOUBLE. That is the same only if a DOUBLE has exactly the DECIMAL's digits.
+        // ksqlDB's dialect compares a DECIMAL with the digits of a DOUBLE. That is the same only if a DOUBLE has
+        // exactly the DECIMAL's digits.
         var comparesDigits = !HasThreeValuedLogic && isComparison && original.Type is DecimalType;
         if (comparesDigits && !IsLosslessCastToDouble(original, cast))
         {

@@ -7,15 +7,22 @@ using Milena.Sql.Views;
 
 namespace Milena.Sql.Dialects;
 
-/// <summary>The dialect-specific steps of planning a pull query. The parsers of all dialects produce the same syntax trees.</summary>
-/// <remarks>An instance may belong to one statement, and hold its session and parameters. Invalid SQL throws <see cref="SqlException"/>.</remarks>
+/// <summary>
+/// The dialect-specific steps of planning a pull query. The parsers of all dialects produce the same syntax trees.
+/// </summary>
+/// <remarks>
+/// An instance may belong to one statement, and hold its session and parameters. Invalid SQL throws
+/// <see cref="SqlException"/>.
+/// </remarks>
 internal interface IDialect
 {
     DialectRules Rules { get; }
 
     IViewDialect Views { get; }
 
-    /// <summary>The type of <c>ROWTIME</c> and of the bounds of windows. Its values are milliseconds since 1970.</summary>
+    /// <summary>
+    /// The type of <c>ROWTIME</c> and of the bounds of windows. Its values are milliseconds since 1970.
+    /// </summary>
     SqlType TimeType { get; }
 
     /// <summary>The zone in which a <c>TIMESTAMP</c> is compared with a point in time.</summary>
@@ -34,26 +41,36 @@ internal interface IDialect
 
     /// <summary>Resolves a select list to named columns.</summary>
     /// <param name="all">The columns that a star stands for.</param>
-    List<ResultItem> Project(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions);
+    List<ResultItem> Project(
+        IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions);
 
     /// <summary>Casts two values to one type, as the branches of a UNION need it.</summary>
     /// <param name="place">What needs the type, for an error.</param>
     /// <returns>Null if there is no such type, and the dialect leaves the error to the caller.</returns>
     (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place);
 
-    /// <summary>Casts the operands of an equality to one type, whose equal values have equal hashes; null if there is no such type.</summary>
+    /// <summary>
+    /// Casts the operands of an equality to one type, whose equal values have equal hashes; null if there is no such
+    /// type.
+    /// </summary>
     (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right);
 
-    /// <summary>The type of records that has the same values as a type of the dialect; the type itself if there is none.</summary>
+    /// <summary>
+    /// The type of records that has the same values as a type of the dialect; the type itself if there is none.
+    /// </summary>
     SqlType RecordTypeOf(SqlType type);
 
     /// <summary>Orders two values of one type. Neither is null.</summary>
     int Compare(object left, object right);
 
-    /// <summary>Whether the dialect has an aggregate function of its own, which hides one of that name in the catalog.</summary>
+    /// <summary>
+    /// Whether the dialect has an aggregate function of its own, which hides one of that name in the catalog.
+    /// </summary>
     bool HasAggregate(string name);
 
-    /// <summary>Compiles the call of one of the dialect's own aggregate functions; null if the catalog's function is meant.</summary>
+    /// <summary>
+    /// Compiles the call of one of the dialect's own aggregate functions; null if the catalog's function is meant.
+    /// </summary>
     Aggregation? FindAggregate(Call call, Scope scope, FunctionCatalog functions);
 
     /// <summary>The error for a column that a grouped query neither groups by nor aggregates.</summary>
@@ -62,10 +79,15 @@ internal interface IDialect
 
     /// <summary>Plans a part of FROM that is neither a source nor a query, such as VALUES or a function.</summary>
     /// <param name="resolve">Resolves subqueries and references to other sources.</param>
-    Relation ComputeRows(SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run);
+    Relation ComputeRows(
+        SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run);
 
-    /// <summary>Adds a column for each call in a select list that needs other rows or makes rows, such as a function with OVER.</summary>
-    /// <param name="values">The expressions of the select list. Each such call in them is replaced by its column.</param>
+    /// <summary>
+    /// Adds a column for each call in a select list that needs other rows or makes rows, such as a function with OVER.
+    /// </summary>
+    /// <param name="values">
+    /// The expressions of the select list. Each such call in them is replaced by its column.
+    /// </param>
     Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run);
 
     /// <summary>Evaluates the expression of LIMIT or OFFSET; null for no limit.</summary>

@@ -4,7 +4,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Dialects;
 
-/// <summary>PostgreSQL's dialect for queries that run without a session. Invalid SQL throws <see cref="SqlException"/>.</summary>
+/// <summary>
+/// PostgreSQL's dialect for queries that run without a session. Invalid SQL throws <see cref="SqlException"/>.
+/// </summary>
 internal interface IPostgresViews
 {
     /// <summary>Follows an error in a statement that does not name its dialect.</summary>
@@ -15,10 +17,14 @@ internal interface IPostgresViews
 
     QueryExpression Parse(string query);
 
-    /// <summary>The dialect with the query's time zone and search path. It keeps no reference to the catalog's queries.</summary>
+    /// <summary>
+    /// The dialect with the query's time zone and search path. It keeps no reference to the catalog's queries.
+    /// </summary>
     IDialect CreateDialect(ViewQuery query, Catalog catalog);
 
-    /// <summary>A column of a result as ksqlDB's dialect knows it: with a name in upper case, and a type of records.</summary>
+    /// <summary>
+    /// A column of a result as ksqlDB's dialect knows it: with a name in upper case, and a type of records.
+    /// </summary>
     Column RecordColumnOf(Column column);
 
     /// <summary>A value of a result in the type of <see cref="RecordColumnOf"/>.</summary>
@@ -27,6 +33,8 @@ internal interface IPostgresViews
     /// <summary>Whether the type is one of records, and has no other values in this dialect.</summary>
     bool IsPlain(SqlType type);
 
-    /// <summary>JSON that keeps every value of the dialect, and that <see cref="JsonFormat"/> reads with the types of records.</summary>
+    /// <summary>
+    /// JSON that keeps every value of the dialect, and that <see cref="JsonFormat"/> reads with the types of records.
+    /// </summary>
     RowFormat CreateFormat(IReadOnlyList<Column> columns, bool isKey);
 }

@@ -27,9 +27,11 @@ internal sealed class KsqlDialect : IDialect, IViewDialect
 
     public string NameOf(string column) => column;
 
-    public IExpressionCompiler CreateCompiler(Scope scope, FunctionCatalog functions) => new ExpressionCompiler(scope, functions);
+    public IExpressionCompiler CreateCompiler(Scope scope, FunctionCatalog functions) =>
+        new ExpressionCompiler(scope, functions);
 
-    public List<ResultItem> Project(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions) =>
+    public List<ResultItem> Project(
+        IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions) =>
         Projection.Of(items, scope, all, functions);
 
     public (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place) =>
@@ -68,7 +70,8 @@ internal sealed class KsqlDialect : IDialect, IViewDialect
             $"{column} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate such as LATEST_BY_OFFSET.");
     }
 
-    public Relation ComputeRows(SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run) =>
+    public Relation ComputeRows(
+        SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run) =>
         throw new UnreachableException("The parser of ksqlDB's dialect accepts only sources and queries in FROM.");
 
     public Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run) => rows;

@@ -2,16 +2,20 @@ using Milena.Sql.Dialects;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>The existing streams, tables, types and queries. Immutable: each statement produces a new catalog.</summary>
+/// <summary>
+/// The existing streams, tables, types and queries. Immutable: each statement produces a new catalog.
+/// </summary>
 internal sealed record Catalog
 {
     /// <summary>The streams and tables by name.</summary>
     public IReadOnlyDictionary<string, Source> Sources { get; init; } = new Dictionary<string, Source>();
 
     /// <summary>
-    /// For each source that a query created, the names of the sources that it is derived from. The dependency remains after the query has ended.
+    /// For each source that a query created, the names of the sources that it is derived from. The dependency remains
+    /// after the query has ended.
     /// </summary>
-    public IReadOnlyDictionary<string, IReadOnlyCollection<string>> MadeOf { get; init; } = new Dictionary<string, IReadOnlyCollection<string>>();
+    public IReadOnlyDictionary<string, IReadOnlyCollection<string>> MadeOf { get; init; } =
+        new Dictionary<string, IReadOnlyCollection<string>>();
 
     /// <summary>User-defined types, by name.</summary>
     public IReadOnlyDictionary<string, SqlType> Types { get; init; } = new Dictionary<string, SqlType>();
@@ -26,7 +30,8 @@ internal sealed record Catalog
     public Func<Source, bool> MaySuggest { get; init; } = _ => true;
 
     /// <summary>
-    /// Finds a path by which records flow from an INSERT INTO's sink back to one of its sources, as a list of stream and table names.
+    /// Finds a path by which records flow from an INSERT INTO's sink back to one of its sources, as a list of stream
+    /// and table names.
     /// </summary>
     /// <param name="sink">The stream that the query writes to.</param>
     /// <returns>Null if there is no loop.</returns>
@@ -87,7 +92,8 @@ internal sealed record Catalog
         var involvesReadOnlySource = isReadOnly || Sources.GetValueOrDefault(name) is { IsReadOnly: true };
         if (orReplace && involvesReadOnlySource)
         {
-            throw new SqlException($"CREATE OR REPLACE cannot be used for the SOURCE {kind} '{name}'. Drop it and create it again.");
+            throw new SqlException(
+                $"CREATE OR REPLACE cannot be used for the SOURCE {kind} '{name}'. Drop it and create it again.");
         }
 
         if (!Sources.TryGetValue(name, out var existing) || orReplace)
@@ -104,7 +110,8 @@ internal sealed record Catalog
         return false;
     }
 
-    public Catalog With(Source source) => this with { Sources = new Dictionary<string, Source>(Sources) { [source.Name] = source } };
+    public Catalog With(Source source) =>
+        this with { Sources = new Dictionary<string, Source>(Sources) { [source.Name] = source } };
 
     /// <param name="inputs">The sources that it is derived from.</param>
     public Catalog With(Source source, IEnumerable<Source> inputs)

@@ -2,7 +2,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>The effect of a statement on the catalog, with everything that was inferred for it. Applied by <see cref="Engine.Apply"/>.</summary>
+/// <summary>
+/// The effect of a statement on the catalog, with everything that was inferred for it. Applied by
+/// <see cref="Engine.Apply"/>.
+/// </summary>
 internal abstract record Change;
 
 /// <summary>CREATE STREAM or TABLE with columns.</summary>
@@ -13,7 +16,8 @@ internal sealed record AddSource(Source Source, bool OrReplace) : Change;
 /// <param name="Sink">The stream or table that the query writes to.</param>
 /// <param name="CreatesSink">Whether the sink is created together with the query.</param>
 /// <param name="Settings">The settings that the query runs with.</param>
-internal sealed record AddQuery(string? Id, Query Query, Source Sink, bool CreatesSink, bool OrReplace, SqlSettings Settings) : Change
+internal sealed record AddQuery(
+    string? Id, Query Query, Source Sink, bool CreatesSink, bool OrReplace, SqlSettings Settings) : Change
 {
     /// <summary>The query's id. If the statement gives none, it is derived from the statement's number.</summary>
     public string IdAt(long number)
@@ -33,23 +37,35 @@ internal sealed record AddQuery(string? Id, Query Query, Source Sink, bool Creat
     }
 
     /// <summary>
-    /// The start offsets by topic; other topics are read from the beginning. Null if the settings decide at the time when the query starts.
+    /// The start offsets by topic; other topics are read from the beginning. Null if the settings decide at the time
+    /// when the query starts.
     /// </summary>
     public IReadOnlyDictionary<string, TopicStart>? Begins { get; init; }
 
-    /// <summary>The columns of the streams and tables that the query was planned for, by source name. Null if they were not saved.</summary>
+    /// <summary>
+    /// The columns of the streams and tables that the query was planned for, by source name. Null if they were not
+    /// saved.
+    /// </summary>
     public IReadOnlyDictionary<string, string>? Expected { get; init; }
 
-    /// <summary>As in <see cref="JoinPartitioning.Of"/>. False for queries without joins, and for those of earlier versions.</summary>
+    /// <summary>
+    /// As in <see cref="JoinPartitioning.Of"/>. False for queries without joins, and for those of earlier versions.
+    /// </summary>
     public bool MovesStreams { get; init; }
 
     /// <summary>
-    /// Whether the query inherits <see cref="Plan.FirstSource"/> from the query that it replaces. Always false in plans of earlier versions.
+    /// Whether the query inherits <see cref="Plan.FirstSource"/> from the query that it replaces. Always false in plans
+    /// of earlier versions.
     /// </summary>
     public bool KeepsColumns { get; init; }
 
-    /// <summary>Whether the query also exists on a node that cannot plan it, with a <see cref="Plan.Problem"/>.</summary>
-    /// <remarks>False in plans of earlier versions: those versions skipped such a statement, so later statements may have reused its names.</remarks>
+    /// <summary>
+    /// Whether the query also exists on a node that cannot plan it, with a <see cref="Plan.Problem"/>.
+    /// </summary>
+    /// <remarks>
+    /// False in plans of earlier versions: those versions skipped such a statement, so later statements may have reused
+    /// its names.
+    /// </remarks>
     public bool BindsAll { get; init; }
 
     /// <summary>Whether the query waits for RESUME before it first runs.</summary>
@@ -64,19 +80,24 @@ internal sealed record AddQuery(string? Id, Query Query, Source Sink, bool Creat
     /// <summary>The plan of <see cref="View"/>; null if it was not planned here.</summary>
     public (PlannedView View, Streams.Topology Topology)? PlannedView { get; init; }
 
-    /// <summary>The settings that a view needs in a topic that already exists; null if the statement has created the topic.</summary>
+    /// <summary>
+    /// The settings that a view needs in a topic that already exists; null if the statement has created the topic.
+    /// </summary>
     public IReadOnlyDictionary<string, string>? AdoptedSettings { get; init; }
 }
 
 /// <summary>The offsets at which a query starts reading a topic.</summary>
 /// <param name="Offsets">The start offset of each partition.</param>
-/// <param name="Id">The topic's id; null if unknown. A later topic with the same name is read from its beginning.</param>
+/// <param name="Id">
+/// The topic's id; null if unknown. A later topic with the same name is read from its beginning.
+/// </param>
 internal sealed record TopicStart(IReadOnlyList<long> Offsets, Guid? Id);
 
 /// <summary>DROP STREAM or TABLE. It also terminates the query that writes to the source.</summary>
 /// <param name="DeletesTopic">Whether the caller must delete the topic after the change is applied.</param>
 /// <param name="Topic">The name and id of the topic to delete; null if unknown.</param>
-internal sealed record RemoveSource(string Name, bool IsTable, bool DeletesTopic, (string Name, Guid Id)? Topic = null) : Change;
+internal sealed record RemoveSource(string Name, bool IsTable, bool DeletesTopic, (string Name, Guid Id)? Topic = null)
+    : Change;
 
 /// <summary>TERMINATE.</summary>
 /// <param name="Id">Null for all.</param>
@@ -86,7 +107,10 @@ internal sealed record EndQuery(string? Id) : Change;
 /// <param name="Id">Null for all.</param>
 internal sealed record PauseOrResume(string? Id, bool IsPaused) : Change
 {
-    /// <summary>By query id: the group in which a query that <see cref="Plan.IsUnstartedCopy"/> computes its state. Null for none.</summary>
+    /// <summary>
+    /// By query id: the group in which a query that <see cref="Plan.IsUnstartedCopy"/> computes its state. Null for
+    /// none.
+    /// </summary>
     public IReadOnlyDictionary<string, string>? NewGroups { get; init; }
 }
 

@@ -3,7 +3,10 @@ using Milena.Sql.Formats;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Why a query cannot use a record of a source. No cause quotes the record, because users who may not read it see the status.</summary>
+/// <summary>
+/// Why a query cannot use a record of a source. No cause quotes the record, because users who may not read it see the
+/// status.
+/// </summary>
 internal static class DropCauses
 {
     /// <param name="source">Null for an internal topic.</param>

@@ -8,14 +8,18 @@ namespace Milena.Sql.Execution;
 
 /// <summary>Runs statements one at a time, and owns the catalog of streams and tables.</summary>
 /// <remarks>
-/// A statement has two steps. <see cref="Prepare"/> checks it; for a persistent query, <see cref="QueryCreation"/> calls the <see cref="Planner"/>
-/// and has the host create the sink's topic. <see cref="Apply"/> then changes the catalog on every node, builds the query's topology and has the host
-/// start it. Only one thread at a time may run statements. Any thread may read <see cref="Catalog"/>.
+/// A statement has two steps. <see cref="Prepare"/> checks it; for a persistent query, <see cref="QueryCreation"/>
+/// calls the <see cref="Planner"/> and has the host create the sink's topic. <see cref="Apply"/> then changes the
+/// catalog on every node, builds the query's topology and has the host start it. Only one thread at a time may run
+/// statements. Any thread may read <see cref="Catalog"/>.
 /// </remarks>
 /// <param name="functions">The functions that statements may call; null for the built-in functions.</param>
 /// <param name="postgres">Null if persistent and push queries can be only in ksqlDB's dialect.</param>
 internal sealed class Engine(
-    IStreamHost host, IReadOnlyDictionary<string, string> settings, FunctionCatalog? functions = null, IPostgresViews? postgres = null)
+    IStreamHost host,
+    IReadOnlyDictionary<string, string> settings,
+    FunctionCatalog? functions = null,
+    IPostgresViews? postgres = null)
 {
     /// <summary>The group names of all queries so far, including terminated ones.</summary>
     private readonly HashSet<string> _usedGroups = [];
@@ -50,20 +54,33 @@ internal sealed class Engine(
     }
 
     /// <param name="settings">The settings for this query; null for <see cref="Settings"/>.</param>
-    /// <param name="check">Called for each stream and table that the query reads, and throws to deny access; null to allow all.</param>
+    /// <param name="check">
+    /// Called for each stream and table that the query reads, and throws to deny access; null to allow all.
+    /// </param>
     /// <exception cref="SqlException">The statement is a push query, or its source cannot be queried.</exception>
     public PullQueryResult Ask(
-        Select select, ITopicReader topics, SqlSettings? settings = null, Action<Source>? check = null, Catalog? catalog = null) =>
+        Select select,
+        ITopicReader topics,
+        SqlSettings? settings = null,
+        Action<Source>? check = null,
+        Catalog? catalog = null) =>
         RunPullQuery(select, topics, (settings ?? Settings).Functions, check, catalog ?? Catalog);
 
     /// <summary>Serves a pull query in another dialect. The result can be read once.</summary>
     /// <exception cref="SqlException">The query is invalid.</exception>
-    public PullQueryResult Ask(Select select, ITopicReader topics, IDialect dialect, SqlSettings? settings = null, Action<Source>? check = null) =>
+    public PullQueryResult Ask(
+        Select select,
+        ITopicReader topics,
+        IDialect dialect,
+        SqlSettings? settings = null,
+        Action<Source>? check = null) =>
         RunPullQuery(select, topics, (settings ?? Settings).Functions.With(dialect), check, Catalog);
 
-    private static PullQueryResult RunPullQuery(Select select, ITopicReader topics, FunctionCatalog functions, Action<Source>? check, Catalog catalog)
+    private static PullQueryResult RunPullQuery(
+        Select select, ITopicReader topics, FunctionCatalog functions, Action<Source>? check, Catalog catalog)
     {
-        var query = select.Expression ?? throw new SqlException("Only a single SELECT without EMIT CHANGES can be asked.");
+        var query = select.Expression
+            ?? throw new SqlException("Only a single SELECT without EMIT CHANGES can be asked.");
         var planner = new QueryPlanner(FindAndCheckSource, IsWrittenByQuery, functions, Run.Create(topics, functions));
         return planner.Plan(query);
 
@@ -85,9 +102,11 @@ internal sealed class Engine(
     public Plan FindView(string name) => Catalog.Sources.GetValueOrDefault(name) switch
     {
         null => throw SqlError.Of(SqlError.UndefinedTable, $"The materialized view {name} does not exist."),
-        { IsMaintained: false } other => throw SqlError.Of(SqlError.WrongObjectType, $"{name} is a {other.Kind}, and no materialized view."),
+        { IsMaintained: false } other =>
+            throw SqlError.Of(SqlError.WrongObjectType, $"{name} is a {other.Kind}, and no materialized view."),
         _ => Queries.FirstOrDefault(query => query.Sink.Name == name)
-            ?? throw new SqlException($"The query of {name} was terminated, so its rows no longer change. Drop it and create it again."),
+            ?? throw new SqlException(
+                $"The query of {name} was terminated, so its rows no longer change. Drop it and create it again."),
     };
 
     /// <summary>Prepares and applies a statement in one step.</summary>
@@ -115,7 +134,8 @@ internal sealed class Engine(
 
                 var before = Catalog;
                 Apply(change, _nextQueryNumber, statement.Text);
-                if (change is RemoveSource { DeletesTopic: true } drop && before.Find(drop.Name) is { IsReadOnly: false } source)
+                if (change is RemoveSource { DeletesTopic: true } drop
+                    && before.Find(drop.Name) is { IsReadOnly: false } source)
                 {
                     host.DeleteTopic(source.Topic);
                 }
@@ -124,32 +144,38 @@ internal sealed class Engine(
         }
     }
 
-    /// <summary>Determines what a statement changes, and creates the topics and schemas that it needs. The catalog is not changed yet.</summary>
+    /// <summary>
+    /// Determines what a statement changes, and creates the topics and schemas that it needs. The catalog is not
+    /// changed yet.
+    /// </summary>
     /// <param name="isOld">Whether the statement is replayed. It may have been accepted under other rules.</param>
     /// <param name="maker">Creates the topics and schemas; null for the host.</param>
     /// <returns>Null if there is nothing to change.</returns>
     /// <exception cref="SqlException">The statement is invalid, or is not a kind that changes the catalog.</exception>
-    public Change? Prepare(Statement statement, SqlSettings settings, bool isOld = false, IStreamHost? maker = null) => statement switch
-    {
-        CreateSource create => PrepareCreateSource(create, settings, maker ?? host, isOld),
-        CreateAs create => PrepareCreateAs(create, settings, maker ?? host, isOld),
-        CreateView create => PrepareCreateView(create, settings, maker ?? host),
-        InsertInto insert => new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(insert),
-        DropSource drop => PrepareDropSource(drop, isOld),
-        CreateType create => PrepareCreateType(create, isOld),
-        DropType { IfExists: true } drop when !Catalog.Types.ContainsKey(drop.Name) => null,
-        DropType drop => CheckAndReturn(new RemoveType(drop.Name)),
-        AlterSource alter => PrepareAlterSource(alter, isOld),
-        PauseQuery pause => CheckAndReturn(new PauseOrResume(pause.Id, IsPaused: true)),
-        ResumeQuery resume => CheckAndReturn(new PauseOrResume(resume.Id, IsPaused: false)),
-        AlterSystem alter => new ChangeSetting(alter.Name, alter.Value),
-        TerminateQuery terminate => CheckAndReturn(new EndQuery(terminate.Id)),
-        Select => throw new SqlException("A SELECT by itself is no statement that goes on. Give its results a name: CREATE STREAM name AS SELECT …"),
-        _ => throw new SqlException($"{statement.GetType().Name} is not supported yet."),
-    };
+    public Change? Prepare(Statement statement, SqlSettings settings, bool isOld = false, IStreamHost? maker = null) =>
+        statement switch
+        {
+            CreateSource create => PrepareCreateSource(create, settings, maker ?? host, isOld),
+            CreateAs create => PrepareCreateAs(create, settings, maker ?? host, isOld),
+            CreateView create => PrepareCreateView(create, settings, maker ?? host),
+            InsertInto insert => new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(insert),
+            DropSource drop => PrepareDropSource(drop, isOld),
+            CreateType create => PrepareCreateType(create, isOld),
+            DropType { IfExists: true } drop when !Catalog.Types.ContainsKey(drop.Name) => null,
+            DropType drop => CheckAndReturn(new RemoveType(drop.Name)),
+            AlterSource alter => PrepareAlterSource(alter, isOld),
+            PauseQuery pause => CheckAndReturn(new PauseOrResume(pause.Id, IsPaused: true)),
+            ResumeQuery resume => CheckAndReturn(new PauseOrResume(resume.Id, IsPaused: false)),
+            AlterSystem alter => new ChangeSetting(alter.Name, alter.Value),
+            TerminateQuery terminate => CheckAndReturn(new EndQuery(terminate.Id)),
+            Select => throw new SqlException(
+                "A SELECT by itself is no statement that goes on. Give its results a name: CREATE STREAM name AS SELECT …"),
+            _ => throw new SqlException($"{statement.GetType().Name} is not supported yet."),
+        };
 
     /// <summary>
-    /// Applies a change. Its preconditions are checked again, because other statements may have been applied since it was prepared.
+    /// Applies a change. Its preconditions are checked again, because other statements may have been applied since it
+    /// was prepared.
     /// </summary>
     /// <param name="number">The statement's number, used in the id of a query that it starts.</param>
     /// <param name="text">The statement's text.</param>
@@ -167,7 +193,8 @@ internal sealed class Engine(
                 break;
             case AddQuery add:
                 var sink = add.Sink with { Registry = host.Schemas };
-                startedQuery = StartQuery(add with { Sink = sink, Settings = add.Settings.With(Settings.Known) }, number, text);
+                startedQuery = StartQuery(
+                    add with { Sink = sink, Settings = add.Settings.With(Settings.Known) }, number, text);
                 _nextQueryNumber++;
                 break;
             case RemoveSource remove:
@@ -178,7 +205,8 @@ internal sealed class Engine(
                 break;
             case AlterColumns alter:
                 var statements = $"{Find(alter.Source.Name).Text};\n{text}";
-                // The change lists all columns of the source. Without this check, it would remove columns that another statement has added meanwhile.
+                // The change lists all columns of the source. Without this check, it would remove columns that another
+                // statement has added meanwhile.
                 Replacement.Check(Catalog, alter.Source);
                 Catalog = Catalog.With(alter.Source with { Registry = host.Schemas, Text = statements });
                 break;
@@ -195,7 +223,10 @@ internal sealed class Engine(
                 break;
             case AddType add:
                 CheckPreconditions(add);
-                Catalog = Catalog with { Types = new Dictionary<string, SqlType>(Catalog.Types) { [add.Name] = add.Type } };
+                Catalog = Catalog with
+                {
+                    Types = new Dictionary<string, SqlType>(Catalog.Types) { [add.Name] = add.Type },
+                };
                 break;
             case RemoveType remove:
                 CheckPreconditions(remove);
@@ -272,12 +303,16 @@ internal sealed class Engine(
         return CheckAndReturn(new AddType(create.Name, type));
     }
 
-    /// <summary>Checks that nothing depends on the source. Not checked for replayed statements, which were accepted under another rule.</summary>
+    /// <summary>
+    /// Checks that nothing depends on the source. Not checked for replayed statements, which were accepted under
+    /// another rule.
+    /// </summary>
     /// <exception cref="SqlException">Other sources or queries need the source or its topic.</exception>
     private void CheckUnused(DropSource drop)
     {
         var inserts = Queries.Where(query => !query.CreatesSink).ToList();
-        string JoinInsertIds(Func<Plan, bool> uses) => string.Join(", ", inserts.Where(uses).Select(query => query.Id).Order(StringComparer.Ordinal));
+        string JoinInsertIds(Func<Plan, bool> uses) =>
+            string.Join(", ", inserts.Where(uses).Select(query => query.Id).Order(StringComparer.Ordinal));
         var readers = JoinInsertIds(query => query.Sources.Any(source => source.Name == drop.Name));
         var writers = JoinInsertIds(query => query.Sink.Name == drop.Name);
         if (readers.Length + writers.Length > 0)
@@ -305,11 +340,15 @@ internal sealed class Engine(
     private RemoveSource CreateRemoval(DropSource drop) => Find(drop.Name) switch
     {
         { View: null } other when drop.IsView => throw SqlError.Of(
-            SqlError.WrongObjectType, $"{drop.Name} is no materialized view. Use DROP {other.Kind.ToUpperInvariant()}."),
-        // A terminated view may leave its topic behind, as /ksql/terminate does with all topics that it is not asked to delete.
-        { View: not null } when drop is { IsView: false, DeletesTopic: false } && Queries.Any(query => query.Sink.Name == drop.Name) =>
+            SqlError.WrongObjectType,
+            $"{drop.Name} is no materialized view. Use DROP {other.Kind.ToUpperInvariant()}."),
+        // A terminated view may leave its topic behind, as /ksql/terminate does with all topics that it is not asked to
+        // delete.
+        { View: not null }
+            when drop is { IsView: false, DeletesTopic: false } && Queries.Any(query => query.Sink.Name == drop.Name) =>
             throw SqlError.Of(
-                SqlError.WrongObjectType, $"{drop.Name} is a materialized view. Use DROP MATERIALIZED VIEW, which deletes its topic too."),
+                SqlError.WrongObjectType,
+                $"{drop.Name} is a materialized view. Use DROP MATERIALIZED VIEW, which deletes its topic too."),
         var source => new RemoveSource(drop.Name, drop.IsView ? source.IsTable : drop.IsTable, drop.DeletesTopic),
     };
 
@@ -340,7 +379,8 @@ internal sealed class Engine(
             case EndQuery { Id: { } id } when !Queries.Any(query => query.Id == id):
                 throw new SqlException($"No query has the id {id}. SHOW QUERIES lists the ids.");
             case AddType add when Catalog.Types.TryGetValue(add.Name, out var existing):
-                throw new SqlException($"The type '{add.Name}' already exists as {existing}. Use DROP TYPE first, or another name.");
+                throw new SqlException(
+                    $"The type '{add.Name}' already exists as {existing}. Use DROP TYPE first, or another name.");
             case RemoveType remove when !Catalog.Types.ContainsKey(remove.Name):
                 throw new SqlException($"There is no type {remove.Name} to drop. SHOW TYPES lists them.");
         }
@@ -437,7 +477,10 @@ internal sealed class Engine(
         };
     }
 
-    /// <summary>Another node may have saved the same id at the same time. After a loss of statements, a number may come twice too.</summary>
+    /// <summary>
+    /// Another node may have saved the same id at the same time. After a loss of statements, a number may come twice
+    /// too.
+    /// </summary>
     private string FindUnusedQueryId(AddQuery add, long number)
     {
         var preferredId = add.IdAt(number);
@@ -459,10 +502,12 @@ internal sealed class Engine(
     }
 
     /// <summary>
-    /// Builds the query's topology. A query that another node accepted for the same columns exists on every node, even on a node that cannot plan it.
+    /// Builds the query's topology. A query that another node accepted for the same columns exists on every node, even
+    /// on a node that cannot plan it.
     /// </summary>
     /// <returns>An empty topology and the reason, if this node cannot plan the query.</returns>
-    private (Topology Topology, IReadOnlyList<string> Steps, string? Problem) BuildTopology(AddQuery add, bool movesStreams, Source? firstSource)
+    private (Topology Topology, IReadOnlyList<string> Steps, string? Problem) BuildTopology(
+        AddQuery add, bool movesStreams, Source? firstSource)
     {
         try
         {
@@ -490,7 +535,8 @@ internal sealed class Engine(
     }
 
     /// <summary>
-    /// Checks that the sources still have the columns that the query was planned for. Otherwise values would be written to the wrong columns.
+    /// Checks that the sources still have the columns that the query was planned for. Otherwise values would be written
+    /// to the wrong columns.
     /// </summary>
     /// <exception cref="SqlException">Another statement has changed a source meanwhile.</exception>
     private void CheckSourcesUnchanged(AddQuery add)

@@ -8,7 +8,10 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Plans queries with GROUP BY. The state of a group consists of its grouping values and the state of each aggregate function.</summary>
+/// <summary>
+/// Plans queries with GROUP BY. The state of a group consists of its grouping values and the state of each aggregate
+/// function.
+/// </summary>
 internal sealed class GroupPlanner
 {
     /// <summary>The name prefix of the topic that repartitions rows by group.</summary>
@@ -25,7 +28,8 @@ internal sealed class GroupPlanner
     private readonly ISerde<object?[]> _rowSerde;
 
     /// <param name="firstSource">As <see cref="Execution.Plan.FirstSource"/>.</param>
-    public GroupPlanner(FunctionCatalog functions, Input input, Query query, List<ResultItem> items, Source? firstSource)
+    public GroupPlanner(
+        FunctionCatalog functions, Input input, Query query, List<ResultItem> items, Source? firstSource)
     {
         if (firstSource is null)
         {
@@ -43,7 +47,8 @@ internal sealed class GroupPlanner
         CheckWindowBoundUsage();
         if (FindAggregateCalls(query.GroupBy).FirstOrDefault() is { } grouped)
         {
-            throw new SqlException($"The aggregate {grouped.Name} is computed from a group, so GROUP BY cannot use it.");
+            throw new SqlException(
+                $"The aggregate {grouped.Name} is computed from a group, so GROUP BY cannot use it.");
         }
 
         var compiler = new ExpressionCompiler(input.Scope, functions);
@@ -58,14 +63,17 @@ internal sealed class GroupPlanner
         {
             // Compile first: the user may have meant a function that does not exist, and should get that error.
             items.ForEach(item => compiler.Compile(item.Value));
-            throw new SqlException("This GROUP BY computes nothing for its groups. Add an aggregate, such as COUNT(*), to SELECT or HAVING.");
+            throw new SqlException(
+                "This GROUP BY computes nothing for its groups. Add an aggregate, such as COUNT(*), to SELECT or HAVING.");
         }
 
         // The columns of a group's row: $G0, $G1 and so on are its grouping values, and $A0, $A1 its aggregates.
         _scope = new Scope(
         [
-            .. _groupingExpressions.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
-            .. _aggregates.Select((aggregate, index) => new ScopeColumn(null, $"$A{index}", aggregate.Aggregate.Result)),
+            .. _groupingExpressions.Select(
+                (group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
+            .. _aggregates.Select(
+                (aggregate, index) => new ScopeColumn(null, $"$A{index}", aggregate.Aggregate.Result)),
             new ScopeColumn(null, "WINDOWSTART", SqlType.Bigint),
             new ScopeColumn(null, "WINDOWEND", SqlType.Bigint),
         ]);
@@ -86,13 +94,15 @@ internal sealed class GroupPlanner
                 return true;
             }
 
-            return _input is SourceInput && _input.Keys.Select(key => ExpressionText.Of(key[0])).SequenceEqual(_groupTexts);
+            return _input is SourceInput
+                && _input.Keys.Select(key => ExpressionText.Of(key[0])).SequenceEqual(_groupTexts);
         }
     }
 
     private IReadOnlyList<SqlType> KeyTypes => [.. _groupingExpressions.Select(group => group.Type ?? SqlType.String)];
 
-    private IReadOnlyList<SqlType> StateTypes => [.. KeyTypes, .. _aggregates.Select(aggregate => aggregate.Aggregate.State)];
+    private IReadOnlyList<SqlType> StateTypes =>
+        [.. KeyTypes, .. _aggregates.Select(aggregate => aggregate.Aggregate.State)];
 
     private Materialized<SqlKey, object?[]> Store => new()
     {
@@ -109,7 +119,9 @@ internal sealed class GroupPlanner
         var keys = FindKeyItems(rewritten);
         var valueItems = rewritten.Except(keys).ToList();
         var values = valueItems.ConvertAll(item => (item.Name, Value: compiler.Compile(item.Value)));
-        var having = _query.Having is null ? null : compiler.Condition(ReplaceWithGroupColumns(_query.Having, takesAliases: true));
+        var having = _query.Having is null
+            ? null
+            : compiler.Condition(ReplaceWithGroupColumns(_query.Having, takesAliases: true));
         var compiled = values.ConvertAll(value => value.Value);
         // Most queries select their aggregates as they are, and need no row to compute them from.
         var aggregateIndexes = valueItems.Select(FindSelectedAggregate).ToArray();
@@ -151,7 +163,8 @@ internal sealed class GroupPlanner
             KeyWindow? GetBoundsIfRead(Window window) => readsBounds ? ToKeyWindow(window, clause) : null;
         }
 
-        bool SatisfiesHaving(object?[] state, KeyWindow? window) => Planner.IsSatisfied(having, CreateGroupRow(state, window));
+        bool SatisfiesHaving(object?[] state, KeyWindow? window) =>
+            Planner.IsSatisfied(having, CreateGroupRow(state, window));
 
         object?[] ComputeResult(object?[] state, KeyWindow? window)
         {
@@ -175,7 +188,9 @@ internal sealed class GroupPlanner
     }
 
     private IEnumerable<Call> FindAggregateCalls(IEnumerable<Expression> expressions) =>
-        expressions.SelectMany(expression => expression.All).OfType<Call>().Where(call => _functions.HasAggregate(call.Name));
+        expressions.SelectMany(expression => expression.All)
+            .OfType<Call>()
+            .Where(call => _functions.HasAggregate(call.Name));
 
     private IEnumerable<Expression> AppendHaving(IEnumerable<Expression> expressions) =>
         _query.Having is null ? expressions : expressions.Append(_query.Having);
@@ -188,16 +203,20 @@ internal sealed class GroupPlanner
     private List<ResultItem> FindKeyItems(List<ResultItem> rewritten)
     {
         var itemsByGroup = Enumerable.Range(0, _groupingExpressions.Count)
-            .Select(index => rewritten.Where(item => item.Value is ColumnReference { Name: var name } && name == $"$G{index}").ToList())
+            .Select(
+                index => rewritten.Where(
+                    item => item.Value is ColumnReference { Name: var name } && name == $"$G{index}").ToList())
             .ToList();
         if (itemsByGroup.Exists(items => items.Count == 0))
         {
-            throw ResultKeys.CreateMissingKeyError([.. _query.GroupBy.Select(group => new[] { group })], _input, "grouping expression");
+            throw ResultKeys.CreateMissingKeyError(
+                [.. _query.GroupBy.Select(group => new[] { group })], _input, "grouping expression");
         }
 
         if (itemsByGroup.Find(items => items.Count > 1) is { } duplicates)
         {
-            throw ResultKeys.CreateDuplicateKeyError($"more than once: {string.Join(" and ", duplicates.Select(item => $"`{item.Name}`"))}");
+            throw ResultKeys.CreateDuplicateKeyError(
+                $"more than once: {string.Join(" and ", duplicates.Select(item => $"`{item.Name}`"))}");
         }
 
         return itemsByGroup.ConvertAll(items => items[0]);
@@ -212,7 +231,11 @@ internal sealed class GroupPlanner
         }
 
         return table
-            .GroupBy((_, row) => (HasGroupKey(row) ? Planner.EvaluateKey(_groupingExpressions, row)! : null!, row), Store.Keys, _rowSerde, RepartitionTopicPrefix)
+            .GroupBy(
+                (_, row) => (HasGroupKey(row) ? Planner.EvaluateKey(_groupingExpressions, row)! : null!, row),
+                Store.Keys,
+                _rowSerde,
+                RepartitionTopicPrefix)
             .Aggregate(
                 CreateInitialState,
                 (key, row, state) => UpdateState(key, row, state, isRemoved: false),
@@ -221,7 +244,8 @@ internal sealed class GroupPlanner
     }
 
     private KTable<SqlKey, object?[]> AggregateStream(StreamsBuilder builder, Compiled? where) =>
-        GroupStream(builder, where).Aggregate(CreateInitialState, (key, row, state) => UpdateState(key, row, state, isRemoved: false), Store);
+        GroupStream(builder, where)
+            .Aggregate(CreateInitialState, (key, row, state) => UpdateState(key, row, state, isRemoved: false), Store);
 
     private KGroupedStream<SqlKey, object?[]> GroupStream(StreamsBuilder builder, Compiled? where)
     {
@@ -234,19 +258,26 @@ internal sealed class GroupPlanner
         // Read all columns, because the repartition topic holds whole rows.
         return _input.Stream(builder)
             .Filter(IsGroupable)
-            .GroupBy((_, row) => Planner.EvaluateKey(_groupingExpressions, row)!, Store.Keys, _rowSerde, RepartitionTopicPrefix);
+            .GroupBy(
+                (_, row) => Planner.EvaluateKey(_groupingExpressions, row)!,
+                Store.Keys,
+                _rowSerde,
+                RepartitionTopicPrefix);
 
-        bool IsGroupable(SqlKey? key, object?[]? row) => row is not null && Planner.IsSatisfied(where, row) && HasGroupKey(row);
+        bool IsGroupable(SqlKey? key, object?[]? row) =>
+            row is not null && Planner.IsSatisfied(where, row) && HasGroupKey(row);
     }
 
-    private KTable<Windowed<SqlKey>, object?[]> AggregateInWindows(KGroupedStream<SqlKey, object?[]> groups, WindowClause window)
+    private KTable<Windowed<SqlKey>, object?[]> AggregateInWindows(
+        KGroupedStream<SqlKey, object?[]> groups, WindowClause window)
     {
         var isFinal = _query.Emits == "FINAL";
         var grace = window.Grace ?? GetDefaultGrace(window, isFinal);
         var emit = isFinal ? EmitStrategy.OnWindowClose : EmitStrategy.OnWindowUpdate;
         if (window.IsSession)
         {
-            return groups.WindowedBy(new SessionWindows(window.Size, grace), emit).Aggregate(CreateInitialState, AddRow, MergeStates, Store);
+            return groups.WindowedBy(new SessionWindows(window.Size, grace), emit)
+                .Aggregate(CreateInitialState, AddRow, MergeStates, Store);
         }
 
         var windows = window.Kind switch
@@ -269,14 +300,16 @@ internal sealed class GroupPlanner
 
         if (FindAggregateCalls(call.Arguments).Any())
         {
-            throw new SqlException($"The aggregate {call.Name} is inside another aggregate. Compute the inner one in a query of its own.");
+            throw new SqlException(
+                $"The aggregate {call.Name} is inside another aggregate. Compute the inner one in a query of its own.");
         }
 
         var arguments = call.Arguments.Select(compiler.Compile).ToArray();
         var aggregate = _functions.FindAggregate(call, arguments);
         if (_input.IsTable && aggregate.Remove is null)
         {
-            throw new SqlException($"{call.Name} cannot take back a row that a table updates or deletes. Use it on a stream.");
+            throw new SqlException(
+                $"{call.Name} cannot take back a row that a table updates or deletes. Use it on a stream.");
         }
 
         if (_input.Source.ValueFormat == "DELIMITED" && aggregate.State is ArrayType or MapType or StructType)
@@ -290,7 +323,8 @@ internal sealed class GroupPlanner
     }
 
     /// <summary>
-    /// Window bounds are known only after grouping, so they cannot be used in GROUP BY, HAVING or the arguments of aggregate functions.
+    /// Window bounds are known only after grouping, so they cannot be used in GROUP BY, HAVING or the arguments of
+    /// aggregate functions.
     /// </summary>
     private void CheckWindowBoundUsage()
     {
@@ -337,7 +371,8 @@ internal sealed class GroupPlanner
         return true;
     }
 
-    private object?[] CreateInitialState() => [.. new object?[_groupingExpressions.Count], .. _aggregates.Select(aggregate => aggregate.Aggregate.Initial)];
+    private object?[] CreateInitialState() =>
+        [.. new object?[_groupingExpressions.Count], .. _aggregates.Select(aggregate => aggregate.Aggregate.Initial)];
 
     private object?[] UpdateState(SqlKey key, object?[] row, object?[] state, bool isRemoved)
     {
@@ -357,7 +392,9 @@ internal sealed class GroupPlanner
     private object?[] MergeStates(SqlKey key, object?[] left, object?[] right) =>
         [
             .. key.Values,
-            .. _aggregates.Select((aggregate, index) => aggregate.Aggregate.Merge(left[_groupingExpressions.Count + index], right[_groupingExpressions.Count + index]))
+            .. _aggregates.Select(
+                (aggregate, index) => aggregate.Aggregate.Merge(
+                    left[_groupingExpressions.Count + index], right[_groupingExpressions.Count + index]))
         ];
 
     /// <summary>The results of the aggregates with these indexes.</summary>
@@ -379,7 +416,8 @@ internal sealed class GroupPlanner
         state.AsSpan(0, _groupingExpressions.Count).CopyTo(row);
         for (var i = 0; i < _aggregates.Count; i++)
         {
-            row[_groupingExpressions.Count + i] = _aggregates[i].Aggregate.Finish(state[_groupingExpressions.Count + i]);
+            row[_groupingExpressions.Count + i] = _aggregates[i].Aggregate.Finish(
+                state[_groupingExpressions.Count + i]);
         }
 
         row[^2] = window?.Start;
@@ -388,45 +426,48 @@ internal sealed class GroupPlanner
     }
 
     /// <summary>Replaces grouping expressions and aggregate calls with references to the group's state.</summary>
-    /// <param name="takesAliases">Whether a name that is not part of a grouping expression or an aggregate may be an alias of a result.</param>
+    /// <param name="takesAliases">
+    /// Whether a name that is not part of a grouping expression or an aggregate may be an alias of a result.
+    /// </param>
     /// <exception cref="SqlException">The expression uses a column that is neither grouped nor aggregated.</exception>
-    private Expression ReplaceWithGroupColumns(Expression expression, bool takesAliases = false) => expression.ReplaceColumns(part =>
-    {
-        var text = ExpressionText.Of(_input.QualifyColumns(part));
-        var group = _groupTexts.IndexOf(text);
-        if (group >= 0)
+    private Expression ReplaceWithGroupColumns(Expression expression, bool takesAliases = false) =>
+        expression.ReplaceColumns(part =>
         {
-            return new ColumnReference(null, $"$G{group}");
-        }
+            var text = ExpressionText.Of(_input.QualifyColumns(part));
+            var group = _groupTexts.IndexOf(text);
+            if (group >= 0)
+            {
+                return new ColumnReference(null, $"$G{group}");
+            }
 
-        var aggregate = _aggregates.FindIndex(entry => entry.Text == text);
-        if (aggregate >= 0)
-        {
-            return new ColumnReference(null, $"$A{aggregate}");
-        }
+            var aggregate = _aggregates.FindIndex(entry => entry.Text == text);
+            if (aggregate >= 0)
+            {
+                return new ColumnReference(null, $"$A{aggregate}");
+            }
 
-        if (part is not ColumnReference reference)
-        {
-            return null;
-        }
+            if (part is not ColumnReference reference)
+            {
+                return null;
+            }
 
-        if (IsWindowBound(reference))
-        {
-            return new ColumnReference(null, reference.Name);
-        }
+            if (IsWindowBound(reference))
+            {
+                return new ColumnReference(null, reference.Name);
+            }
 
-        if (takesAliases && SelectAliases.Find(_query, reference) is { } aliased)
-        {
-            return ReplaceWithGroupColumns(aliased);
-        }
+            if (takesAliases && SelectAliases.Find(_query, reference) is { } aliased)
+            {
+                return ReplaceWithGroupColumns(aliased);
+            }
 
-        if (_input.Scope.TryFind(reference) is null)
-        {
-            throw _input.Scope.CreateUnresolvedError(reference);
-        }
+            if (_input.Scope.TryFind(reference) is null)
+            {
+                throw _input.Scope.CreateUnresolvedError(reference);
+            }
 
-        throw new SqlException(
-            $"{reference} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate "
-                + "such as LATEST_BY_OFFSET.");
-    });
+            throw new SqlException(
+                $"{reference} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate "
+                    + "such as LATEST_BY_OFFSET.");
+        });
 }

@@ -20,7 +20,9 @@ internal interface IStreamHost
     /// <param name="settings">By Kafka's names.</param>
     void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings);
 
-    /// <summary>Deletes a topic and its schemas, so that a later topic with the same name starts without them.</summary>
+    /// <summary>
+    /// Deletes a topic and its schemas, so that a later topic with the same name starts without them.
+    /// </summary>
     void DeleteTopic(string topic);
 
     /// <summary>Runs a query, until it is stopped.</summary>

@@ -4,20 +4,22 @@ using Milena.Sql.Formats;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// How both sides of a join are co-partitioned. The existing partitioning of one side is used if possible, so that at most the other side
-/// needs a repartition topic.
+/// How both sides of a join are co-partitioned. The existing partitioning of one side is used if possible, so that at
+/// most the other side needs a repartition topic.
 /// </summary>
 /// <param name="Source">The source whose key format is used; null for the internal key format of queries.</param>
 /// <param name="Keys">Serializes the keys.</param>
 internal sealed record JoinPartitioning(Source? Source, ISerde<SqlKey> Keys)
 {
     /// <param name="movesStreams">
-    /// Whether a stream-table join repartitions the stream instead of the table. If the table is repartitioned, the first stream records overtake it.
-    /// Queries of earlier versions keep their original behavior.
+    /// Whether a stream-table join repartitions the stream instead of the table. If the table is repartitioned, the
+    /// first stream records overtake it. Queries of earlier versions keep their original behavior.
     /// </param>
     public static JoinPartitioning Of(JoinSide left, JoinSide right, bool movesStreams)
     {
-        if (movesStreams && !left.Input.IsTable && right is { Input: { IsTable: true, Partitioning: { } table }, IsKey: true })
+        if (movesStreams
+            && !left.Input.IsTable
+            && right is { Input: { IsTable: true, Partitioning: { } table }, IsKey: true })
         {
             return new JoinPartitioning(table, new KeyFormat(table.CreateKeyFormat(), table.Window));
         }

@@ -3,7 +3,9 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Execution;
 
 /// <summary>Checks that a join is supported.</summary>
-/// <param name="isForeign">Whether it is a foreign-key join: rows of the left table refer to rows of the right table.</param>
+/// <param name="isForeign">
+/// Whether it is a foreign-key join: rows of the left table refer to rows of the right table.
+/// </param>
 internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause, bool isForeign)
 {
     private string JoinText => $"{left.Input.Sources[^1].Name} {clause.Kind} {right.Input.Source.Name}";
@@ -32,7 +34,8 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
 
         if (isForeign && clause.Kind is "OUTER" or "RIGHT")
         {
-            throw new SqlException($"A join by foreign key cannot be a {KindText} JOIN ({JoinText}). Use JOIN or LEFT JOIN.");
+            throw new SqlException(
+                $"A join by foreign key cannot be a {KindText} JOIN ({JoinText}). Use JOIN or LEFT JOIN.");
         }
 
         if (isForeign && left.Input is JoinedInput)
@@ -60,7 +63,8 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
 
         if (!isLeftTable && !isRightTable && clause.Before is null)
         {
-            throw new SqlException("A join of two streams needs to know how far apart in time its rows may be. Add WITHIN, as in WITHIN 1 HOUR.");
+            throw new SqlException(
+                "A join of two streams needs to know how far apart in time its rows may be. Add WITHIN, as in WITHIN 1 HOUR.");
         }
 
         if (isRightTable && clause.Before is not null)
@@ -79,7 +83,9 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         }
     }
 
-    /// <summary>Windowed keys can be joined only with windowed keys, and windowed records cannot be repartitioned.</summary>
+    /// <summary>
+    /// Windowed keys can be joined only with windowed keys, and windowed records cannot be repartitioned.
+    /// </summary>
     private void CheckWindows(JoinPartitioning partitioning)
     {
         var leftWindow = left.Input.Window;
@@ -114,5 +120,6 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         }
     }
 
-    private static string GetSourceAlias(JoinSide side) => side.Expression.All.OfType<ColumnReference>().Select(side.Input.Scope.TryFind).First()!.Source!;
+    private static string GetSourceAlias(JoinSide side) =>
+        side.Expression.All.OfType<ColumnReference>().Select(side.Input.Scope.TryFind).First()!.Source!;
 }

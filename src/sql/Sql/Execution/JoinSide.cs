@@ -23,12 +23,14 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
     public IReadOnlyList<Expression> SameAsKey => IsKey ? input.SameAsKey : [input.QualifyColumns(expression)];
 
     /// <summary>
-    /// The records, keyed by the join expression and co-partitioned with the other side. Records with a null key are dropped,
-    /// because they cannot match. That is reported, unless the result is what SQL means by an inner join with a null column.
+    /// The records, keyed by the join expression and co-partitioned with the other side. Records with a null key are
+    /// dropped, because they cannot match. That is reported, unless the result is what SQL means by an inner join with
+    /// a null column.
     /// </summary>
     /// <param name="topic">The name of the repartition topic, if one is needed.</param>
     /// <param name="isOuter">Whether the join gives results for rows of this side that have no partner.</param>
-    public KStream<SqlKey, object?[]> BuildStream(StreamsBuilder builder, JoinPartitioning partitioning, string topic, bool isOuter)
+    public KStream<SqlKey, object?[]> BuildStream(
+        StreamsBuilder builder, JoinPartitioning partitioning, string topic, bool isOuter)
     {
         var rows = input.Stream(builder);
         if (IsKey)

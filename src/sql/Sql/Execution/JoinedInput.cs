@@ -25,11 +25,13 @@ internal sealed class JoinedInput : Input
     private readonly ScopeColumn? _syntheticKey;
 
     /// <param name="prefix">
-    /// The name prefix of topics and stores. Empty for the last join, whose result the query sees. Only that join can have a synthetic key column.
+    /// The name prefix of topics and stores. Empty for the last join, whose result the query sees. Only that join can
+    /// have a synthetic key column.
     /// </param>
     /// <param name="movesStreams">As in <see cref="JoinPartitioning.Of"/>.</param>
     /// <exception cref="SqlException">The join is not supported.</exception>
-    public JoinedInput(Input left, SourceInput right, JoinClause clause, string prefix, FunctionCatalog functions, bool movesStreams)
+    public JoinedInput(
+        Input left, SourceInput right, JoinClause clause, string prefix, FunctionCatalog functions, bool movesStreams)
     {
         _left = left;
         _right = right;
@@ -37,7 +39,8 @@ internal sealed class JoinedInput : Input
         _name = $"{prefix}Join";
         if (left.Sources.Any(source => source.Name == right.Source.Name))
         {
-            throw new SqlException($"'{right.Source.Name}' is on both sides of the join. Copy it with CREATE … AS SELECT, and join the copy.");
+            throw new SqlException(
+                $"'{right.Source.Name}' is on both sides of the join. Copy it with CREATE … AS SELECT, and join the copy.");
         }
 
         var on = RequireEquality(clause.On);
@@ -61,7 +64,11 @@ internal sealed class JoinedInput : Input
         }
 
         Selectable = [.. left.Selectable.Where(column => column.Source is not null), .. right.Selectable];
-        SelectableWithoutKey = [.. left.SelectableWithoutKey.Where(column => column.Source is not null), .. right.SelectableWithoutKey];
+        SelectableWithoutKey =
+        [
+            .. left.SelectableWithoutKey.Where(column => column.Source is not null),
+            .. right.SelectableWithoutKey,
+        ];
         IReadOnlyList<ScopeColumn> columns = [.. left.Scope.Columns, .. right.Scope.Columns];
         var isLastJoin = prefix.Length == 0;
         if (isLastJoin && !IsForeign && _keyColumns.Count == 0)
@@ -125,11 +132,14 @@ internal sealed class JoinedInput : Input
         if (_right.IsTable)
         {
             var table = _rightSide.BuildTable(builder, _partitioning);
-            var joined = _clause.Kind == "LEFT" ? left.LeftJoin(table, ConcatenateRows) : left.Join(table, ConcatenateRows);
+            var joined = _clause.Kind == "LEFT"
+                ? left.LeftJoin(table, ConcatenateRows)
+                : left.Join(table, ConcatenateRows);
             return AppendSyntheticKey(joined);
         }
 
-        var right = _rightSide.BuildStream(builder, _partitioning, $"{_name}-right", _clause.Kind is "RIGHT" or "OUTER");
+        var right = _rightSide.BuildStream(
+            builder, _partitioning, $"{_name}-right", _clause.Kind is "RIGHT" or "OUTER");
         var windows = CreateJoinWindows();
         var stores = new StreamJoined<SqlKey, object?[], object?[]>
         {
@@ -142,7 +152,11 @@ internal sealed class JoinedInput : Input
         {
             "LEFT" => left.LeftJoin(right, ConcatenateRows, windows, stores),
             "RIGHT" =>
-                right.LeftJoin(left, (row, other) => ConcatenateRows(other, row), windows, stores with { Values = _right.Rows, OtherValues = _left.Rows }),
+                right.LeftJoin(
+                    left,
+                    (row, other) => ConcatenateRows(other, row),
+                    windows,
+                    stores with { Values = _right.Rows, OtherValues = _left.Rows }),
             "OUTER" => left.OuterJoin(right, ConcatenateRows, windows, stores),
             _ => left.Join(right, ConcatenateRows, windows, stores),
         });

@@ -5,8 +5,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// The window of a key. Topics store both ends of a session window, but only the start of other windows, which are therefore equal if
-/// their starts are equal.
+/// The window of a key. Topics store both ends of a session window, but only the start of other windows, which are
+/// therefore equal if their starts are equal.
 /// </summary>
 /// <remarks>
 /// The bytes of a windowed key, with big-endian times:
@@ -18,7 +18,8 @@ namespace Milena.Sql.Execution;
 /// <param name="Start">In milliseconds since 1970.</param>
 internal sealed record KeyWindow(long Start, long End, bool IsSession)
 {
-    public bool Equals(KeyWindow? other) => other is not null && Start == other.Start && (!IsSession || End == other.End);
+    public bool Equals(KeyWindow? other) =>
+        other is not null && Start == other.Start && (!IsSession || End == other.End);
 
     public override int GetHashCode() => Start.GetHashCode();
 

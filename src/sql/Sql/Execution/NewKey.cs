@@ -16,7 +16,8 @@ internal sealed class NewKey
         _input = input;
         if (expressions.Count > 1 && expressions.Any(expression => expression is Literal { Value: null }))
         {
-            throw new SqlException("PARTITION BY NULL removes the key, so NULL cannot be one of several expressions. Use it alone, or leave it out.");
+            throw new SqlException(
+                "PARTITION BY NULL removes the key, so NULL cannot be one of several expressions. Use it alone, or leave it out.");
         }
 
         var compiler = new ExpressionCompiler(input.Scope, functions);
@@ -45,7 +46,8 @@ internal sealed class NewKey
             return
             [
                 .. keys,
-                .. _input.SelectableWithoutKey.Except(keys).Where(column => _input is JoinedInput || !QueryRules.IsPseudocolumn(column.Name))
+                .. _input.SelectableWithoutKey.Except(keys)
+                    .Where(column => _input is JoinedInput || !QueryRules.IsPseudocolumn(column.Name))
             ];
         }
     }
@@ -57,7 +59,8 @@ internal sealed class NewKey
     public List<ResultItem> Resolve(List<ResultItem> items) => items.ConvertAll(ResolveItem);
 
     /// <summary>
-    /// Compiles the function that computes the new key. A record without a value has only its old key, so key parts that need other columns are null.
+    /// Compiles the function that computes the new key. A record without a value has only its old key, so key parts
+    /// that need other columns are null.
     /// </summary>
     public Func<SqlKey?, object?[]?, SqlKey?> Compile(FunctionCatalog functions)
     {

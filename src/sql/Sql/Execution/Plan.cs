@@ -37,19 +37,20 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     public bool MovesStreams { get; init; }
 
     /// <summary>
-    /// The source stream as it was when the first query with this id started. Rows in the GROUP BY's repartition topic have its columns. Null if they
-    /// have the columns of <see cref="Sources"/>.
+    /// The source stream as it was when the first query with this id started. Rows in the GROUP BY's repartition topic
+    /// have its columns. Null if they have the columns of <see cref="Sources"/>.
     /// </summary>
     public Source? FirstSource { get; init; }
 
     /// <summary>
-    /// Why this node cannot run the query although its statement was accepted, such as a function that is missing here. The topology is then empty.
+    /// Why this node cannot run the query although its statement was accepted, such as a function that is missing here.
+    /// The topology is then empty.
     /// </summary>
     public string? Problem { get; init; }
 
     /// <summary>
-    /// The name under which the query keeps its offsets and internal topics. It is unique, except that a query inherits it from the
-    /// query that it replaces.
+    /// The name under which the query keeps its offsets and internal topics. It is unique, except that a query inherits
+    /// it from the query that it replaces.
     /// </summary>
     public string Group { get; init; } = Id;
 }

@@ -9,9 +9,16 @@ namespace Milena.Sql.Execution;
 /// <summary>The output of a planned query, before it has a name and a topic.</summary>
 /// <param name="Keys">The columns of the results' keys.</param>
 /// <param name="Window">The windows of the results' keys; null where they have none.</param>
-/// <param name="Results">The rows, with the columns of <paramref name="Values"/>. A record without a value is a table's tombstone.</param>
+/// <param name="Results">
+/// The rows, with the columns of <paramref name="Values"/>. A record without a value is a table's tombstone.
+/// </param>
 internal sealed record PlannedQuery(
-    StreamsBuilder Builder, bool IsTable, IReadOnlyList<Column> Keys, IReadOnlyList<Column> Values, WindowClause? Window, Input From,
+    StreamsBuilder Builder,
+    bool IsTable,
+    IReadOnlyList<Column> Keys,
+    IReadOnlyList<Column> Values,
+    WindowClause? Window,
+    Input From,
     KStream<SqlKey, object?[]> Results)
 {
     public static readonly ISerde<SqlKey?> NoKey = new NoKeys();
@@ -55,10 +62,17 @@ internal sealed record PlannedQuery(
             return;
         }
 
-        stream.To(sink.Topic, keySerde, format, (topic, key, _, partitions) => PartitionWithoutWindow(key, keys, topic, partitions));
+        stream.To(
+            sink.Topic,
+            keySerde,
+            format,
+            (topic, key, _, partitions) => PartitionWithoutWindow(key, keys, topic, partitions));
     }
 
-    /// <summary>Partitions by the key without its window, so that all windows of a key are in one partition, as in Kafka Streams.</summary>
+    /// <summary>
+    /// Partitions by the key without its window, so that all windows of a key are in one partition, as in Kafka
+    /// Streams.
+    /// </summary>
     private static int? PartitionWithoutWindow(SqlKey? key, RowFormat keys, string topic, int partitions)
     {
         if (key is null)

@@ -10,13 +10,21 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>What is saved of a query for the view planner, so that every node and every later version builds the same topology.</summary>
+/// <summary>
+/// What is saved of a query for the view planner, so that every node and every later version builds the same topology.
+/// </summary>
 /// <param name="Partitions">The partition count of each topic that the query read when it was created.</param>
 /// <param name="Sources">The names of the streams and tables that it reads.</param>
 internal sealed record SavedView(
-    ViewQuery Query, TimeSpan? Grace, bool MovesKeys, IReadOnlyDictionary<string, int> Partitions, IReadOnlyList<string> Sources)
+    ViewQuery Query,
+    TimeSpan? Grace,
+    bool MovesKeys,
+    IReadOnlyDictionary<string, int> Partitions,
+    IReadOnlyList<string> Sources)
 {
-    /// <summary>Rises when the planner gives a query other stores, internal topics or formats. Earlier plans must keep theirs.</summary>
+    /// <summary>
+    /// Rises when the planner gives a query other stores, internal topics or formats. Earlier plans must keep theirs.
+    /// </summary>
     public const int CurrentVersion = 1;
 
     public int Version { get; init; } = CurrentVersion;
@@ -24,10 +32,13 @@ internal sealed record SavedView(
     /// <summary>The id of the sink's topic; null if it is not known.</summary>
     public Guid? TopicId { get; init; }
 
-    public ViewOptions ToOptions() => new(topic => Partitions.GetValueOrDefault(topic, 1), Grace) { MovesKeys = MovesKeys };
+    public ViewOptions ToOptions() =>
+        new(topic => Partitions.GetValueOrDefault(topic, 1), Grace) { MovesKeys = MovesKeys };
 }
 
-/// <summary>A <see cref="ViewPlan"/> with its columns as the catalog has them, before it has a name and a topic.</summary>
+/// <summary>
+/// A <see cref="ViewPlan"/> with its columns as the catalog has them, before it has a name and a topic.
+/// </summary>
 internal sealed class PlannedView
 {
     private PlannedView(QueryExpression query, ViewPlan plan, IPostgresViews? dialect)
@@ -48,11 +59,13 @@ internal sealed class PlannedView
     public IReadOnlyList<Source> Sources => [.. Plan.Sources.DistinctBy(source => source.Name)];
 
     /// <summary>The lines of EXPLAIN.</summary>
-    public IReadOnlyList<string> Steps => [.. Plan.Explain(), .. Plan.Warnings.Select(warning => $"Warning: {warning}")];
+    public IReadOnlyList<string> Steps =>
+        [.. Plan.Explain(), .. Plan.Warnings.Select(warning => $"Warning: {warning}")];
 
     /// <param name="check">Called for each source before its columns are used, and throws to deny access.</param>
     /// <exception cref="SqlException">The query is invalid, or cannot be kept current.</exception>
-    public static PlannedView Of(ViewQuery query, Catalog catalog, FunctionCatalog functions, ViewOptions options, Action<Source>? check = null)
+    public static PlannedView Of(
+        ViewQuery query, Catalog catalog, FunctionCatalog functions, ViewOptions options, Action<Source>? check = null)
     {
         IPostgresViews? postgres = null;
         if (query.IsPostgres)
@@ -65,7 +78,8 @@ internal sealed class PlannedView
         var dialect = postgres?.CreateDialect(query, catalog) ?? KsqlDialect.Instance;
         // A plan may keep its callback, and must not keep earlier queries alive through it.
         var sources = new Catalog { Sources = catalog.Sources, MaySuggest = _ => false };
-        return new PlannedView(expression, ViewPlan.Of(expression, functions.With(dialect), FindAndCheckSource, options), postgres);
+        return new PlannedView(
+            expression, ViewPlan.Of(expression, functions.With(dialect), FindAndCheckSource, options), postgres);
 
         Source FindAndCheckSource(SourceReference reference)
         {
@@ -80,16 +94,22 @@ internal sealed class PlannedView
     /// <exception cref="SqlException">There are too many names, or two columns have the same.</exception>
     public Source ToSource(string name, string topic, IReadOnlyList<string> names)
     {
-        var resultColumns = Plan.Keys.Concat(Plan.Values).Select((column, index) => column with { Name = names.ElementAtOrDefault(index) ?? column.Name }).ToList();
+        var resultColumns = Plan.Keys.Concat(Plan.Values)
+            .Select((column, index) => column with { Name = names.ElementAtOrDefault(index) ?? column.Name })
+            .ToList();
         if (names.Count > resultColumns.Count)
         {
-            throw SqlError.Of(SqlError.SyntaxError, $"The view has {names.Count} column names, and its query only {resultColumns.Count} columns.");
+            throw SqlError.Of(
+                SqlError.SyntaxError,
+                $"The view has {names.Count} column names, and its query only {resultColumns.Count} columns.");
         }
 
         var columns = resultColumns.ConvertAll(column => Dialect?.RecordColumnOf(column) ?? column);
-        if (columns.CountBy(column => column.Name).FirstOrDefault(occurrences => occurrences.Value > 1).Key is { } duplicate)
+        if (columns.CountBy(column => column.Name).FirstOrDefault(occurrences => occurrences.Value > 1).Key
+            is { } duplicate)
         {
-            throw SqlError.Of(SqlError.DuplicateColumn, $"Two columns of the result have the name {duplicate}. Rename one with AS.");
+            throw SqlError.Of(
+                SqlError.DuplicateColumn, $"Two columns of the result have the name {duplicate}. Rename one with AS.");
         }
 
         List<Column> exact = [.. resultColumns.Zip(columns, (column, stored) => column with { Name = stored.Name })];
@@ -117,9 +137,12 @@ internal sealed class PlannedView
     public Topology Write(Source sink)
     {
         var exact = sink.WithExactTypes();
-        if (sink.IsTable != Plan.IsTable || !HaveSameTypes(exact.Keys, Plan.Keys) || !HaveSameTypes(exact.Values, Plan.Values))
+        if (sink.IsTable != Plan.IsTable
+            || !HaveSameTypes(exact.Keys, Plan.Keys)
+            || !HaveSameTypes(exact.Values, Plan.Values))
         {
-            throw new SqlException($"The query no longer gives the columns that {sink.Name} was created with. Drop it and create it again.");
+            throw new SqlException(
+                $"The query no longer gives the columns that {sink.Name} was created with. Drop it and create it again.");
         }
 
         var builder = new StreamsBuilder();
@@ -153,7 +176,8 @@ internal sealed class PlannedView
     /// <summary>The record keys of a table without key columns: one opaque string.</summary>
     private sealed class RowIds : ISerde<SqlKey>
     {
-        public void Write(SqlKey value, IBufferWriter<byte> destination) => Encoding.UTF8.GetBytes((string)value.Values[0]!, destination);
+        public void Write(SqlKey value, IBufferWriter<byte> destination) =>
+            Encoding.UTF8.GetBytes((string)value.Values[0]!, destination);
 
         public SqlKey Read(ReadOnlySpan<byte> bytes) => new([Encoding.UTF8.GetString(bytes)]);
     }

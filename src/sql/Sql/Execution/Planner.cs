@@ -12,10 +12,15 @@ namespace Milena.Sql.Execution;
 /// </param>
 /// <param name="movesStreams">As in <see cref="JoinPartitioning.Of"/>.</param>
 internal sealed class Planner(
-    Func<string, Source> sourceOf, FunctionCatalog functions, Func<string, int?>? partitionsOf = null, bool movesStreams = true)
+    Func<string, Source> sourceOf,
+    FunctionCatalog functions,
+    Func<string, int?>? partitionsOf = null,
+    bool movesStreams = true)
 {
     /// <param name="into">The target of INSERT INTO; null if the results are a new stream or table.</param>
-    /// <param name="isForReader">Whether it is a push query. Its client gets exactly the selected columns, which need not include the key.</param>
+    /// <param name="isForReader">
+    /// Whether it is a push query. Its client gets exactly the selected columns, which need not include the key.
+    /// </param>
     /// <param name="firstSource">As <see cref="Execution.Plan.FirstSource"/>.</param>
     /// <exception cref="SqlException">The query is invalid, or is of a kind that is not supported yet.</exception>
     public PlannedQuery Plan(Query query, Source? into = null, bool isForReader = false, Source? firstSource = null)
@@ -63,13 +68,16 @@ internal sealed class Planner(
 
         if (planned.Values.Count <= 0)
         {
-            throw new SqlException("The query selects only its key. Select a column for the value too, or copy the key with AS_VALUE.");
+            throw new SqlException(
+                "The query selects only its key. Select a column for the value too, or copy the key with AS_VALUE.");
         }
 
         return planned with { Names = names, KeyOfValue = keys };
     }
 
-    /// <summary>Evaluates an expression for a row. If that fails, only this value is null; the other columns are not affected.</summary>
+    /// <summary>
+    /// Evaluates an expression for a row. If that fails, only this value is null; the other columns are not affected.
+    /// </summary>
     internal static object? EvaluateOrNull(Compiled value, object?[] row) => value.EvaluateOrNull(row, value.Source);
 
     internal static object?[] EvaluateAll(List<Compiled> values, object?[] row)
@@ -83,7 +91,9 @@ internal sealed class Planner(
         return results;
     }
 
-    /// <summary>Evaluates a condition. A row that does not satisfy it because a part of it has failed is reported as dropped.</summary>
+    /// <summary>
+    /// Evaluates a condition. A row that does not satisfy it because a part of it has failed is reported as dropped.
+    /// </summary>
     /// <param name="report">Null for the listener of <see cref="RowProblems"/>.</param>
     internal static bool IsSatisfied(Compiled? condition, object?[]? row, Action<RowProblem?>? report = null)
     {
@@ -102,7 +112,9 @@ internal sealed class Planner(
         return false;
     }
 
-    /// <returns>Null if the only key column is null. A key with several columns exists even if all of them are null.</returns>
+    /// <returns>
+    /// Null if the only key column is null. A key with several columns exists even if all of them are null.
+    /// </returns>
     internal static SqlKey? EvaluateKey(IReadOnlyList<Compiled> keys, object?[] row)
     {
         var values = new object?[keys.Count];
@@ -151,7 +163,9 @@ internal sealed class Planner(
         return input.Keys;
     }
 
-    /// <summary>For a push query: puts the key columns first, and turns all selected columns into value columns.</summary>
+    /// <summary>
+    /// For a push query: puts the key columns first, and turns all selected columns into value columns.
+    /// </summary>
     /// <returns>The columns, and for each selected column the index of the key column that it repeats.</returns>
     private static (List<ResultItem> Items, List<int?> Keys) PrependKeyColumns(
         List<ResultItem> items, Input input, IReadOnlyList<IReadOnlyList<Expression>> key)
@@ -179,7 +193,8 @@ internal sealed class Planner(
         string Normalize(Expression expression) => ExpressionText.Of(input.QualifyColumns(expression));
     }
 
-    private static List<(Column Column, Compiled Value)> CompileColumns(List<ResultItem> items, ExpressionCompiler compiler)
+    private static List<(Column Column, Compiled Value)> CompileColumns(
+        List<ResultItem> items, ExpressionCompiler compiler)
     {
         var columns = new List<(Column Column, Compiled Value)>();
         foreach (var item in items)
@@ -194,8 +209,8 @@ internal sealed class Planner(
     }
 
     /// <summary>
-    /// Casts numeric literals to the decimal type of the target column at the same position. NULL and incomplete constructors take the type of
-    /// the value column with their name.
+    /// Casts numeric literals to the decimal type of the target column at the same position. NULL and incomplete
+    /// constructors take the type of the value column with their name.
     /// </summary>
     private static List<ResultItem> ApplyTargetTypes(List<ResultItem> items, Source? into)
     {
@@ -219,12 +234,14 @@ internal sealed class Planner(
         }
     }
 
-    private PlannedQuery PlanStream(Input input, NewKey? newKey, List<ResultItem> items, Compiled? where, HashSet<string> readColumns)
+    private PlannedQuery PlanStream(
+        Input input, NewKey? newKey, List<ResultItem> items, Compiled? where, HashSet<string> readColumns)
     {
         var tableCalls = new TableCalls(items, input.Scope, functions);
         var compiler = new ExpressionCompiler(tableCalls.Scope, functions);
         var keyRole = newKey is null ? input.KeyRole : "partitioning expression";
-        var (keys, values) = ResultKeys.SplitKeysAndValues(tableCalls.Items, newKey?.Wanted ?? input.Keys, input, keyRole);
+        var (keys, values) = ResultKeys.SplitKeysAndValues(
+            tableCalls.Items, newKey?.Wanted ?? input.Keys, input, keyRole);
         var keyColumns = CompileColumns(keys, compiler);
         var valueColumns = CompileColumns(values, compiler);
         var builder = new StreamsBuilder();
@@ -281,8 +298,10 @@ internal sealed class Planner(
     private Input CreateInput(Query query)
     {
         var requiresTimes = "true".Equals(
-            functions.Settings.GetValueOrDefault("ksql.timestamp.throw.on.invalid"), StringComparison.OrdinalIgnoreCase);
-        // Pseudocolumns such as ROWTIME are also needed with PARTITION BY, because a star on a repartitioned join includes them.
+            functions.Settings.GetValueOrDefault("ksql.timestamp.throw.on.invalid"),
+            StringComparison.OrdinalIgnoreCase);
+        // Pseudocolumns such as ROWTIME are also needed with PARTITION BY, because a star on a repartitioned join
+        // includes them.
         var needsPseudocolumns = query.PartitionBy.Count > 0
             || QueryRules.GetExpressions(query)
                 .SelectMany(expression => expression.All)

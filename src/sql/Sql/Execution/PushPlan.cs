@@ -9,7 +9,10 @@ namespace Milena.Sql.Execution;
 /// <summary>A push query as one of the two planners has planned it.</summary>
 internal sealed class PushPlan
 {
-    /// <summary>The last column of a table without key columns: how many copies of the row are added, or removed if it is negative.</summary>
+    /// <summary>
+    /// The last column of a table without key columns: how many copies of the row are added, or removed if it is
+    /// negative.
+    /// </summary>
     public const string RowDiff = "ROWDIFF";
 
     private readonly PlannedQuery? _query;
@@ -57,17 +60,22 @@ internal sealed class PushPlan
     /// <exception cref="SqlException">The query is invalid.</exception>
     public static PushPlan Of(Select select, Catalog catalog, FunctionCatalog functions, Action<Source>? check = null)
     {
-        if (select.View is null && ViewRouting.FindPlannerLimitation(select.Query, catalog, functions, isPush: true) is null)
+        if (select.View is null
+            && ViewRouting.FindPlannerLimitation(select.Query, catalog, functions, isPush: true) is null)
         {
             return new PushPlan(new Planner(catalog.Find, functions).Plan(select.Query, isForReader: true));
         }
 
         // One task reads all partitions.
-        var saved = new SavedView(ViewRouter.Convert(select).View!, Grace: null, MovesKeys: false, new Dictionary<string, int>(), []);
-        return new PushPlan(PlannedView.Of(saved.Query, catalog, functions, saved.ToOptions(), check), saved, select.HasExactTypes);
+        var saved = new SavedView(
+            ViewRouter.Convert(select).View!, Grace: null, MovesKeys: false, new Dictionary<string, int>(), []);
+        return new PushPlan(
+            PlannedView.Of(saved.Query, catalog, functions, saved.ToOptions(), check), saved, select.HasExactTypes);
     }
 
-    /// <summary>The view that the query selects whole and unchanged; null for any other query, and for a view that is a stream.</summary>
+    /// <summary>
+    /// The view that the query selects whole and unchanged; null for any other query, and for a view that is a stream.
+    /// </summary>
     public Source? FindWholeView(Select select)
     {
         var selectsEverything = FindSingleSelect(select) is
@@ -97,7 +105,9 @@ internal sealed class PushPlan
     }
 
     /// <summary>Builds the topology. Call it once.</summary>
-    /// <param name="emit">Gets each row, and whether it is deleted. Only the key columns of a deleted row have values.</param>
+    /// <param name="emit">
+    /// Gets each row, and whether it is deleted. Only the key columns of a deleted row have values.
+    /// </param>
     public Plan Build(string id, Select select, SqlSettings settings, Action<object?[], bool> emit)
     {
         Source sink;

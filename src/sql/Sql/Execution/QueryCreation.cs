@@ -3,7 +3,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Prepares the statements that start a persistent query: infers the columns and the sink, and creates the sink's topic.</summary>
+/// <summary>
+/// Prepares the statements that start a persistent query: infers the columns and the sink, and creates the sink's
+/// topic.
+/// </summary>
 /// <param name="movesStreams">As in <see cref="JoinPartitioning.Of"/>.</param>
 internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStreamHost host, bool movesStreams = true)
 {
@@ -22,7 +25,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     /// <exception cref="SqlException">The statement is invalid.</exception>
     public AddQuery Prepare(CreateAs create)
     {
-        if (movesStreams && ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false) is { } limit)
+        if (movesStreams
+            && ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false) is { } limit)
         {
             return new ViewCreation(catalog, settings, host).Prepare(ViewRouter.ToViewStatement(create), limit);
         }
@@ -37,7 +41,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         var properties = new SourceProperties(create.Properties);
         if (create.Query.PartitionBy is [Literal { Value: null }] && properties.KeyFormat is not (null or "NONE"))
         {
-            throw new SqlException("The result has no key for a key format to apply to. Remove KEY_FORMAT, or add a key with PARTITION BY.");
+            throw new SqlException(
+                "The result has no key for a key format to apply to. Remove KEY_FORMAT, or add a key with PARTITION BY.");
         }
 
         var sink = InferSink(create, query, properties);
@@ -50,7 +55,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         PrepareSinkTopic(query, sink, properties);
         if (movesStreams)
         {
-            // Skipped for replayed statements: ksqlDB has already registered the schemas, and writing the first record registers them again.
+            // Skipped for replayed statements: ksqlDB has already registered the schemas, and writing the first record
+            // registers them again.
             sink.RegisterSchemas(onlyFirst: false);
         }
 
@@ -72,7 +78,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
             throw new SqlException($"{sink.Name} has HEADER columns, which INSERT INTO cannot fill.");
         }
 
-        var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams).Plan(insert.Query, sink);
+        var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams)
+            .Plan(insert.Query, sink);
         CheckSharedTopics(query);
         if (query.From.Sources.FirstOrDefault(ViewRouting.HasNoUsableKey) is { } table)
         {
@@ -153,7 +160,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     }
 
     /// <summary>
-    /// Checks a query id. Other users put it into TERMINATE statements, so it must not be able to inject SQL. Not checked for replayed statements.
+    /// Checks a query id. Other users put it into TERMINATE statements, so it must not be able to inject SQL. Not
+    /// checked for replayed statements.
     /// </summary>
     /// <exception cref="SqlException">The id is not allowed.</exception>
     private void CheckQueryId(string? id)
@@ -165,7 +173,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
 
         if (id is "" or "ALL" || !id.All(character => char.IsAsciiLetterOrDigit(character) || character == '_'))
         {
-            throw new SqlException($"'{id}' cannot be a QUERY_ID. Use letters, digits and '_', and not ALL, which stands for every query.");
+            throw new SqlException(
+                $"'{id}' cannot be a QUERY_ID. Use letters, digits and '_', and not ALL, which stands for every query.");
         }
 
         if (Array.Exists(ReservedIdPrefixes, prefix => id.StartsWith(prefix, StringComparison.Ordinal)))

@@ -51,7 +51,9 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
     {
         functions.CheckNames(GetExpressions(query));
         var isAggregate = query.GroupBy.Count > 0;
-        var kafkaFormatSources = input.Sources.Where(source => source.ValueFormat == "KAFKA").Select(source => source.Name).ToList();
+        var kafkaFormatSources = input.Sources.Where(source => source.ValueFormat == "KAFKA")
+            .Select(source => source.Name)
+            .ToList();
         if (kafkaFormatSources.Count > 0 && (isAggregate || query.Joins.Count > 0))
         {
             var clause = query.Joins.Count > 0 ? "JOIN" : "GROUP BY";
@@ -67,7 +69,8 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
 
         if (query.Emits == "FINAL" && query.Window is null)
         {
-            throw new SqlException("EMIT FINAL waits for a window to close, and this query has none. Add WINDOW and GROUP BY, or use EMIT CHANGES.");
+            throw new SqlException(
+                "EMIT FINAL waits for a window to close, and this query has none. Add WINDOW and GROUP BY, or use EMIT CHANGES.");
         }
 
         if (query.Having is not null && !isAggregate)
@@ -77,7 +80,8 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
 
         if (query.PartitionBy.Count > 0 && input.IsTable)
         {
-            throw new SqlException("A table keeps its primary key, so PARTITION BY needs a stream. Use GROUP BY to give a table another key.");
+            throw new SqlException(
+                "A table keeps its primary key, so PARTITION BY needs a stream. Use GROUP BY to give a table another key.");
         }
 
         if (query.PartitionBy.Count > 0 && input.Window is not null)
@@ -88,7 +92,8 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
         var callsTableFunction = SelectedCalls.Any(call => functions.HasTableFunction(call.Name));
         if (callsTableFunction && isAggregate)
         {
-            throw new SqlException("A query cannot both aggregate and call a table function. Split it into two queries.");
+            throw new SqlException(
+                "A query cannot both aggregate and call a table function. Split it into two queries.");
         }
 
         if (callsTableFunction && input.IsTable)
@@ -99,12 +104,15 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
     }
 
     /// <summary>Checks the additional rules for persistent queries.</summary>
-    /// <exception cref="SqlException">A result column has a reserved name, or the query is not supported as a persistent query.</exception>
+    /// <exception cref="SqlException">
+    /// A result column has a reserved name, or the query is not supported as a persistent query.
+    /// </exception>
     public void CheckPersistent()
     {
         if (input.IsTable && input.Sources.Any(source => source.Window is not null))
         {
-            throw new SqlException("A table with windows cannot be the input of a persistent query. Declare a stream on its topic, and read that.");
+            throw new SqlException(
+                "A table with windows cannot be the input of a persistent query. Declare a stream on its topic, and read that.");
         }
 
         if (query.GroupBy.Count == 0 && Aggregate is { } call)

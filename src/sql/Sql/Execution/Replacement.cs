@@ -4,7 +4,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// The rules for <c>CREATE OR REPLACE</c>. The topic and the query's state are kept, so they must mean the same to the replacement.
+/// The rules for <c>CREATE OR REPLACE</c>. The topic and the query's state are kept, so they must mean the same to the
+/// replacement.
 /// </summary>
 internal static class Replacement
 {
@@ -22,7 +23,9 @@ internal static class Replacement
     }
 
     /// <exception cref="SqlException">The query or its sink cannot replace the existing one.</exception>
-    /// <param name="isOld">Whether the statement is replayed. It was then accepted under an earlier rule for stored rows.</param>
+    /// <param name="isOld">
+    /// Whether the statement is replayed. It was then accepted under an earlier rule for stored rows.
+    /// </param>
     public static AddQuery Check(Catalog catalog, AddQuery change, bool isOld = true)
     {
         Check(catalog, change.Sink);
@@ -48,7 +51,8 @@ internal static class Replacement
             return change;
         }
 
-        // Joins and tables store whole rows of their sources, and the stored rows would never get the values of new columns.
+        // Joins and tables store whole rows of their sources, and the stored rows would never get the values of new
+        // columns.
         var keepsRows = before.Sources.Count > 1 || before.Sources.Any(source => source.IsTable);
         if (keepsRows)
         {
@@ -71,9 +75,21 @@ internal static class Replacement
         before.CheckNotMaintained("CREATE OR REPLACE");
         RequireUnchanged(before.IsTable == after.IsTable, "type", DescribeKind(before), DescribeKind(after));
         RequireUnchanged(before.Topic == after.Topic, "topic", before.Topic, after.Topic);
-        RequireUnchanged(before.KeyFormat == after.KeyFormat && before.ValueFormat == after.ValueFormat, "formats", DescribeFormats(before), DescribeFormats(after));
-        RequireUnchanged(before.TimeColumn == after.TimeColumn, "timestampColumn", before.TimeColumn ?? "none", after.TimeColumn ?? "none");
-        RequireUnchanged(before.Keys.SequenceEqual(after.Keys), "schema", before.Schema, $"{after.Schema}. (The key cannot change.)");
+        RequireUnchanged(
+            before.KeyFormat == after.KeyFormat && before.ValueFormat == after.ValueFormat,
+            "formats",
+            DescribeFormats(before),
+            DescribeFormats(after));
+        RequireUnchanged(
+            before.TimeColumn == after.TimeColumn,
+            "timestampColumn",
+            before.TimeColumn ?? "none",
+            after.TimeColumn ?? "none");
+        RequireUnchanged(
+            before.Keys.SequenceEqual(after.Keys),
+            "schema",
+            before.Schema,
+            $"{after.Schema}. (The key cannot change.)");
         var changed = before.Values.Where((column, index) => after.Values.ElementAtOrDefault(index) != column).ToList();
         var names = string.Join(", ", changed.Select(column => $"`{column.Name}` {column.Type}"));
         var hint = $"Columns can only be added at the end, and these do not stay as they are: [{names}]";
@@ -87,16 +103,18 @@ internal static class Replacement
         {
             if (!isUnchanged)
             {
-                throw new SqlException($"CREATE OR REPLACE cannot upgrade `{before.Name}`, because its {property} would change from {from} to {to}");
+                throw new SqlException(
+                    $"CREATE OR REPLACE cannot upgrade `{before.Name}`, because its {property} would change from {from} to {to}");
             }
         }
     }
 
-    private static bool HasSameRows(Source left, Source right) => left.Schema == right.Schema && left.Window == right.Window;
+    private static bool HasSameRows(Source left, Source right) =>
+        left.Schema == right.Schema && left.Window == right.Window;
 
     /// <summary>
-    /// Filters and selected columns may change. Anything that shapes the state may not: source, joins, window, grouping, partitioning
-    /// and aggregate functions.
+    /// Filters and selected columns may change. Anything that shapes the state may not: source, joins, window,
+    /// grouping, partitioning and aggregate functions.
     /// </summary>
     private static void CheckStateIsCompatible(Query before, Query after, FunctionCatalog functions)
     {

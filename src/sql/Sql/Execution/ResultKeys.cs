@@ -3,7 +3,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Finds the result columns that form the key: those that select the expressions by which records are partitioned.</summary>
+/// <summary>
+/// Finds the result columns that form the key: those that select the expressions by which records are partitioned.
+/// </summary>
 internal static class ResultKeys
 {
     /// <param name="wanted">The query must select one expression from each list.</param>
@@ -36,7 +38,8 @@ internal static class ResultKeys
                 if (matches.Count > 1)
                 {
                     var names = matches.Select(item => item.Name).Order(StringComparer.Ordinal);
-                    throw CreateDuplicateKeyError($"({DescribeKey(candidate, input)}) as {string.Join(" and ", names)}");
+                    throw CreateDuplicateKeyError(
+                        $"({DescribeKey(candidate, input)}) as {string.Join(" and ", names)}");
                 }
             }
 
@@ -49,7 +52,8 @@ internal static class ResultKeys
 
     /// <param name="wanted">The query must select one expression from each list.</param>
     /// <param name="what">What error messages call these expressions.</param>
-    public static SqlException CreateMissingKeyError(IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
+    public static SqlException CreateMissingKeyError(
+        IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
     {
         if (wanted is [{ Count: > 1 } alternatives])
         {

@@ -53,7 +53,8 @@ internal static class RowInsertion
                 when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException
                     or System.Text.RegularExpressions.RegexMatchTimeoutException)
             {
-                throw new SqlException($"The value of column `{column.Name}` cannot become {column.Type}: {e.Message}", e);
+                throw new SqlException(
+                    $"The value of column `{column.Name}` cannot become {column.Type}: {e.Message}", e);
             }
         }
 
@@ -82,7 +83,8 @@ internal static class RowInsertion
         var time = (long?)valueOf(new Column(RowTimeName, SqlType.Bigint));
         if (time is < 0 or > MaxTimestampMs)
         {
-            throw new SqlException($"{RowTimeName} is in milliseconds since 1970, until the year 9999. {time} is outside.");
+            throw new SqlException(
+                $"{RowTimeName} is in milliseconds since 1970, until the year 9999. {time} is outside.");
         }
 
         var hasKey = Array.Exists(keys, key => key is not null);
@@ -124,7 +126,8 @@ internal static class RowInsertion
         {
             format.Write(values, writer);
         }
-        catch (Exception e) when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException)
+        catch (Exception e)
+            when (e is ArithmeticException or FormatException or ArgumentException or InvalidCastException)
         {
             // A registered schema may be stricter than the columns.
             throw new SqlException($"The row cannot be written: {e.Message}", e);

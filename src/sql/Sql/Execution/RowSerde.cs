@@ -151,7 +151,8 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
             case DecimalType when tag == WideDecimalTag:
                 return Decimals.Parse(Encoding.UTF8.GetString(ReadBytes(ref source, ReadInt(ref source))));
             case DecimalType:
-                return new decimal([ReadInt(ref source), ReadInt(ref source), ReadInt(ref source), ReadInt(ref source)]);
+                return new decimal(
+                    [ReadInt(ref source), ReadInt(ref source), ReadInt(ref source), ReadInt(ref source)]);
             case ArrayType array:
                 var items = new List<object?>();
                 for (var count = ReadInt(ref source); count > 0; count--)
@@ -220,7 +221,8 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
         destination.Advance(sizeof(int));
     }
 
-    private static int ReadInt(ref ReadOnlySpan<byte> source) => BinaryPrimitives.ReadInt32BigEndian(ReadBytes(ref source, sizeof(int)));
+    private static int ReadInt(ref ReadOnlySpan<byte> source) =>
+        BinaryPrimitives.ReadInt32BigEndian(ReadBytes(ref source, sizeof(int)));
 
     private static ReadOnlySpan<byte> ReadBytes(ref ReadOnlySpan<byte> source, int count)
     {

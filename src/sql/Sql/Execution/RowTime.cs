@@ -4,7 +4,9 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Takes record timestamps from the column that <c>TIMESTAMP</c> names, both when reading and when writing.</summary>
+/// <summary>
+/// Takes record timestamps from the column that <c>TIMESTAMP</c> names, both when reading and when writing.
+/// </summary>
 internal sealed class RowTime
 {
     /// <summary>Records with this timestamp are skipped.</summary>
@@ -57,8 +59,8 @@ internal sealed class RowTime
         ExtractTime(record) ?? NoTime;
 
     /// <summary>
-    /// As <see cref="Read"/>, for queries that fail on a record without a valid time. Such a record keeps its own timestamp, so that it reaches
-    /// <see cref="Require"/>.
+    /// As <see cref="Read"/>, for queries that fail on a record without a valid time. Such a record keeps its own
+    /// timestamp, so that it reaches <see cref="Require"/>.
     /// </summary>
     public DateTimeOffset ReadOrKeep(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) =>
         ExtractTime(record) ?? record.Timestamp;
@@ -76,7 +78,8 @@ internal sealed class RowTime
     }
 
     /// <summary>
-    /// Sets the timestamp of each result from its column. Results without a valid time are dropped; tombstones keep their timestamp.
+    /// Sets the timestamp of each result from its column. Results without a valid time are dropped; tombstones keep
+    /// their timestamp.
     /// </summary>
     public Processor<SqlKey, object?[], SqlKey, object?[]> CreateWriter() => new Stamping(this);
 
@@ -130,7 +133,9 @@ internal sealed class RowTime
             }
             else
             {
-                RowProblems.Report(new RowProblem(new DropCause("its result has no time from 1970 on", time._columnName), null, record.Value));
+                RowProblems.Report(
+                    new RowProblem(
+                        new DropCause("its result has no time from 1970 on", time._columnName), null, record.Value));
             }
         }
     }

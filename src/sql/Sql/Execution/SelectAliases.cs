@@ -17,7 +17,9 @@ internal static class SelectAliases
         return query.Items.FirstOrDefault(item => item.Alias == reference.Name)?.Value;
     }
 
-    /// <summary>Replaces the aliases in GROUP BY and PARTITION BY. An input column takes precedence over an alias.</summary>
+    /// <summary>
+    /// Replaces the aliases in GROUP BY and PARTITION BY. An input column takes precedence over an alias.
+    /// </summary>
     public static Query ResolveInKeys(Query query, IEnumerable<ScopeColumn> columns)
     {
         return query with

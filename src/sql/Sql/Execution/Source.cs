@@ -6,7 +6,8 @@ using Milena.Sql.Views;
 namespace Milena.Sql.Execution;
 
 /// <summary>A stream or table that statements can name.</summary>
-internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnlyList<Column> Keys, IReadOnlyList<Column> Values)
+internal sealed record Source(
+    string Name, bool IsTable, string Topic, IReadOnlyList<Column> Keys, IReadOnlyList<Column> Values)
 {
     public string KeyFormat { get; init; } = "KAFKA";
 
@@ -42,8 +43,9 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
     public SchemaSettings ValueSchema { get; init; } = new();
 
     /// <summary>
-    /// Makes rows of whole records in place of the formats; null for a source that a statement has declared. Each reader calls it once, with
-    /// whether each value column is needed. The columns <c>_partition</c>, <c>_offset</c> and <c>_timestamp</c> must be those of the record.
+    /// Makes rows of whole records in place of the formats; null for a source that a statement has declared. Each
+    /// reader calls it once, with whether each value column is needed. The columns <c>_partition</c>, <c>_offset</c>
+    /// and <c>_timestamp</c> must be those of the record.
     /// </summary>
     public Func<IReadOnlyList<bool>, Func<PullQueries.StoredRecord, object?[]>>? Decoder { get; init; }
 
@@ -142,7 +144,9 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
         }
     }
 
-    /// <summary>Registers the schemas that this source writes with, so that other programs find them before the first record.</summary>
+    /// <summary>
+    /// Registers the schemas that this source writes with, so that other programs find them before the first record.
+    /// </summary>
     /// <param name="onlyFirst">Whether to skip a subject that already has a schema.</param>
     /// <exception cref="SqlException">The registry refuses one.</exception>
     public void RegisterSchemas(bool onlyFirst)

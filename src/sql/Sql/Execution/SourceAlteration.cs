@@ -3,7 +3,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Computes the result of ALTER on a stream or table. Running queries keep the columns that they were planned with.</summary>
+/// <summary>
+/// Computes the result of ALTER on a stream or table. Running queries keep the columns that they were planned with.
+/// </summary>
 internal static class SourceAlteration
 {
     /// <param name="isOld">Whether the statement is replayed from ksqlDB.</param>
@@ -27,7 +29,8 @@ internal static class SourceAlteration
 
         if (catalog.Queries.Any(query => query.CreatesSink && query.Sink.Name == source.Name))
         {
-            throw new SqlException($"The columns of {source.Name} come from its query. Change them with CREATE OR REPLACE … AS SELECT.");
+            throw new SqlException(
+                $"The columns of {source.Name} come from its query. Change them with CREATE OR REPLACE … AS SELECT.");
         }
 
         var headerColumns = source.Headers.Select(header => header.Column);

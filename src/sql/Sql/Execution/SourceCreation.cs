@@ -6,16 +6,23 @@ namespace Milena.Sql.Execution;
 /// <summary>Prepares CREATE STREAM and CREATE TABLE with columns.</summary>
 internal static class SourceCreation
 {
-    private static readonly SqlType HeadersColumnType = new ArrayType(new StructType([("KEY", SqlType.String), ("VALUE", SqlType.Bytes)]));
+    private static readonly SqlType HeadersColumnType =
+        new ArrayType(new StructType([("KEY", SqlType.String), ("VALUE", SqlType.Bytes)]));
 
-    private static readonly HashSet<string> SchemaIdProperties = new(StringComparer.OrdinalIgnoreCase) { "SCHEMA_ID", "KEY_SCHEMA_ID", "VALUE_SCHEMA_ID" };
+    private static readonly HashSet<string> SchemaIdProperties = new(StringComparer.OrdinalIgnoreCase)
+    {
+        "SCHEMA_ID",
+        "KEY_SCHEMA_ID",
+        "VALUE_SCHEMA_ID",
+    };
 
-    private static readonly string[] SystemColumns = ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
+    private static readonly string[] SystemColumns =
+        ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
 
     /// <summary>Also creates the topic and registers schemas, where the statement asks for them.</summary>
     /// <param name="isOld">
-    /// Whether the statement is replayed from ksqlDB. Its schemas are then already registered, and an unavailable registry must not
-    /// prevent creating the source.
+    /// Whether the statement is replayed from ksqlDB. Its schemas are then already registered, and an unavailable
+    /// registry must not prevent creating the source.
     /// </param>
     /// <exception cref="SqlException">The statement is invalid.</exception>
     public static AddSource Prepare(CreateSource create, SqlSettings settings, IStreamHost host, bool isOld = false)
@@ -25,10 +32,12 @@ internal static class SourceCreation
         {
             // ksqlDB stores the inferred columns in the statement together with the schema ids. Remove the ids, because
             // inference refuses to have both.
-            schemaIds = create.Properties.Where(property => property.Key.EndsWith("_SCHEMA_ID", StringComparison.OrdinalIgnoreCase)).ToDictionary();
+            schemaIds = create.Properties.Where(
+                property => property.Key.EndsWith("_SCHEMA_ID", StringComparison.OrdinalIgnoreCase)).ToDictionary();
             create = create with
             {
-                Properties = create.Properties.Where(property => !SchemaIdProperties.Contains(property.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase)
+                Properties = create.Properties.Where(property => !SchemaIdProperties.Contains(property.Key))
+                    .ToDictionary(StringComparer.OrdinalIgnoreCase)
             };
         }
 
@@ -38,17 +47,24 @@ internal static class SourceCreation
         var valueFormat = properties.ValueFormat ?? settings.ValueFormat
             ?? throw new SqlException(
                 "WITH does not say how values are written. Add VALUE_FORMAT, such as 'JSON', or set 'ksql.persistence.default.format.value'.");
-        create = new ColumnInference(host.Schemas).AddInferredColumns(create, properties, topic, keyFormat, valueFormat);
+        create = new ColumnInference(host.Schemas)
+            .AddInferredColumns(create, properties, topic, keyFormat, valueFormat);
         // Restore the ids, because records are still written with these schemas.
-        properties = new SourceProperties(create.Properties.Concat(schemaIds).ToDictionary(StringComparer.OrdinalIgnoreCase));
+        properties = new SourceProperties(
+            create.Properties.Concat(schemaIds).ToDictionary(StringComparer.OrdinalIgnoreCase));
         if (create.Columns.Count == 0)
         {
-            throw new SqlException("The statement has no columns. List them after the name, as in (id INT KEY, name STRING).");
+            throw new SqlException(
+                "The statement has no columns. List them after the name, as in (id INT KEY, name STRING).");
         }
 
         CheckColumns(create);
         var source = properties.ApplyTo(new Source(
-            create.Name, create.IsTable, topic, GetColumns(create, ColumnKind.Key), GetColumns(create, ColumnKind.Value))
+            create.Name,
+            create.IsTable,
+            topic,
+            GetColumns(create, ColumnKind.Key),
+            GetColumns(create, ColumnKind.Value))
         {
             KeyFormat = keyFormat,
             ValueFormat = valueFormat,
@@ -62,7 +78,8 @@ internal static class SourceCreation
         });
         if (source is { Window: not null, Keys.Count: 0 })
         {
-            throw new SqlException("WINDOW_TYPE describes the window in a key, and no column is a key. Mark one as KEY or PRIMARY KEY.");
+            throw new SqlException(
+                "WINDOW_TYPE describes the window in a key, and no column is a key. Mark one as KEY or PRIMARY KEY.");
         }
 
         if (!isOld)
@@ -143,7 +160,8 @@ internal static class SourceCreation
         var keys = create.Columns.Where(column => column.Kind == ColumnKind.Key).ToList();
         if (create.IsTable && keys.Count == 0)
         {
-            throw new SqlException("A table finds its rows by key, and this one has none. Mark a column as PRIMARY KEY.");
+            throw new SqlException(
+                "A table finds its rows by key, and this one has none. Mark a column as PRIMARY KEY.");
         }
 
         // In a key column, Header is null for KEY, and is set for PRIMARY KEY.

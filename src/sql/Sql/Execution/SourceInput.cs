@@ -6,13 +6,19 @@ using Milena.Streams;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// A source as a query reads it. Its rows have the key columns, the value columns, the pseudocolumns such as ROWTIME, and the window bounds.
+/// A source as a query reads it. Its rows have the key columns, the value columns, the pseudocolumns such as ROWTIME,
+/// and the window bounds.
 /// </summary>
 internal sealed class SourceInput : Input
 {
     private static readonly ScopeColumn[] Pseudocolumns =
-        [new(null, "ROWTIME", SqlType.Bigint), new(null, "ROWPARTITION", SqlType.Integer), new(null, "ROWOFFSET", SqlType.Bigint)];
-    private static readonly ScopeColumn[] WindowBounds = [new(null, "WINDOWSTART", SqlType.Bigint), new(null, "WINDOWEND", SqlType.Bigint)];
+        [
+            new(null, "ROWTIME", SqlType.Bigint),
+            new(null, "ROWPARTITION", SqlType.Integer),
+            new(null, "ROWOFFSET", SqlType.Bigint),
+        ];
+    private static readonly ScopeColumn[] WindowBounds =
+        [new(null, "WINDOWSTART", SqlType.Bigint), new(null, "WINDOWEND", SqlType.Bigint)];
 
     private readonly string? _storePrefix;
     private readonly bool _requiresTimes;
@@ -20,20 +26,24 @@ internal sealed class SourceInput : Input
 
     /// <param name="alias">The name by which the query refers to the source.</param>
     /// <param name="name">
-    /// The name prefix of the source's store, which must stay the same when the planner changes; null if a table needs none.
+    /// The name prefix of the source's store, which must stay the same when the planner changes; null if a table needs
+    /// none.
     /// </param>
     /// <param name="requiresTimes">
-    /// Whether the query fails on a record without a valid time in its timestamp column; otherwise such records are skipped.
+    /// Whether the query fails on a record without a valid time in its timestamp column; otherwise such records are
+    /// skipped.
     /// </param>
     /// <param name="tellsOfRecords">Whether the query needs the pseudocolumns; otherwise they are null.</param>
-    public SourceInput(Source source, string alias, string? name = null, bool requiresTimes = false, bool tellsOfRecords = true)
+    public SourceInput(
+        Source source, string alias, string? name = null, bool requiresTimes = false, bool tellsOfRecords = true)
     {
         Source = source;
         Alias = alias;
         _storePrefix = name;
         _requiresTimes = requiresTimes;
         _needsPseudocolumns = tellsOfRecords;
-        List<ScopeColumn> ToScopeColumns(IEnumerable<Column> columns) => [.. columns.Select(column => new ScopeColumn(alias, column.Name, column.Type))];
+        List<ScopeColumn> ToScopeColumns(IEnumerable<Column> columns) =>
+            [.. columns.Select(column => new ScopeColumn(alias, column.Name, column.Type))];
         var keys = ToScopeColumns(source.Keys);
         var values = ToScopeColumns(source.Values.Concat(source.Headers.Select(header => header.Column)));
         var pseudocolumns = Pseudocolumns.Select(column => column with { Source = alias });
@@ -83,7 +93,12 @@ internal sealed class SourceInput : Input
     {
         var storeName = _storePrefix is null ? null : $"{_storePrefix}-Reduce";
         return Stream(builder).ToTable(
-            new Materialized<SqlKey, object?[]> { Name = storeName, Keys = CreateKeySerde(Partitioning), Values = Rows });
+            new Materialized<SqlKey, object?[]>
+            {
+                Name = storeName,
+                Keys = CreateKeySerde(Partitioning),
+                Values = Rows,
+            });
     }
 
     private KStream<SqlKey, object?[]> BuildRowStream(StreamsBuilder builder, RowFormat valueFormat)
@@ -130,7 +145,9 @@ internal sealed class SourceInput : Input
             var index = _firstHeader;
             foreach (var header in _headers)
             {
-                row[index++] = header is null ? ToHeaderStructs(record.Headers) : FindLastHeader(record.Headers, header);
+                row[index++] = header is null
+                    ? ToHeaderStructs(record.Headers)
+                    : FindLastHeader(record.Headers, header);
             }
 
             if (needsPseudocolumns)

@@ -10,9 +10,12 @@ internal sealed class SourceProperties
 {
     private static readonly HashSet<string> KnownProperties = new(StringComparer.OrdinalIgnoreCase)
     {
-        "KAFKA_TOPIC", "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "KEY_DELIMITER", "VALUE_DELIMITER", "PARTITIONS", "REPLICAS", "RETENTION_MS",
-        "CLEANUP_POLICY", "TIMESTAMP", "TIMESTAMP_FORMAT", "WINDOW_TYPE", "WINDOW_SIZE", "WRAP_SINGLE_VALUE", "KEY_SCHEMA_ID", "VALUE_SCHEMA_ID",
-        "KEY_SCHEMA_FULL_NAME", "VALUE_SCHEMA_FULL_NAME", "VALUE_AVRO_SCHEMA_FULL_NAME", "KEY_PROTOBUF_NULLABLE_REPRESENTATION",
+        "KAFKA_TOPIC", "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "KEY_DELIMITER", "VALUE_DELIMITER", "PARTITIONS",
+        "REPLICAS", "RETENTION_MS",
+        "CLEANUP_POLICY", "TIMESTAMP", "TIMESTAMP_FORMAT", "WINDOW_TYPE", "WINDOW_SIZE", "WRAP_SINGLE_VALUE",
+        "KEY_SCHEMA_ID", "VALUE_SCHEMA_ID",
+        "KEY_SCHEMA_FULL_NAME", "VALUE_SCHEMA_FULL_NAME", "VALUE_AVRO_SCHEMA_FULL_NAME",
+        "KEY_PROTOBUF_NULLABLE_REPRESENTATION",
         "VALUE_PROTOBUF_NULLABLE_REPRESENTATION", "SOURCE_CONNECTOR", "SOURCED_BY_CONNECTOR", "QUERY_ID",
     };
 
@@ -25,7 +28,8 @@ internal sealed class SourceProperties
         if (given.Keys.FirstOrDefault(name => !KnownProperties.Contains(name)) is { } unknown)
         {
             var hint = Spelling.Suggest(unknown, KnownProperties);
-            throw new SqlException($"{unknown.ToUpperInvariant()} is not a property that WITH takes in this statement.{hint}");
+            throw new SqlException(
+                $"{unknown.ToUpperInvariant()} is not a property that WITH takes in this statement.{hint}");
         }
 
         if (GetText("FORMAT") is not null && (GetText("KEY_FORMAT") ?? GetText("VALUE_FORMAT")) is not null)
@@ -48,10 +52,12 @@ internal sealed class SourceProperties
 
     public string? ValueFormat => (GetText("VALUE_FORMAT") ?? GetText("FORMAT"))?.ToUpperInvariant();
 
-    public SchemaSettings KeySchema => new(GetSchemaId("KEY"), GetText("KEY_SCHEMA_FULL_NAME"), GetNullableRepresentation("KEY"));
+    public SchemaSettings KeySchema =>
+        new(GetSchemaId("KEY"), GetText("KEY_SCHEMA_FULL_NAME"), GetNullableRepresentation("KEY"));
 
     public SchemaSettings ValueSchema =>
-        new(GetSchemaId("VALUE"), GetText("VALUE_SCHEMA_FULL_NAME") ?? GetText("VALUE_AVRO_SCHEMA_FULL_NAME"), GetNullableRepresentation("VALUE"));
+        new(GetSchemaId("VALUE"), GetText("VALUE_SCHEMA_FULL_NAME")
+            ?? GetText("VALUE_AVRO_SCHEMA_FULL_NAME"), GetNullableRepresentation("VALUE"));
 
     /// <summary>Null if the property is not given.</summary>
     public bool? WrapsSingleValue => GetText("WRAP_SINGLE_VALUE")?.Equals("true", StringComparison.OrdinalIgnoreCase);
@@ -60,7 +66,9 @@ internal sealed class SourceProperties
 
     public int? Replicas => GetPositiveInteger("REPLICAS", "replicas");
 
-    /// <summary>The Kafka settings for a topic that the statement creates. The topics of tables are compacted.</summary>
+    /// <summary>
+    /// The Kafka settings for a topic that the statement creates. The topics of tables are compacted.
+    /// </summary>
     public IReadOnlyDictionary<string, string> TopicSettings(Source source)
     {
         var settings = new Dictionary<string, string>();
@@ -73,7 +81,8 @@ internal sealed class SourceProperties
         {
             if (source.IsTable && source.Window is null)
             {
-                throw new SqlException("A table without windows keeps each row until it is deleted. Remove RETENTION_MS.");
+                throw new SqlException(
+                    "A table without windows keeps each row until it is deleted. Remove RETENTION_MS.");
             }
 
             if (!long.TryParse(retention, CultureInfo.InvariantCulture, out _))
@@ -222,5 +231,6 @@ internal sealed class SourceProperties
         return representation;
     }
 
-    private string? GetText(string name) => _given.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
+    private string? GetText(string name) =>
+        _given.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
 }

@@ -1,6 +1,8 @@
 namespace Milena.Sql.Execution;
 
-/// <summary>The values of a record's key columns, and its window where it has one. Equal when all of them are.</summary>
+/// <summary>
+/// The values of a record's key columns, and its window where it has one. Equal when all of them are.
+/// </summary>
 internal sealed class SqlKey(object?[] values, KeyWindow? window = null) : IEquatable<SqlKey>
 {
     public object?[] Values => values;
@@ -8,7 +10,8 @@ internal sealed class SqlKey(object?[] values, KeyWindow? window = null) : IEqua
     /// <summary>Null where the key has none.</summary>
     public KeyWindow? Window => window;
 
-    public bool Equals(SqlKey? other) => other is not null && Types.Values.AreEqual(values, other.Values) && Equals(window, other.Window);
+    public bool Equals(SqlKey? other) =>
+        other is not null && Types.Values.AreEqual(values, other.Values) && Equals(window, other.Window);
 
     public override bool Equals(object? obj) => Equals(obj as SqlKey);
 

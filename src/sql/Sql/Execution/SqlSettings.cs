@@ -29,7 +29,8 @@ internal sealed class SqlSettings
 
     public FunctionCatalog Functions => Known.With(_values);
 
-    public bool WrapsSingleValues => !"false".Equals(this["ksql.persistence.wrap.single.values"], StringComparison.OrdinalIgnoreCase);
+    public bool WrapsSingleValues =>
+        !"false".Equals(this["ksql.persistence.wrap.single.values"], StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Null where statements have to name the format of values.</summary>
     public string? ValueFormat => this["ksql.persistence.default.format.value"]?.ToUpperInvariant();
@@ -50,12 +51,14 @@ internal sealed class SqlSettings
             return With([new(name, value)]);
         }
 
-        var remaining = _values.Where(pair => !pair.Key.Equals(RemoveStreamsPrefix(name), StringComparison.OrdinalIgnoreCase));
+        var remaining = _values.Where(
+            pair => !pair.Key.Equals(RemoveStreamsPrefix(name), StringComparison.OrdinalIgnoreCase));
         return new SqlSettings(remaining) { Known = Known };
     }
 
     /// <summary>A copy in which the given settings override these.</summary>
-    public SqlSettings With(IEnumerable<KeyValuePair<string, string>> others) => new([.. _values, .. others]) { Known = Known };
+    public SqlSettings With(IEnumerable<KeyValuePair<string, string>> others) =>
+        new([.. _values, .. others]) { Known = Known };
 
     /// <summary>A copy with another function catalog.</summary>
     public SqlSettings With(FunctionCatalog known) => new(_values) { Known = known };

@@ -6,7 +6,8 @@ using Milena.Streams;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// The table functions of a SELECT. Each call adds a column to the row, and the row is repeated for each item of the longest result.
+/// The table functions of a SELECT. Each call adds a column to the row, and the row is repeated for each item of the
+/// longest result.
 /// </summary>
 internal sealed class TableCalls
 {
@@ -81,9 +82,15 @@ internal sealed class TableCalls
         }
 
         var arguments = call.Arguments.Select(compiler.Compile).ToArray();
-        var (function, parameters, result) = functions.Find(call.Name, [.. arguments.Select(argument => argument.Type)], FunctionKind.Table);
+        var (function, parameters, result) = functions.Find(
+            call.Name, [.. arguments.Select(argument => argument.Type)], FunctionKind.Table);
         arguments = [.. arguments.Select((argument, position) => argument.As(parameters[position]))];
-        _calls.Add((text, new Compiled(result, row => ExpressionCompiler.Invoke(function, result, arguments, row)) { Source = call }));
+        _calls.Add(
+            (text,
+                new Compiled(result, row => ExpressionCompiler.Invoke(function, result, arguments, row))
+                {
+                    Source = call,
+                }));
         return _calls.Count - 1;
     }
 }

@@ -6,12 +6,17 @@ using Milena.Sql.Views;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Prepares the statements whose query goes to the view planner: infers the sink, and creates its topic.</summary>
+/// <summary>
+/// Prepares the statements whose query goes to the view planner: infers the sink, and creates its topic.
+/// </summary>
 internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStreamHost host)
 {
-    private const string TableJoinHint = " There, a join with a table is no lookup: it revises its results when the table changes.";
+    private const string TableJoinHint =
+        " There, a join with a table is no lookup: it revises its results when the table changes.";
 
-    /// <param name="limit">Why ksqlDB's planner rejected the query; null if its syntax alone requires the view planner.</param>
+    /// <param name="limit">
+    /// Why ksqlDB's planner rejected the query; null if its syntax alone requires the view planner.
+    /// </param>
     /// <exception cref="SqlException">The statement is invalid.</exception>
     public AddQuery Prepare(CreateView create, SqlException? limit = null)
     {
@@ -25,7 +30,8 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
             throw limit ?? CreateWrongKindError(create, planned.Plan.IsTable);
         }
 
-        var sink = properties.ApplyTo(planned.ToSource(create.Name, properties.GetSinkTopic(settings), create.Columns)) with
+        var sink = properties.ApplyTo(
+            planned.ToSource(create.Name, properties.GetSinkTopic(settings), create.Columns)) with
         {
             Registry = host.Schemas,
             Text = create.Text,
@@ -40,13 +46,18 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         var isNewTopic = host.PartitionsOf(sink.Topic) is null;
         if (isNewTopic)
         {
-            host.CreateTopic(sink.Topic, properties.Common.Partitions ?? maxSourcePartitions, properties.Common.Replicas, topicSettings);
+            host.CreateTopic(
+                sink.Topic,
+                properties.Common.Partitions ?? maxSourcePartitions,
+                properties.Common.Replicas,
+                topicSettings);
         }
 
         sink.RegisterSchemas(onlyFirst: false);
         return new AddQuery(null, QueryPlanner.Everything, sink, CreatesSink: true, OrReplace: false, settings)
         {
-            View = new SavedView(create.Query, options.Grace, options.MovesKeys, partitions, sources.ConvertAll(source => source.Name)),
+            View = new SavedView(
+                create.Query, options.Grace, options.MovesKeys, partitions, sources.ConvertAll(source => source.Name)),
             PlannedView = (planned, topology),
             Expected = sources.ToDictionary(source => source.Name, source => source.Schema),
             AdoptedSettings = isNewTopic ? null : topicSettings,
@@ -124,7 +135,8 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         {
             return PlannedView.Of(create.Query, catalog, settings.Functions, options, host.CheckRead);
         }
-        catch (SqlException e) when (create is { IsMaterializedView: false, Query.IsPostgres: true } && e.State != SqlError.OutOfMemory)
+        catch (SqlException e)
+            when (create is { IsMaterializedView: false, Query.IsPostgres: true } && e.State != SqlError.OutOfMemory)
         {
             throw new SqlException($"{e.Message.TrimEnd('.')}.{IPostgresViews.Hint}", e) { State = e.State };
         }

@@ -13,8 +13,10 @@ internal sealed partial class ViewProperties
     private const string Retention = "RETENTION_MS";
     private const long MaxGraceMs = 36_500 * TimeSpan.MillisecondsPerDay;
 
-    private static readonly string[] MaterializedViewProperties = [GracePeriod, "KAFKA_TOPIC", "PARTITIONS", "REPLICAS", Retention, TimeZone];
-    private static readonly string[] StreamAndTableProperties = [.. MaterializedViewProperties, "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "VALUE_SCHEMA_FULL_NAME"];
+    private static readonly string[] MaterializedViewProperties =
+        [GracePeriod, "KAFKA_TOPIC", "PARTITIONS", "REPLICAS", Retention, TimeZone];
+    private static readonly string[] StreamAndTableProperties =
+        [.. MaterializedViewProperties, "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "VALUE_SCHEMA_FULL_NAME"];
 
     private readonly CreateView _create;
 
@@ -23,10 +25,12 @@ internal sealed partial class ViewProperties
     {
         _create = create;
         var known = create.IsMaterializedView ? MaterializedViewProperties : StreamAndTableProperties;
-        if (create.Properties.Keys.FirstOrDefault(name => !known.Contains(name, StringComparer.OrdinalIgnoreCase)) is { } unknown)
+        if (create.Properties.Keys.FirstOrDefault(name => !known.Contains(name, StringComparer.OrdinalIgnoreCase))
+            is { } unknown)
         {
             throw SqlError.Of(
-                SqlError.InvalidParameterValue, $"With this query, WITH takes {string.Join(", ", known)}, and not {unknown.ToUpperInvariant()}.");
+                SqlError.InvalidParameterValue,
+                $"With this query, WITH takes {string.Join(", ", known)}, and not {unknown.ToUpperInvariant()}.");
         }
 
         Common = new SourceProperties(
@@ -74,7 +78,8 @@ internal sealed partial class ViewProperties
 
             if (!_create.Query.IsPostgres)
             {
-                throw new SqlException($"{TimeZone} is for queries in PostgreSQL's dialect, and this one is in ksqlDB's.");
+                throw new SqlException(
+                    $"{TimeZone} is for queries in PostgreSQL's dialect, and this one is in ksqlDB's.");
             }
 
             return _create.Query with { TimeZone = zone };
@@ -83,7 +88,10 @@ internal sealed partial class ViewProperties
 
     public string GetSinkTopic(SqlSettings settings) => Common.Topic ?? settings.TopicPrefix + _create.Name;
 
-    /// <summary>The Kafka settings of the sink's topic. A view keeps its rows until they are deleted, unless the statement limits that.</summary>
+    /// <summary>
+    /// The Kafka settings of the sink's topic. A view keeps its rows until they are deleted, unless the statement
+    /// limits that.
+    /// </summary>
     public Dictionary<string, string> TopicSettings(Source sink)
     {
         var retention = GetText(Retention);
@@ -162,8 +170,12 @@ internal sealed partial class ViewProperties
     }
 
     private string? GetText(string name) =>
-        _create.Properties.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
+        _create.Properties.GetValueOrDefault(name) is { } value
+            ? Convert.ToString(value, CultureInfo.InvariantCulture)
+            : null;
 
-    [GeneratedRegex(@"^(?:\s*(?<count>[0-9]{1,9})\s*(?<unit>(?:DAY|HOUR|MINUTE|SECOND|MILLISECOND)S?)){1,5}\s*\z", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        @"^(?:\s*(?<count>[0-9]{1,9})\s*(?<unit>(?:DAY|HOUR|MINUTE|SECOND|MILLISECOND)S?)){1,5}\s*\z",
+        RegexOptions.IgnoreCase)]
     private static partial Regex Duration();
 }

@@ -3,12 +3,17 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Decides which planner gets a query that has only ksqlDB's clauses. What <see cref="Planner"/> accepts stays with it.</summary>
+/// <summary>
+/// Decides which planner gets a query that has only ksqlDB's clauses. What <see cref="Planner"/> accepts stays with it.
+/// </summary>
 internal static class ViewRouting
 {
     /// <param name="isPush">Whether it is a push query.</param>
-    /// <returns>Why the query needs the view planner; null if <see cref="Planner"/> runs it, or finds a plain mistake.</returns>
-    public static SqlException? FindPlannerLimitation(Query query, Catalog catalog, FunctionCatalog functions, bool isPush)
+    /// <returns>
+    /// Why the query needs the view planner; null if <see cref="Planner"/> runs it, or finds a plain mistake.
+    /// </returns>
+    public static SqlException? FindPlannerLimitation(
+        Query query, Catalog catalog, FunctionCatalog functions, bool isPush)
     {
         var sourceNames = query.Joins.Select(join => join.Source.Name).Prepend(query.From.Name);
         var sources = sourceNames.Select(name => catalog.Sources.GetValueOrDefault(name)).OfType<Source>().ToList();
@@ -25,7 +30,8 @@ internal static class ViewRouting
 
         if (query.Items.Any(item => item.IsAll) && sources.Find(HasSystemColumnNames) is { } view)
         {
-            return new SqlException($"{view.Name} has a column with the name of a system column. Select its columns by name.");
+            return new SqlException(
+                $"{view.Name} has a column with the name of a system column. Select its columns by name.");
         }
 
         var isGlobalAggregate = query is { GroupBy: [], Window: null }
@@ -55,7 +61,8 @@ internal static class ViewRouting
     }
 
     /// <summary>Whether the rows of a table cannot be found by the values of its key columns.</summary>
-    public static bool HasNoUsableKey(Source source) => source is { IsTable: true } and ({ Keys.Count: 0 } or { KeyFormat: ExactColumns.Format });
+    public static bool HasNoUsableKey(Source source) =>
+        source is { IsTable: true } and ({ Keys.Count: 0 } or { KeyFormat: ExactColumns.Format });
 
     public static SqlException CreateNoUsableKeyError(Source table) => new(
         $"{table.Name} has no key by which a stream could look it up, so a query that reads it gives a table. Write CREATE TABLE … AS, or "
@@ -64,9 +71,12 @@ internal static class ViewRouting
     private static bool HasAliasInHaving(Query query) => query.Having is { } having
         && having.All.OfType<ColumnReference>().Any(column => query.Items.Any(item => item.Alias == column.Name));
 
-    /// <summary>A view may have such a column as ROWTIME or WINDOWSTART, which a star of <see cref="Planner"/> does not select.</summary>
+    /// <summary>
+    /// A view may have such a column as ROWTIME or WINDOWSTART, which a star of <see cref="Planner"/> does not select.
+    /// </summary>
     private static bool HasSystemColumnNames(Source source) => source.IsMaintained
-        && source.Keys.Concat(source.Values).Any(column => QueryRules.IsPseudocolumn(column.Name) || QueryRules.IsWindowBound(column.Name));
+        && source.Keys.Concat(source.Values)
+            .Any(column => QueryRules.IsPseudocolumn(column.Name) || QueryRules.IsWindowBound(column.Name));
 
     /// <summary>Whether a join is neither one of streams WITHIN a time, nor a lookup by a table's key.</summary>
     private static bool HasGeneralJoin(Query query, List<Source> sources)

@@ -4,7 +4,10 @@ using System.Text;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Columns in one line, separated by a delimiter. A string that contains the delimiter, a quote or a line break is quoted.</summary>
+/// <summary>
+/// Columns in one line, separated by a delimiter. A string that contains the delimiter, a quote or a line break is
+/// quoted.
+/// </summary>
 internal sealed class DelimitedFormat : RowFormat
 {
     private readonly char _delimiter;
@@ -21,7 +24,8 @@ internal sealed class DelimitedFormat : RowFormat
             "SPACE" => ' ',
             "TAB" => '\t',
             { Length: 1 } => delimiter[0],
-            _ => throw new SqlException($"'{delimiter}' cannot separate fields. Give one character, or the word TAB or SPACE."),
+            _ => throw new SqlException(
+                $"'{delimiter}' cannot separate fields. Give one character, or the word TAB or SPACE."),
         };
         var nestedColumn = columns.FirstOrDefault(column => column.Type is ArrayType or MapType or StructType);
         if (nestedColumn is not null)
@@ -53,11 +57,13 @@ internal sealed class DelimitedFormat : RowFormat
 
     private static Func<object, object?> CreateFieldParser(SqlType type) => type switch
     {
-        _ when type == SqlType.Date || type == SqlType.Time => text => int.Parse((string)text, CultureInfo.InvariantCulture),
+        _ when type == SqlType.Date || type == SqlType.Time =>
+            text => int.Parse((string)text, CultureInfo.InvariantCulture),
         _ when type == SqlType.Timestamp => text => long.Parse((string)text, CultureInfo.InvariantCulture),
         _ when type == SqlType.Boolean => text => "true".Equals((string)text, StringComparison.OrdinalIgnoreCase),
         // Unlike CAST, this takes NaN and the infinities, which the format writes.
-        _ when type == SqlType.Double => text => double.Parse((string)text, NumberStyles.Float, CultureInfo.InvariantCulture),
+        _ when type == SqlType.Double =>
+            text => double.Parse((string)text, NumberStyles.Float, CultureInfo.InvariantCulture),
         _ => Casts.Find(SqlType.String, type)!,
     };
 
@@ -87,7 +93,9 @@ internal sealed class DelimitedFormat : RowFormat
         return $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
     }
 
-    /// <summary>A decimal has all places of its type, as in ksqlDB. In a key it keeps the bytes that earlier versions gave it.</summary>
+    /// <summary>
+    /// A decimal has all places of its type, as in ksqlDB. In a key it keeps the bytes that earlier versions gave it.
+    /// </summary>
     private string FormatValue(object value, SqlType type)
     {
         if (type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp)

@@ -16,7 +16,8 @@ internal sealed class FieldException : FormatException
     public SqlType Type { get; }
 
     /// <summary>Whether an error in converting a value is about that value.</summary>
-    public static bool IsCausedByValue(Exception error) => error is FormatException or ArithmeticException or ArgumentException or InvalidCastException;
+    public static bool IsCausedByValue(Exception error) =>
+        error is FormatException or ArithmeticException or ArgumentException or InvalidCastException;
 
     /// <param name="error">May be about a field within this one.</param>
     public static FieldException Of(string field, SqlType type, Exception error)

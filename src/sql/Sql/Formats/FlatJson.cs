@@ -6,8 +6,9 @@ using System.Text.Unicode;
 namespace Milena.Sql.Formats;
 
 /// <summary>
-/// Reads and writes the most common JSON rows without a general parser: simple values in the order of the columns, without escapes. It declines
-/// anything else, including every invalid record, so <see cref="JsonFormat"/> alone decides what such JSON means.
+/// Reads and writes the most common JSON rows without a general parser: simple values in the order of the columns,
+/// without escapes. It declines anything else, including every invalid record, so <see cref="JsonFormat"/> alone
+/// decides what such JSON means.
 /// </summary>
 internal sealed class FlatJson
 {
@@ -17,7 +18,8 @@ internal sealed class FlatJson
     /// <summary>The longest text of a long, and longer than null and false.</summary>
     private const int MaxScalarBytes = 20;
 
-    private static readonly string Unescaped = string.Concat(Enumerable.Range(' ', '~' - ' ' + 1).Select(code => (char)code).Except("\"\\"));
+    private static readonly string Unescaped = string.Concat(
+        Enumerable.Range(' ', '~' - ' ' + 1).Select(code => (char)code).Except("\"\\"));
     private static readonly SearchValues<char> PlainChars = SearchValues.Create(Unescaped);
     private static readonly SearchValues<byte> PlainBytes = SearchValues.Create(Encoding.ASCII.GetBytes(Unescaped));
     private static readonly object BoxedTrue = true;
@@ -149,7 +151,8 @@ internal sealed class FlatJson
         return field.IgnoresCase && json.Length >= label.Length && Ascii.EqualsIgnoreCase(json[..label.Length], label);
     }
 
-    private static ReadOnlySpan<byte> SkipOneSpace(ReadOnlySpan<byte> json) => json is [(byte)' ', .. var rest] ? rest : json;
+    private static ReadOnlySpan<byte> SkipOneSpace(ReadOnlySpan<byte> json) =>
+        json is [(byte)' ', .. var rest] ? rest : json;
 
     /// <returns>The length of the value; 0 to decline. The caller checks that a separator follows.</returns>
     private static int ReadValue(ReadOnlySpan<byte> json, Field field, out object? value)

@@ -7,7 +7,9 @@ using Milena.Schemas;
 namespace Milena.Sql.Formats;
 
 /// <summary>Columns as the fields of a JSON object, or the one column alone.</summary>
-/// <remarks>Simple values are read directly, without building a JSON document, because most records have only simple values.</remarks>
+/// <remarks>
+/// Simple values are read directly, without building a JSON document, because most records have only simple values.
+/// </remarks>
 internal sealed class JsonFormat : RowFormat
 {
     /// <summary>
@@ -17,7 +19,11 @@ internal sealed class JsonFormat : RowFormat
 
     private const int MaxColumnsOnStack = 256;
 
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly JsonWriterOptions Options = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        SkipValidation = true,
+    };
 
     [ThreadStatic]
     private static Utf8JsonWriter? _writer;
@@ -42,7 +48,8 @@ internal sealed class JsonFormat : RowFormat
             Utf8: Encoding.UTF8.GetBytes(column.Name),
             IsUpper: column.Name == column.Name.ToUpperInvariant(),
             IsNeeded: isNeeded?.Invoke(column.Name) ?? true,
-            IsOnlySpelling: columns.Count(other => other.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase)) == 1))];
+            IsOnlySpelling: columns.Count(other => other.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase))
+                == 1))];
         foreach (var column in columns)
         {
             CheckMapKeysAreStrings(column.Type, "A MAP in JSON needs keys of the type STRING");
@@ -132,7 +139,9 @@ internal sealed class JsonFormat : RowFormat
         }
 
         // A field with exactly the column's name takes precedence over a field that differs in case.
-        Span<bool> isExact = _names.Length <= MaxColumnsOnStack ? stackalloc bool[_names.Length] : new bool[_names.Length];
+        Span<bool> isExact = _names.Length <= MaxColumnsOnStack
+            ? stackalloc bool[_names.Length]
+            : new bool[_names.Length];
         var next = 0;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
@@ -155,9 +164,13 @@ internal sealed class JsonFormat : RowFormat
         return row;
     }
 
-    /// <summary>Finds a field's column by its exact name, or else by its name in upper case, as unquoted column names are stored.</summary>
+    /// <summary>
+    /// Finds a field's column by its exact name, or else by its name in upper case, as unquoted column names are
+    /// stored.
+    /// </summary>
     /// <param name="next">
-    /// The column after the previous match. The search starts there, because most records have their fields in column order.
+    /// The column after the previous match. The search starts there, because most records have their fields in column
+    /// order.
     /// </param>
     private int FindColumn(ref Utf8JsonReader reader, int next, out bool isExactMatch)
     {

@@ -27,7 +27,8 @@ internal sealed class KafkaFormat : RowFormat
         _type = columns.Count == 0 ? SqlType.Bytes : columns[0].Type;
         if (!SupportedTypes.Contains(_type))
         {
-            throw new SqlException($"The format KAFKA has no way to write the {_type} in `{columns[0].Name}`. Choose another one, such as JSON.");
+            throw new SqlException(
+                $"The format KAFKA has no way to write the {_type} in `{columns[0].Name}`. Choose another one, such as JSON.");
         }
     }
 
@@ -69,10 +70,14 @@ internal sealed class KafkaFormat : RowFormat
         {
             _ when _type == SqlType.String => Encoding.UTF8.GetString(bytes),
             _ when _type == SqlType.Bytes => bytes.ToArray(),
-            _ when _type == SqlType.Integer && bytes.Length == sizeof(int) => BinaryPrimitives.ReadInt32BigEndian(bytes),
-            _ when _type == SqlType.Bigint && bytes.Length == sizeof(long) => BinaryPrimitives.ReadInt64BigEndian(bytes),
-            _ when _type == SqlType.Double && bytes.Length == sizeof(double) => BinaryPrimitives.ReadDoubleBigEndian(bytes),
-            _ => throw FieldException.Of(Columns[0].Name, _type, new FormatException($"{bytes.Length} bytes are no {_type}.")),
+            _ when _type == SqlType.Integer && bytes.Length == sizeof(int) =>
+                BinaryPrimitives.ReadInt32BigEndian(bytes),
+            _ when _type == SqlType.Bigint && bytes.Length == sizeof(long) =>
+                BinaryPrimitives.ReadInt64BigEndian(bytes),
+            _ when _type == SqlType.Double && bytes.Length == sizeof(double) =>
+                BinaryPrimitives.ReadDoubleBigEndian(bytes),
+            _ => throw FieldException.Of(
+                Columns[0].Name, _type, new FormatException($"{bytes.Length} bytes are no {_type}.")),
         };
         return [value];
     }

@@ -13,24 +13,32 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
 {
     protected List<Column> Columns { get; } = [.. columns];
 
-    /// <summary>Whether a single column is written unwrapped. If that column is null, the record has no value.</summary>
+    /// <summary>
+    /// Whether a single column is written unwrapped. If that column is null, the record has no value.
+    /// </summary>
     public virtual bool IsBare => false;
 
     public abstract void Write(object?[] value, IBufferWriter<byte> destination);
 
     public abstract object?[] Read(ReadOnlySpan<byte> bytes);
 
-    /// <summary>This format for a query that needs only some columns. The others may be null, and the same records are refused.</summary>
+    /// <summary>
+    /// This format for a query that needs only some columns. The others may be null, and the same records are refused.
+    /// </summary>
     public virtual RowFormat Only(Func<string, bool> isNeeded) => this;
 
-    /// <param name="isWrapped">Whether a single column is wrapped in an object, if the format supports both forms.</param>
+    /// <param name="isWrapped">
+    /// Whether a single column is wrapped in an object, if the format supports both forms.
+    /// </param>
     /// <param name="place">Where the schemas are, for formats that have some.</param>
     /// <exception cref="SqlException">There is no such format, or it cannot write these columns.</exception>
-    public static RowFormat Create(string format, IReadOnlyList<Column> columns, bool isWrapped, string delimiter, SchemaLocation place) =>
+    public static RowFormat Create(
+        string format, IReadOnlyList<Column> columns, bool isWrapped, string delimiter, SchemaLocation place) =>
         format switch
         {
             not ("AVRO" or "PROTOBUF" or "JSON_SR") when place.Settings.Name is not null =>
-                throw new SqlException($"{format} has no named schemas. Remove KEY_SCHEMA_FULL_NAME or VALUE_SCHEMA_FULL_NAME."),
+                throw new SqlException(
+                    $"{format} has no named schemas. Remove KEY_SCHEMA_FULL_NAME or VALUE_SCHEMA_FULL_NAME."),
             "JSON" => new JsonFormat(columns, isWrapped, place.IsKey),
             "KAFKA" => new KafkaFormat(columns),
             "DELIMITED" => new DelimitedFormat(columns, delimiter, place.IsKey),
@@ -38,15 +46,19 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
             "NONE" => throw new SqlException(
                 "The format NONE holds no data, so it cannot have the columns "
                     + string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))),
-            "AVRO" or "PROTOBUF" or "PROTOBUF_NOSR" or "JSON_SR" => new SchemaBasedFormat(format, columns, isWrapped, place),
-            _ => throw new SqlException($"{format} is no format. Use JSON, JSON_SR, AVRO, PROTOBUF, PROTOBUF_NOSR, DELIMITED, KAFKA or NONE."),
+            "AVRO" or "PROTOBUF" or "PROTOBUF_NOSR" or "JSON_SR" =>
+                new SchemaBasedFormat(format, columns, isWrapped, place),
+            _ => throw new SqlException(
+                $"{format} is no format. Use JSON, JSON_SR, AVRO, PROTOBUF, PROTOBUF_NOSR, DELIMITED, KAFKA or NONE."),
         };
 
     /// <summary>Whether records begin with the id of a registered schema.</summary>
     public static bool HasSchemas(string format) => format is "AVRO" or "PROTOBUF" or "JSON_SR";
 
     /// <summary>Checks that a format supports the given WRAP_SINGLE_VALUE.</summary>
-    /// <exception cref="SqlException">The format does not support this value, or there is not exactly one column.</exception>
+    /// <exception cref="SqlException">
+    /// The format does not support this value, or there is not exactly one column.
+    /// </exception>
     public static void CheckWrapping(string format, int columns, bool isWrapped)
     {
         var isSupported = format switch
@@ -59,7 +71,8 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
         if (!isSupported)
         {
             var placement = isWrapped ? "inside" : "without";
-            throw new SqlException($"{format} cannot write a single value {placement} a record. Remove WRAP_SINGLE_VALUE.");
+            throw new SqlException(
+                $"{format} cannot write a single value {placement} a record. Remove WRAP_SINGLE_VALUE.");
         }
 
         if (columns != 1)
@@ -104,7 +117,9 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
     }
 }
 
-/// <summary>The keys of a topic. Without key columns, no key is written, and the keys of input records are ignored.</summary>
+/// <summary>
+/// The keys of a topic. Without key columns, no key is written, and the keys of input records are ignored.
+/// </summary>
 /// <param name="window">The window that follows each key; null if there is none.</param>
 internal sealed class KeyFormat(RowFormat rows, WindowClause? window = null) : ISerde<SqlKey>
 {

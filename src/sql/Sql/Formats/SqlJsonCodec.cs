@@ -9,15 +9,18 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Values as JSON. Numbers keep their digits: a double has a point, and a decimal its zeros at the end.</summary>
+/// <summary>
+/// Values as JSON. Numbers keep their digits: a double has a point, and a decimal its zeros at the end.
+/// </summary>
 internal static class SqlJsonCodec
 {
     /// <summary>A <see cref="decimal"/> holds any number of this many digits.</summary>
     private const int MaxDecimalDigits = 28;
 
     /// <param name="padsDecimals">
-    /// Whether to add the zeros that a <see cref="decimal"/> has no space for. The values of records need them, because Connect's converters take
-    /// the scale from the text. Keys must not have them: they keep the bytes that earlier versions have stored.
+    /// Whether to add the zeros that a <see cref="decimal"/> has no space for. The values of records need them, because
+    /// Connect's converters take the scale from the text. Keys must not have them: they keep the bytes that earlier
+    /// versions have stored.
     /// </param>
     public static void Write(Utf8JsonWriter writer, object? value, SqlType type, bool padsDecimals = false)
     {
@@ -122,7 +125,10 @@ internal static class SqlJsonCodec
     public static string FormatFloat(float number) =>
         Values.TextOf(double.Parse(number.ToString("R", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture));
 
-    /// <summary>Whether the value is a single token that is sure to be of the type. Such a value can be skipped without hiding an error.</summary>
+    /// <summary>
+    /// Whether the value is a single token that is sure to be of the type. Such a value can be skipped without hiding
+    /// an error.
+    /// </summary>
     public static bool CanSkipValue(ref Utf8JsonReader reader, SqlType type) => reader.TokenType switch
     {
         JsonTokenType.String => type == SqlType.String && !reader.ValueIsEscaped && Utf8.IsValid(reader.ValueSpan),
@@ -163,7 +169,9 @@ internal static class SqlJsonCodec
         return point >= 0 ? point : number.Length;
     }
 
-    /// <summary>Reads simple values directly, without building a JSON document, because most records have only simple values.</summary>
+    /// <summary>
+    /// Reads simple values directly, without building a JSON document, because most records have only simple values.
+    /// </summary>
     /// <exception cref="FormatException">The JSON is not a value of that type.</exception>
     public static object? Read(ref Utf8JsonReader reader, SqlType type)
     {
@@ -175,9 +183,11 @@ internal static class SqlJsonCodec
                 return reader.GetString();
             case JsonTokenType.True or JsonTokenType.False when type == SqlType.Boolean:
                 return reader.GetBoolean();
-            case JsonTokenType.Number when (type == SqlType.Integer || type == SqlType.Date) && reader.TryGetInt32(out var integer):
+            case JsonTokenType.Number when (type == SqlType.Integer || type == SqlType.Date)
+                && reader.TryGetInt32(out var integer):
                 return integer;
-            case JsonTokenType.Number when (type == SqlType.Bigint || type == SqlType.Timestamp) && reader.TryGetInt64(out var bigint):
+            case JsonTokenType.Number when (type == SqlType.Bigint || type == SqlType.Timestamp)
+                && reader.TryGetInt64(out var bigint):
                 return bigint;
             case JsonTokenType.Number when type == SqlType.Double && reader.TryGetDouble(out var number):
                 return number;
@@ -210,7 +220,10 @@ internal static class SqlJsonCodec
                 var root = RequireKind(json, JsonValueKind.Object, type);
                 return structType.Fields.Select(field => ReadField(root, field.Name, field.Type)).ToArray();
             case ArrayType array:
-                return RequireKind(json, JsonValueKind.Array, type).EnumerateArray().Select(item => Read(item, array.Item)).ToList();
+                return RequireKind(json, JsonValueKind.Array, type)
+                    .EnumerateArray()
+                    .Select(item => Read(item, array.Item))
+                    .ToList();
             case MapType map:
                 // If a key occurs twice, its last value counts.
                 var entries = new Dictionary<object, object?>();
@@ -299,7 +312,8 @@ internal static class SqlJsonCodec
             }
             catch (OverflowException e)
             {
-                throw new FormatException($"{text} is too large for {type}. Declare the column as BIGINT, DECIMAL or DOUBLE.", e);
+                throw new FormatException(
+                    $"{text} is too large for {type}. Declare the column as BIGINT, DECIMAL or DOUBLE.", e);
             }
         });
 
@@ -332,7 +346,8 @@ internal static class SqlJsonCodec
     };
 
     private static string FormatCompact(JsonElement json) =>
-        JsonWriting.ToText(json.WriteTo, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+        JsonWriting.ToText(
+            json.WriteTo, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
 
     private static T ParseNumber<T>(JsonElement json, SqlType type, Func<string, T> parse) => json.ValueKind switch
     {

@@ -19,7 +19,10 @@ internal sealed record Aggregate(
 /// <param name="Types">The types of the arguments.</param>
 /// <param name="Literals">The values of the literal arguments; null for other arguments.</param>
 internal sealed record AggregateCall(
-    string Name, IReadOnlyList<SqlType> Types, IReadOnlyList<object?> Literals, IReadOnlyDictionary<string, string> Settings)
+    string Name,
+    IReadOnlyList<SqlType> Types,
+    IReadOnlyList<object?> Literals,
+    IReadOnlyDictionary<string, string> Settings)
 {
     /// <summary>An argument that must be a positive integer literal.</summary>
     /// <exception cref="SqlException">The argument is not an integer literal, or is below 1.</exception>
@@ -27,7 +30,8 @@ internal sealed record AggregateCall(
     {
         if (Literals[index] is not int count || count <= 0)
         {
-            throw new SqlException($"Argument {index + 1} of {Name} has to be a number of at least 1, and no expression.");
+            throw new SqlException(
+                $"Argument {index + 1} of {Name} has to be a number of at least 1, and no expression.");
         }
 
         return count;

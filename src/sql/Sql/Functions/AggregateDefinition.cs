@@ -4,7 +4,8 @@ namespace Milena.Sql.Functions;
 internal sealed record AggregateDefinition(
     string Name, string Description, IReadOnlyList<(Signature Signature, Func<AggregateCall, Aggregate> Make)> Forms)
 {
-    public AggregateDefinition(string name, string description, params (string Signature, Func<AggregateCall, Aggregate> Make)[] forms)
+    public AggregateDefinition(
+        string name, string description, params (string Signature, Func<AggregateCall, Aggregate> Make)[] forms)
         : this(name, description, [.. forms.Select(form => (Signature.Parse(form.Signature), form.Make))])
     {
     }
@@ -16,7 +17,8 @@ internal sealed record AggregateDefinition(
     /// <param name="types">The types of the arguments.</param>
     /// <param name="literals">The values of the literal arguments.</param>
     /// <exception cref="SqlException">No overload accepts these arguments.</exception>
-    public Aggregate ResolveCall(IReadOnlyList<SqlType> types, IReadOnlyList<object?> literals, IReadOnlyDictionary<string, string> settings)
+    public Aggregate ResolveCall(
+        IReadOnlyList<SqlType> types, IReadOnlyList<object?> literals, IReadOnlyDictionary<string, string> settings)
     {
         var best = Forms.Select(form => (Distance: form.Signature.Match(types, out _), form.Make))
             .Where(entry => entry.Distance is not null)

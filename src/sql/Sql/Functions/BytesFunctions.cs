@@ -12,17 +12,31 @@ internal static class BytesFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("TO_BYTES", "The bytes of a text in an encoding." + EncodingsNote)
-            .Form("text STRING, encoding STRING -> BYTES", arguments => ToBytes((string)arguments[0]!, (string)arguments[1]!));
+            .Form(
+                "text STRING, encoding STRING -> BYTES",
+                arguments => ToBytes((string)arguments[0]!, (string)arguments[1]!));
         catalog.Define("FROM_BYTES", "Bytes as a text in an encoding." + EncodingsNote)
-            .Form("bytes BYTES, encoding STRING -> STRING", arguments => FromBytes((byte[])arguments[0]!, (string)arguments[1]!));
+            .Form(
+                "bytes BYTES, encoding STRING -> STRING",
+                arguments => FromBytes((byte[])arguments[0]!, (string)arguments[1]!));
         catalog.Define("ENCODE", "Brings a text from one encoding into another." + EncodingsNote)
             .Form(
                 "text STRING, from STRING, to STRING -> STRING",
                 arguments => ConvertEncoding((string)arguments[0]!, (string)arguments[1]!, (string)arguments[2]!));
         DefineNumberFromBytes(
-            catalog, "INT_FROM_BYTES", "The INTEGER that 4 bytes hold." + ByteOrderNote, "INTEGER", 4, bytes => BinaryPrimitives.ReadInt32BigEndian(bytes));
+            catalog,
+            "INT_FROM_BYTES",
+            "The INTEGER that 4 bytes hold." + ByteOrderNote,
+            "INTEGER",
+            4,
+            bytes => BinaryPrimitives.ReadInt32BigEndian(bytes));
         DefineNumberFromBytes(
-            catalog, "BIGINT_FROM_BYTES", "The BIGINT that 8 bytes hold." + ByteOrderNote, "BIGINT", 8, bytes => BinaryPrimitives.ReadInt64BigEndian(bytes));
+            catalog,
+            "BIGINT_FROM_BYTES",
+            "The BIGINT that 8 bytes hold." + ByteOrderNote,
+            "BIGINT",
+            8,
+            bytes => BinaryPrimitives.ReadInt64BigEndian(bytes));
         DefineNumberFromBytes(
             catalog,
             "DOUBLE_FROM_BYTES",
@@ -64,7 +78,13 @@ internal static class BytesFunctions
         return parts;
     }
 
-    private static void DefineNumberFromBytes(FunctionCatalog catalog, string name, string description, string type, int size, Func<byte[], object> readBigEndian)
+    private static void DefineNumberFromBytes(
+        FunctionCatalog catalog,
+        string name,
+        string description,
+        string type,
+        int size,
+        Func<byte[], object> readBigEndian)
     {
         object ReadNumber(byte[] bytes, string order)
         {
@@ -77,13 +97,16 @@ internal static class BytesFunctions
             {
                 "BIG_ENDIAN" => readBigEndian(bytes),
                 "LITTLE_ENDIAN" => readBigEndian([.. bytes.Reverse()]),
-                _ => throw new ArgumentException($"The order of bytes is BIG_ENDIAN or LITTLE_ENDIAN, and not '{order}'."),
+                _ => throw new ArgumentException(
+                    $"The order of bytes is BIG_ENDIAN or LITTLE_ENDIAN, and not '{order}'."),
             };
         }
 
         catalog.Define(name, description, category: "CONVERSIONS")
             .Form($"bytes BYTES -> {type}", arguments => ReadNumber((byte[])arguments[0]!, "BIG_ENDIAN"))
-            .Form($"bytes BYTES, order STRING -> {type}", arguments => ReadNumber((byte[])arguments[0]!, (string)arguments[1]!));
+            .Form(
+                $"bytes BYTES, order STRING -> {type}",
+                arguments => ReadNumber((byte[])arguments[0]!, (string)arguments[1]!));
     }
 
     private static string ConvertEncoding(string text, string from, string to)
@@ -135,5 +158,6 @@ internal static class BytesFunctions
         _ => throw CreateUnknownEncodingError(encoding),
     };
 
-    private static ArgumentException CreateUnknownEncodingError(string encoding) => new($"The encoding '{encoding}' is unknown. There are hex, utf8, ascii and base64.");
+    private static ArgumentException CreateUnknownEncodingError(string encoding) =>
+        new($"The encoding '{encoding}' is unknown. There are hex, utf8, ascii and base64.");
 }

@@ -9,7 +9,8 @@ internal static class CollectionFunctions
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        catalog.Define("ARRAY_LENGTH", "The number of items of an array.").Form("items ARRAY<T> -> INTEGER", arguments => AsList(arguments[0]).Count);
+        catalog.Define("ARRAY_LENGTH", "The number of items of an array.")
+            .Form("items ARRAY<T> -> INTEGER", arguments => AsList(arguments[0]).Count);
         catalog.Define("ARRAY_CONTAINS", "Whether an array has an item; false for a null array.")
             .Form(
                 "items ARRAY<T>, item T -> BOOLEAN",
@@ -18,12 +19,17 @@ internal static class CollectionFunctions
         catalog.Define("ARRAY_DISTINCT", "The different items of an array, in the order in which they come first.")
             .Form("items ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Distinct(SameValues).ToList());
         catalog.Define("ARRAY_EXCEPT", "The different items of one array that another does not have.")
-            .Form("items ARRAY<T>, without ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Except(AsList(arguments[1]), SameValues).ToList());
+            .Form(
+                "items ARRAY<T>, without ARRAY<T> -> ARRAY<T>",
+                arguments => AsList(arguments[0]).Except(AsList(arguments[1]), SameValues).ToList());
         catalog.Define("ARRAY_INTERSECT", "The different items that both arrays have.")
             .Form(
-                "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Intersect(AsList(arguments[1]), SameValues).ToList());
+                "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>",
+                arguments => AsList(arguments[0]).Intersect(AsList(arguments[1]), SameValues).ToList());
         catalog.Define("ARRAY_UNION", "The different items of both arrays.")
-            .Form("items ARRAY<T>, others ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Union(AsList(arguments[1]), SameValues).ToList());
+            .Form(
+                "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>",
+                arguments => AsList(arguments[0]).Union(AsList(arguments[1]), SameValues).ToList());
         catalog.Define("ARRAY_CONCAT", "The items of one array, and those of another behind them.")
             .Form(
                 "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>",
@@ -37,15 +43,25 @@ internal static class CollectionFunctions
         catalog.Define("ARRAY_MAX", "The largest item of an array; nulls are ignored.")
             .Form(
                 "items ARRAY<T> -> T",
-                arguments => AsList(arguments[0]).OfType<object>().DefaultIfEmpty(null!).Max(Comparer<object>.Create(Values.Compare)));
+                arguments => AsList(arguments[0])
+                    .OfType<object>()
+                    .DefaultIfEmpty(null!)
+                    .Max(Comparer<object>.Create(Values.Compare)));
         catalog.Define("ARRAY_MIN", "The smallest item of an array; nulls are ignored.")
             .Form(
                 "items ARRAY<T> -> T",
-                arguments => AsList(arguments[0]).OfType<object>().DefaultIfEmpty(null!).Min(Comparer<object>.Create(Values.Compare)));
-        catalog.Define("ARRAY_SORT", "The items of an array in ascending (ASC) or descending (DESC) order; nulls come last.")
+                arguments => AsList(arguments[0])
+                    .OfType<object>()
+                    .DefaultIfEmpty(null!)
+                    .Min(Comparer<object>.Create(Values.Compare)));
+        catalog.Define(
+            "ARRAY_SORT", "The items of an array in ascending (ASC) or descending (DESC) order; nulls come last.")
             .Form("items ARRAY<T> -> ARRAY<T>", arguments => SortItems(AsList(arguments[0]), "ASC"))
-            .Form("items ARRAY<T>, direction STRING -> ARRAY<T>", arguments => SortItems(AsList(arguments[0]), (string)arguments[1]!));
-        catalog.Define("ARRAY_JOIN", "The items of an array as one text with a delimiter between them, a comma unless given.")
+            .Form(
+                "items ARRAY<T>, direction STRING -> ARRAY<T>",
+                arguments => SortItems(AsList(arguments[0]), (string)arguments[1]!));
+        catalog.Define(
+            "ARRAY_JOIN", "The items of an array as one text with a delimiter between them, a comma unless given.")
             .FormOfTypes("items ARRAY<T> -> STRING", types => arguments => JoinItems(arguments[0], types[0], ","))
             .FormOfTypes(
                 "items ARRAY<T>, delimiter STRING -> STRING",
@@ -57,7 +73,9 @@ internal static class CollectionFunctions
                 + "null is the result where the array is shorter.")
             .Form(
                 "items ARRAY<T>, from INTEGER, to INTEGER -> ARRAY<T>",
-                arguments => arguments[0] is null ? null : SliceItems(AsList(arguments[0]), (int?)arguments[1], (int?)arguments[2]),
+                arguments => arguments[0] is null
+                    ? null
+                    : SliceItems(AsList(arguments[0]), (int?)arguments[1], (int?)arguments[2]),
                 takesNull: true);
         catalog.Define("AS_VALUE", "The same value. It copies a key column into the value of a record.")
             .Form("key T -> T", arguments => arguments[0]);
@@ -66,18 +84,28 @@ internal static class CollectionFunctions
 
     private static void DefineLambdaFunctions(FunctionCatalog catalog)
     {
-        catalog.Define("TRANSFORM", "Each item of an array, or each key and value of a map, as functions change it.", category: "LAMBDA")
-            .Form("items ARRAY<T>, change (T) => U -> ARRAY<U>", arguments => AsList(arguments[0]).ConvertAll(item => InvokeAndReserve(arguments[1], item)))
+        catalog.Define(
+            "TRANSFORM",
+            "Each item of an array, or each key and value of a map, as functions change it.",
+            category: "LAMBDA")
+            .Form(
+                "items ARRAY<T>, change (T) => U -> ARRAY<U>",
+                arguments => AsList(arguments[0]).ConvertAll(item => InvokeAndReserve(arguments[1], item)))
             .Form(
                 "map MAP<K, V>, key (K, V) => T, value (K, V) => U -> MAP<T, U>",
                 arguments => MapFunctions.Transform(MapFunctions.AsMap(arguments[0]), arguments[1], arguments[2]));
-        catalog.Define("FILTER", "The items of an array, or the entries of a map, for which a function gives true.", category: "LAMBDA")
+        catalog.Define(
+            "FILTER",
+            "The items of an array, or the entries of a map, for which a function gives true.",
+            category: "LAMBDA")
             .Form(
                 "items ARRAY<T>, condition (T) => BOOLEAN -> ARRAY<T>",
                 arguments => AsList(arguments[0]).FindAll(item => InvokeLambda(arguments[1], item) is true))
             .Form(
                 "map MAP<K, V>, condition (K, V) => BOOLEAN -> MAP<K, V>",
-                arguments => MapFunctions.AsMap(arguments[0]).Where(entry => InvokeLambda(arguments[1], entry.Key, entry.Value) is true).ToDictionary());
+                arguments => MapFunctions.AsMap(arguments[0])
+                    .Where(entry => InvokeLambda(arguments[1], entry.Key, entry.Value) is true)
+                    .ToDictionary());
         catalog.Define(
             "REDUCE",
             "Goes through an array or a map with a function that gets what it gave last, and an item or a key and value.",
@@ -95,7 +123,8 @@ internal static class CollectionFunctions
     public static List<object?> AsList(object? value) => value as List<object?> ?? [.. ((IList)value!).Cast<object?>()];
 
     /// <summary>Calls a lambda.</summary>
-    public static object? InvokeLambda(object? function, params object?[] arguments) => ((Func<object?[], object?>)function!)(arguments);
+    public static object? InvokeLambda(object? function, params object?[] arguments) =>
+        ((Func<object?[], object?>)function!)(arguments);
 
     /// <summary>Calls a lambda whose results are all kept, and reserves the memory of the result.</summary>
     public static object? InvokeAndReserve(object? function, params object?[] arguments)

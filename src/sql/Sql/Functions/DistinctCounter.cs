@@ -5,8 +5,9 @@ using System.Text;
 namespace Milena.Sql.Functions;
 
 /// <summary>
-/// Counts distinct strings in 16 KB. Up to 2,047 strings, it keeps their hashes and counts exactly. Then it becomes a HyperLogLog, which keeps the
-/// longest run of zeros seen in each of 16,384 registers. The length of the state tells the two forms apart.
+/// Counts distinct strings in 16 KB. Up to 2,047 strings, it keeps their hashes and counts exactly. Then it becomes a
+/// HyperLogLog, which keeps the longest run of zeros seen in each of 16,384 registers. The length of the state tells
+/// the two forms apart.
 /// </summary>
 internal static class DistinctCounter
 {
@@ -112,7 +113,9 @@ internal static class DistinctCounter
         return true;
     }
 
-    /// <summary>FNV-1a with an extra mixing step. The hash must be the same on every machine, because it is stored in the state.</summary>
+    /// <summary>
+    /// FNV-1a with an extra mixing step. The hash must be the same on every machine, because it is stored in the state.
+    /// </summary>
     private static ulong ComputeHash(string text)
     {
         var hash = FnvOffsetBasis;

@@ -14,9 +14,15 @@ internal enum FunctionKind
 
 /// <summary>One overload of a function.</summary>
 /// <param name="Call">Receives the arguments and the result type.</param>
-/// <param name="AcceptsNull">Whether the function is called with null arguments. If not, a null argument makes the result null.</param>
-/// <param name="Prepare">Creates the implementation for given argument types; null if it does not depend on them.</param>
-/// <param name="ResultOf">Computes the result type if the signature cannot express it; returns null to use the signature's.</param>
+/// <param name="AcceptsNull">
+/// Whether the function is called with null arguments. If not, a null argument makes the result null.
+/// </param>
+/// <param name="Prepare">
+/// Creates the implementation for given argument types; null if it does not depend on them.
+/// </param>
+/// <param name="ResultOf">
+/// Computes the result type if the signature cannot express it; returns null to use the signature's.
+/// </param>
 internal sealed record Function(
     string Name,
     Signature Signature,
@@ -28,7 +34,12 @@ internal sealed record Function(
 /// <summary>The documentation of a function.</summary>
 /// <param name="Category">One of ksqlDB's, such as MATHEMATICAL.</param>
 internal sealed record FunctionDescription(
-    string Name, FunctionKind Kind, string Category, string Text, IReadOnlyList<Signature> Forms, FunctionOrigin Origin);
+    string Name,
+    FunctionKind Kind,
+    string Category,
+    string Text,
+    IReadOnlyList<Signature> Forms,
+    FunctionOrigin Origin);
 
 /// <summary>Where a function comes from.</summary>
 /// <param name="Path">The path of the assembly.</param>
@@ -45,7 +56,8 @@ internal sealed class FunctionCatalog
     private readonly IReadOnlyDictionary<string, AggregateDefinition> _aggregates;
     private string _category = "";
 
-    private FunctionCatalog(Dictionary<string, Definition> byName, IReadOnlyDictionary<string, AggregateDefinition> aggregates)
+    private FunctionCatalog(
+        Dictionary<string, Definition> byName, IReadOnlyDictionary<string, AggregateDefinition> aggregates)
     {
         _byName = byName;
         _aggregates = aggregates;
@@ -64,9 +76,11 @@ internal sealed class FunctionCatalog
         .Concat(_aggregates.Values.Select(DescribeAggregate))
         .OrderBy(function => function.Name, StringComparer.Ordinal);
 
-    public FunctionCatalog With(IReadOnlyDictionary<string, string> settings) => new(_byName, _aggregates) { Settings = settings };
+    public FunctionCatalog With(IReadOnlyDictionary<string, string> settings) =>
+        new(_byName, _aggregates) { Settings = settings };
 
-    public FunctionCatalog With(IDialect dialect) => new(_byName, _aggregates) { Settings = Settings, Dialect = dialect };
+    public FunctionCatalog With(IDialect dialect) =>
+        new(_byName, _aggregates) { Settings = Settings, Dialect = dialect };
 
     /// <summary>A catalog with additional functions. Their names must be new.</summary>
     public FunctionCatalog With(IEnumerable<Definition> functions, IEnumerable<AggregateDefinition> aggregates)
@@ -93,7 +107,8 @@ internal sealed class FunctionCatalog
 
     public bool HasAggregate(string name) => _aggregates.ContainsKey(name);
 
-    public bool HasTableFunction(string name) => _byName.TryGetValue(name, out var definition) && definition.Kind == FunctionKind.Table;
+    public bool HasTableFunction(string name) =>
+        _byName.TryGetValue(name, out var definition) && definition.Kind == FunctionKind.Table;
 
     /// <summary>Whether an expression is the call of an aggregate function.</summary>
     public bool IsAggregate(Expression expression) =>
@@ -144,7 +159,10 @@ internal sealed class FunctionCatalog
         return (best with { Call = (values, type) => guard.Call(values, type, body) }, parameters, result);
     }
 
-    /// <summary>Refuses unknown functions first. Otherwise their arguments would be refused, as columns that are unknown or not grouped.</summary>
+    /// <summary>
+    /// Refuses unknown functions first. Otherwise their arguments would be refused, as columns that are unknown or not
+    /// grouped.
+    /// </summary>
     /// <exception cref="SqlException">An expression calls a function that does not exist.</exception>
     public void CheckNames(IEnumerable<Expression> expressions)
     {
@@ -161,7 +179,8 @@ internal sealed class FunctionCatalog
     }
 
     /// <summary>The error for arguments that match no overload. It lists the valid signatures.</summary>
-    public static SqlException CreateNoOverloadError(string name, IEnumerable<SqlType?> arguments, IEnumerable<Signature> forms)
+    public static SqlException CreateNoOverloadError(
+        string name, IEnumerable<SqlType?> arguments, IEnumerable<Signature> forms)
     {
         var argumentTypes = string.Join(", ", arguments.Select(type => type?.ToString() ?? "NULL"));
         var signatures = string.Join("; ", forms.Select(form => form.Format(name)));
@@ -235,7 +254,8 @@ internal sealed class FunctionCatalog
     private SqlException CreateUnknownFunctionError(string name) =>
         new($"There is no function named '{name}'.{UnsupportedSql.ForFunction(name) ?? SuggestSimilarName(name)}");
 
-    private string SuggestSimilarName(string name) => Spelling.Nearest(name, _byName.Keys) is { } similar ? $" Did you mean {similar}?" : "";
+    private string SuggestSimilarName(string name) =>
+        Spelling.Nearest(name, _byName.Keys) is { } similar ? $" Did you mean {similar}?" : "";
 
     /// <summary>A function with all its overloads.</summary>
     internal sealed class Definition(string name, string description, FunctionKind kind, string category)
@@ -256,7 +276,10 @@ internal sealed class FunctionCatalog
 
         /// <param name="signature">The parameter and result types.</param>
         public Definition Form(
-            string signature, Func<object?[], object?> call, bool takesNull = false, Func<IReadOnlyList<SqlType?>, SqlType?>? resultOf = null) =>
+            string signature,
+            Func<object?[], object?> call,
+            bool takesNull = false,
+            Func<IReadOnlyList<SqlType?>, SqlType?>? resultOf = null) =>
             FormOfResult(signature, (arguments, _) => call(arguments), takesNull, resultOf);
 
         /// <param name="call">Also receives the result type.</param>
@@ -278,10 +301,15 @@ internal sealed class FunctionCatalog
         }
 
         /// <param name="prepare">Creates the implementation for given argument types.</param>
-        public Definition FormOfTypes(string signature, Func<IReadOnlyList<SqlType?>, Func<object?[], object?>> prepare, bool takesNull = false)
+        public Definition FormOfTypes(
+            string signature, Func<IReadOnlyList<SqlType?>, Func<object?[], object?>> prepare, bool takesNull = false)
         {
             _forms.Add(new Function(
-                name, Signature.Parse(signature), (_, _) => throw new InvalidOperationException($"{name} is not prepared."), takesNull, prepare));
+                name,
+                Signature.Parse(signature),
+                (_, _) => throw new InvalidOperationException($"{name} is not prepared."),
+                takesNull,
+                prepare));
             return this;
         }
     }

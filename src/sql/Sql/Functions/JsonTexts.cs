@@ -47,10 +47,14 @@ internal static class JsonTexts
     public static string TextOf(object? value, SqlType? type) => (value, type) switch
     {
         (null, _) or (_, null) => "null",
-        (IList items, ArrayType array) => $"[{string.Join(',', items.Cast<object?>().Select(item => TextOf(item, array.Item)))}]",
+        (IList items, ArrayType array) =>
+            $"[{string.Join(',', items.Cast<object?>().Select(item => TextOf(item, array.Item)))}]",
         (IDictionary<object, object?> map, MapType mapType) =>
-            FormatSortedObject(map.Select(entry => (Values.TextOf(entry.Key, mapType.Key), TextOf(entry.Value, mapType.Value)))),
-        (object?[] fields, StructType structType) => FormatSortedObject(structType.Fields.Select((field, index) => (field.Name, TextOf(fields[index], field.Type)))),
+            FormatSortedObject(
+                map.Select(entry => (Values.TextOf(entry.Key, mapType.Key), TextOf(entry.Value, mapType.Value)))),
+        (object?[] fields, StructType structType) =>
+            FormatSortedObject(
+                structType.Fields.Select((field, index) => (field.Name, TextOf(fields[index], field.Type)))),
         (bool or int or long, _) when type == SqlType.Boolean || type.IsNumber => Values.TextOf(value, type),
         (_, DecimalType) => Values.TextOf(value, type),
         (double number, _) when double.IsFinite(number) => Values.TextOf(number),
@@ -140,7 +144,8 @@ internal static class JsonTexts
     private static string ReadUnquotedName(string path, ref int position, ReadOnlySpan<char> allowedSymbols)
     {
         var start = position;
-        while (position < path.Length && (char.IsLetterOrDigit(path[position]) || allowedSymbols.Contains(path[position])))
+        while (position < path.Length
+            && (char.IsLetterOrDigit(path[position]) || allowedSymbols.Contains(path[position])))
         {
             position++;
         }
@@ -156,11 +161,14 @@ internal static class JsonTexts
     private static FormatException CreateInvalidPathError(string path) =>
         new($"Invalid JSON path: '{path}'. It looks like $.items[0].name.");
 
-    /// <summary>Checks for escaped unpaired surrogates. The parser accepts them, and they fail only when the string is read.</summary>
+    /// <summary>
+    /// Checks for escaped unpaired surrogates. The parser accepts them, and they fail only when the string is read.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The JSON contains an unpaired surrogate.</exception>
     private static void CheckSurrogates(JsonElement json) => _ = Serialize(json);
 
-    private static string FormatProperty(JsonProperty property) => $"{Quote(property.Name)}:{Serialize(property.Value)}";
+    private static string FormatProperty(JsonProperty property) =>
+        $"{Quote(property.Name)}:{Serialize(property.Value)}";
 
     private static string FormatSortedObject(IEnumerable<(string Name, string Value)> fields)
     {

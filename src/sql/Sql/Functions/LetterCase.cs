@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Converts case as Java does. .NET converts each letter separately, and leaves unchanged the letters that would become several.</summary>
+/// <summary>
+/// Converts case as Java does. .NET converts each letter separately, and leaves unchanged the letters that would become
+/// several.
+/// </summary>
 internal static class LetterCase
 {
     /// <summary>Each word is a letter followed by its upper-case form, from Unicode's SpecialCasing.txt.</summary>
@@ -12,10 +15,15 @@ internal static class LetterCase
         ῗΪ͂ ῢΫ̀ ΰΫ́ ῤΡ̓ ῦΥ͂ ῧΫ͂ ῲῺΙ ῳΩΙ ῴΏΙ ῶΩ͂ ῷΩ͂Ι ῼΩΙ ﬀFF ﬁFI ﬂFL ﬃFFI ﬄFFL ﬅST ﬆST ﬓՄՆ ﬔՄԵ ﬕՄԻ ﬖՎՆ ﬗՄԽ ıI ſS
         """;
 
-    private static readonly Dictionary<char, string> SpecialUpperCases = SpecialCasing.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+    private static readonly Dictionary<char, string> SpecialUpperCases = SpecialCasing.Split(
+        (char[]?)null, StringSplitOptions.RemoveEmptyEntries)
         .ToDictionary(text => text[0], text => text[1..]);
 
-    private static readonly Dictionary<char, string> SpecialLowerCases = new() { ['\u0130'] = "i\u0307", ['\u212A'] = "k" };
+    private static readonly Dictionary<char, string> SpecialLowerCases = new()
+    {
+        ['\u0130'] = "i\u0307",
+        ['\u212A'] = "k",
+    };
 
     public static string ToUpper(string text) => ReplaceLetters(text, SpecialUpperCases).ToUpperInvariant();
 
@@ -39,17 +47,23 @@ internal static class LetterCase
         return string.Concat(text.Select(letter => letters.GetValueOrDefault(letter) ?? letter.ToString()));
     }
 
-    /// <summary>Converts a sigma at the end of a word to the final sigma, unless it is the word's only letter.</summary>
+    /// <summary>
+    /// Converts a sigma at the end of a word to the final sigma, unless it is the word's only letter.
+    /// </summary>
     private static string ReplaceFinalSigmas(string text) => string.Create(text.Length, text, (result, source) =>
     {
         for (var i = 0; i < source.Length; i++)
         {
-            var isFinalSigma = source[i] == 'Σ' && HasAdjacentCasedLetter(source, i, step: -1) && !HasAdjacentCasedLetter(source, i, step: 1);
+            var isFinalSigma = source[i] == 'Σ'
+                && HasAdjacentCasedLetter(source, i, step: -1)
+                && !HasAdjacentCasedLetter(source, i, step: 1);
             result[i] = isFinalSigma ? 'ς' : source[i];
         }
     });
 
-    /// <summary>Whether the next character in this direction is a cased letter, ignoring accents and apostrophes.</summary>
+    /// <summary>
+    /// Whether the next character in this direction is a cased letter, ignoring accents and apostrophes.
+    /// </summary>
     private static bool HasAdjacentCasedLetter(string text, int index, int step)
     {
         for (var i = index + step; i >= 0 && i < text.Length; i += step)

@@ -10,7 +10,9 @@ internal static class ListAggregates
     public static Aggregate Collect(AggregateCall call, bool isDistinct)
     {
         var setting = call.Settings.GetValueOrDefault($"ksql.functions.{call.Name.ToLowerInvariant()}.limit");
-        var limit = int.TryParse(setting, CultureInfo.InvariantCulture, out var number) && number >= 0 ? number : int.MaxValue;
+        var limit = int.TryParse(setting, CultureInfo.InvariantCulture, out var number) && number >= 0
+            ? number
+            : int.MaxValue;
         var type = new ArrayType(call.Types[0]);
         return new Aggregate(
             type,
@@ -151,7 +153,11 @@ internal static class ListAggregates
     }
 
     private static Aggregate CreateTopK(
-        SqlType itemType, int count, Func<object?, object> getSortKey, Func<object?[], object?> createItem, bool isDistinct)
+        SqlType itemType,
+        int count,
+        Func<object?, object> getSortKey,
+        Func<object?[], object?> createItem,
+        bool isDistinct)
     {
         var listType = new ArrayType(itemType);
         var order = Comparer<object>.Create(Values.Compare);

@@ -1,6 +1,9 @@
 namespace Milena.Sql.Functions;
 
-/// <summary>Map functions. Where the order of entries is visible, it is the order of a Java HashMap, as queries written for ksqlDB expect.</summary>
+/// <summary>
+/// Map functions. Where the order of entries is visible, it is the order of a Java HashMap, as queries written for
+/// ksqlDB expect.
+/// </summary>
 internal static class MapFunctions
 {
     public static void AddTo(FunctionCatalog catalog)
@@ -8,28 +11,38 @@ internal static class MapFunctions
         catalog.Define("AS_MAP", "A map of an array with keys and one with values. Keys without a value have null.")
             .Form(
                 "keys ARRAY<STRING>, values ARRAY<T> -> MAP<STRING, T>",
-                arguments => ZipToMap(CollectionFunctions.AsList(arguments[0]), CollectionFunctions.AsList(arguments[1])));
+                arguments =>
+                    ZipToMap(CollectionFunctions.AsList(arguments[0]), CollectionFunctions.AsList(arguments[1])));
         catalog.Define("MAP_KEYS", "The keys of a map.")
-            .Form("map MAP<K, V> -> ARRAY<K>", arguments => InJavaOrder(arguments[0]).Select(entry => (object?)entry.Key).ToList());
+            .Form(
+                "map MAP<K, V> -> ARRAY<K>",
+                arguments => InJavaOrder(arguments[0]).Select(entry => (object?)entry.Key).ToList());
         catalog.Define("MAP_VALUES", "The values of a map, in the order of MAP_KEYS.")
-            .Form("map MAP<K, V> -> ARRAY<V>", arguments => InJavaOrder(arguments[0]).Select(entry => entry.Value).ToList());
+            .Form(
+                "map MAP<K, V> -> ARRAY<V>",
+                arguments => InJavaOrder(arguments[0]).Select(entry => entry.Value).ToList());
         catalog.Define("MAP_UNION", "The entries of two maps; where both have a key, the value of the second.")
             .Form(
                 "map MAP<K, V>, others MAP<K, V> -> MAP<K, V>",
                 arguments => MergeMaps([.. arguments.OfType<Dictionary<object, object?>>()]),
                 takesNull: true);
-        catalog.Define("ENTRIES", "The entries of a map as structs with the key K and the value V, sorted by key if wanted.")
-            .Form("map MAP<STRING, V>, is_sorted BOOLEAN -> ARRAY<STRUCT<K STRING, V V>>", arguments => GetEntries(arguments[0], (bool)arguments[1]!));
+        catalog.Define(
+            "ENTRIES", "The entries of a map as structs with the key K and the value V, sorted by key if wanted.")
+            .Form(
+                "map MAP<STRING, V>, is_sorted BOOLEAN -> ARRAY<STRUCT<K STRING, V V>>",
+                arguments => GetEntries(arguments[0], (bool)arguments[1]!));
     }
 
     public static Dictionary<object, object?> AsMap(object? value) => (Dictionary<object, object?>)value!;
 
-    public static Dictionary<object, object?> Transform(Dictionary<object, object?> map, object? keyLambda, object? valueLambda)
+    public static Dictionary<object, object?> Transform(
+        Dictionary<object, object?> map, object? keyLambda, object? valueLambda)
     {
         var result = new Dictionary<object, object?>();
         foreach (var (oldKey, oldValue) in map)
         {
-            var newKey = CollectionFunctions.InvokeAndReserve(keyLambda, oldKey, oldValue) ?? throw new ArgumentException("TRANSFORM made a key that is null.");
+            var newKey = CollectionFunctions.InvokeAndReserve(keyLambda, oldKey, oldValue)
+                ?? throw new ArgumentException("TRANSFORM made a key that is null.");
             if (!result.TryAdd(newKey, CollectionFunctions.InvokeAndReserve(valueLambda, oldKey, oldValue)))
             {
                 throw new ArgumentException($"TRANSFORM made the key {newKey} twice.");
@@ -94,7 +107,9 @@ internal static class MapFunctions
 
     private static List<object?> GetEntries(object? map, bool isSorted)
     {
-        var entries = isSorted ? AsMap(map).OrderBy(entry => (string)entry.Key, StringComparer.Ordinal) : InJavaOrder(map);
+        var entries = isSorted
+            ? AsMap(map).OrderBy(entry => (string)entry.Key, StringComparer.Ordinal)
+            : InJavaOrder(map);
         return [.. entries.Select(entry => new[] { entry.Key, entry.Value })];
     }
 }

@@ -21,13 +21,23 @@ internal static class MaskFunctions
                 arguments => arguments[0] is string text ? MaskRange(text, 0, int.MaxValue, arguments[1..]) : null,
                 takesNull: true);
         DefinePartialMask(catalog, "MASK_LEFT", "Hides the first characters of a text.", (_, count) => (0, count));
-        DefinePartialMask(catalog, "MASK_RIGHT", "Hides the last characters of a text.", (length, count) => (length - count, length));
-        DefinePartialMask(catalog, "MASK_KEEP_LEFT", "Hides all but the first characters of a text.", (length, count) => (count, length));
-        DefinePartialMask(catalog, "MASK_KEEP_RIGHT", "Hides all but the last characters of a text.", (length, count) => (0, length - count));
+        DefinePartialMask(
+            catalog, "MASK_RIGHT", "Hides the last characters of a text.", (length, count) => (length - count, length));
+        DefinePartialMask(
+            catalog,
+            "MASK_KEEP_LEFT",
+            "Hides all but the first characters of a text.",
+            (length, count) => (count, length));
+        DefinePartialMask(
+            catalog,
+            "MASK_KEEP_RIGHT",
+            "Hides all but the last characters of a text.",
+            (length, count) => (0, length - count));
     }
 
     /// <param name="getRange">Takes the length of the string and the count, and returns the range to mask.</param>
-    private static void DefinePartialMask(FunctionCatalog catalog, string name, string description, Func<int, int, (int From, int To)> getRange)
+    private static void DefinePartialMask(
+        FunctionCatalog catalog, string name, string description, Func<int, int, (int From, int To)> getRange)
     {
         string? ApplyMask(object?[] arguments, object?[] masks)
         {

@@ -14,7 +14,8 @@ internal static class NumberAggregates
             Finish: state => state,
             Merge: (left, right) => (long)left! + (long)right!);
 
-        static object? UpdateCount(object? state, object?[] row, int sign) => row is [null] ? state : (long)state! + sign;
+        static object? UpdateCount(object? state, object?[] row, int sign) =>
+            row is [null] ? state : (long)state! + sign;
     }
 
     /// <summary>SUM. Integers wrap around on overflow. A decimal overflow fails the query.</summary>
@@ -29,7 +30,8 @@ internal static class NumberAggregates
             Finish: state => state,
             Merge: (left, right) => AddSigned(left!, right!, 1, type));
 
-        object? UpdateSum(object? sum, object? value, int sign) => value is null ? sum : AddSigned(sum!, value, sign, type);
+        object? UpdateSum(object? sum, object? value, int sign) =>
+            value is null ? sum : AddSigned(sum!, value, sign, type);
     }
 
     public static Aggregate SumOfLists(ArrayType type)
@@ -71,7 +73,8 @@ internal static class NumberAggregates
             Add: (state, row) => UpdateState(state, row[0], 1),
             Remove: (state, row) => UpdateState(state, row[0], -1),
             Finish: state => GetCount(state) == 0 ? 0.0 : Decimals.ToDouble(GetSum(state)) / GetCount(state),
-            Merge: (left, right) => new[] { AddSigned(GetSum(left), GetSum(right), 1, sumType), GetCount(left) + GetCount(right) });
+            Merge: (left, right) =>
+                new[] { AddSigned(GetSum(left), GetSum(right), 1, sumType), GetCount(left) + GetCount(right) });
 
         object? UpdateState(object? state, object? value, int sign)
         {
@@ -89,7 +92,8 @@ internal static class NumberAggregates
     }
 
     /// <summary>
-    /// Updates the sum of squared deviations from the mean with each row. Unlike a plain sum of squares, this stays accurate for large numbers.
+    /// Updates the sum of squared deviations from the mean with each row. Unlike a plain sum of squares, this stays
+    /// accurate for large numbers.
     /// </summary>
     /// <param name="finish">Computes the result from the variance.</param>
     public static Aggregate Deviation(Func<double, double> finish)
@@ -217,7 +221,10 @@ internal static class NumberAggregates
         return Math.Pow((value * newCount) - (sum + value), 2) / ((double)newCount * count);
     }
 
-    /// <summary>Merges two states. The combined sum of squared deviations also includes a term for the difference of the two means.</summary>
+    /// <summary>
+    /// Merges two states. The combined sum of squared deviations also includes a term for the difference of the two
+    /// means.
+    /// </summary>
     private static object MergeDeviations(object? left, object? right)
     {
         var (leftSum, leftCount, leftM2) = ReadDeviationState(left);

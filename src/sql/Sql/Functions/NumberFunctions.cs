@@ -37,13 +37,19 @@ internal static class NumberFunctions
             .Form("value INTEGER -> INTEGER", arguments => RemoveSign(arguments[0]!))
             .Form("value BIGINT -> BIGINT", arguments => RemoveSign(arguments[0]!))
             .Form("value DOUBLE -> DOUBLE", arguments => Math.Abs((double)arguments[0]!))
-            .Form("value DECIMAL -> DECIMAL", arguments => Decimals.Compare(arguments[0]!, 0m) < 0 ? Decimals.Negate(arguments[0]!) : arguments[0]);
-        DefineRoundingToInteger(catalog, "CEIL", "The smallest whole number that is not below a number.", Math.Ceiling, Rounding.Ceiling);
-        DefineRoundingToInteger(catalog, "FLOOR", "The largest whole number that is not above a number.", Math.Floor, Rounding.Floor);
+            .Form(
+                "value DECIMAL -> DECIMAL",
+                arguments => Decimals.Compare(arguments[0]!, 0m) < 0 ? Decimals.Negate(arguments[0]!) : arguments[0]);
+        DefineRoundingToInteger(
+            catalog, "CEIL", "The smallest whole number that is not below a number.", Math.Ceiling, Rounding.Ceiling);
+        DefineRoundingToInteger(
+            catalog, "FLOOR", "The largest whole number that is not above a number.", Math.Floor, Rounding.Floor);
         catalog.Define("SIGN", "1 for a positive number, -1 for a negative one, 0 for zero.")
             .Form("value INTEGER -> INTEGER", arguments => Math.Sign((int)arguments[0]!))
             .Form("value BIGINT -> INTEGER", arguments => Math.Sign((long)arguments[0]!))
-            .Form("value DOUBLE -> INTEGER", arguments => arguments[0] is double.NaN ? 0 : Math.Sign((double)arguments[0]!));
+            .Form(
+                "value DOUBLE -> INTEGER",
+                arguments => arguments[0] is double.NaN ? 0 : Math.Sign((double)arguments[0]!));
         DefineRoundingToPlaces(
             catalog,
             "ROUND",
@@ -55,16 +61,20 @@ internal static class NumberFunctions
             "Cuts off all but a number of decimal places, 0 unless given; a negative number cuts before the point.",
             Rounding.TowardZero);
         catalog.Define("POWER", "A number raised to a power.")
-            .Form("base DOUBLE, exponent DOUBLE -> DOUBLE", arguments => Math.Pow((double)arguments[0]!, (double)arguments[1]!));
+            .Form(
+                "base DOUBLE, exponent DOUBLE -> DOUBLE",
+                arguments => Math.Pow((double)arguments[0]!, (double)arguments[1]!));
         catalog.Define("ATAN2", "The angle of the point (x, y), in radians.")
-            .Form("y DOUBLE, x DOUBLE -> DOUBLE", arguments => Math.Atan2((double)arguments[0]!, (double)arguments[1]!));
+            .Form(
+                "y DOUBLE, x DOUBLE -> DOUBLE", arguments => Math.Atan2((double)arguments[0]!, (double)arguments[1]!));
         catalog.Define("LOG", "The natural logarithm, or that to a base.")
             .Form("value DOUBLE -> DOUBLE", arguments => Math.Log((double)arguments[0]!))
             .Form(
                 "base DOUBLE, value DOUBLE -> DOUBLE",
                 arguments => ComputeLogarithm((double)arguments[0]!, (double)arguments[1]!));
         catalog.Define("PI", "The number pi.").Form(" -> DOUBLE", _ => Math.PI);
-        catalog.Define("RANDOM", "A random number of at least 0 and below 1.").Form(" -> DOUBLE", _ => Random.Shared.NextDouble());
+        catalog.Define("RANDOM", "A random number of at least 0 and below 1.")
+            .Form(" -> DOUBLE", _ => Random.Shared.NextDouble());
         catalog.Define("GREATEST", "The largest of several values of one type; nulls are ignored.")
             .Form(
                 "first ORDERED, values ORDERED... -> ORDERED",
@@ -84,16 +94,23 @@ internal static class NumberFunctions
             .Form(
                 "from INTEGER, to INTEGER -> ARRAY<INTEGER>",
                 arguments => GenerateSeries((int)arguments[0]!, (int)arguments[1]!, null, number => (int)number))
-            .Form("from BIGINT, to BIGINT -> ARRAY<BIGINT>", arguments => GenerateSeries((long)arguments[0]!, (long)arguments[1]!, null, number => number))
+            .Form(
+                "from BIGINT, to BIGINT -> ARRAY<BIGINT>",
+                arguments => GenerateSeries((long)arguments[0]!, (long)arguments[1]!, null, number => number))
             .Form(
                 "from INTEGER, to INTEGER, step INTEGER -> ARRAY<INTEGER>",
-                arguments => GenerateSeries((int)arguments[0]!, (int)arguments[1]!, (int)arguments[2]!, number => (int)number))
+                arguments =>
+                    GenerateSeries((int)arguments[0]!, (int)arguments[1]!, (int)arguments[2]!, number => (int)number))
             .Form(
                 "from BIGINT, to BIGINT, step INTEGER -> ARRAY<BIGINT>",
-                arguments => GenerateSeries((long)arguments[0]!, (long)arguments[1]!, (int)arguments[2]!, number => number));
+                arguments =>
+                    GenerateSeries((long)arguments[0]!, (long)arguments[1]!, (int)arguments[2]!, number => number));
         catalog.Define(
-            "GEO_DISTANCE", "The distance of two points on earth, given as latitude and longitude in degrees, in kilometers (KM) or miles (MI).")
-            .Form("lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE -> DOUBLE", arguments => ComputeGeoDistance(arguments, "KM"))
+            "GEO_DISTANCE",
+            "The distance of two points on earth, given as latitude and longitude in degrees, in kilometers (KM) or miles (MI).")
+            .Form(
+                "lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE -> DOUBLE",
+                arguments => ComputeGeoDistance(arguments, "KM"))
             .Form(
                 "lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE, unit STRING -> DOUBLE",
                 arguments => ComputeGeoDistance(arguments, (string?)arguments[4] ?? "KM"),
@@ -111,7 +128,9 @@ internal static class NumberFunctions
     private static double ComputeLogarithm(double logBase, double value) =>
         logBase is <= 0 or 1 ? double.NaN : Math.Log(value) / Math.Log(logBase);
 
-    /// <summary>The cube root. It is exact if the root is an integer, which the system's library may miss in the last digit.</summary>
+    /// <summary>
+    /// The cube root. It is exact if the root is an integer, which the system's library may miss in the last digit.
+    /// </summary>
     private static double CubeRoot(double value)
     {
         var root = Math.Cbrt(value);
@@ -119,19 +138,28 @@ internal static class NumberFunctions
         return whole * whole * whole == value ? whole : root;
     }
 
-    private static void DefineRoundingToInteger(FunctionCatalog catalog, string name, string description, Func<double, double> roundDouble, Rounding rounding) =>
+    private static void DefineRoundingToInteger(
+        FunctionCatalog catalog,
+        string name,
+        string description,
+        Func<double, double> roundDouble,
+        Rounding rounding) =>
         catalog.Define(name, description)
             .Form("value INTEGER -> INTEGER", arguments => arguments[0])
             .Form("value BIGINT -> BIGINT", arguments => arguments[0])
             .Form("value DOUBLE -> DOUBLE", arguments => roundDouble((double)arguments[0]!))
-            .FormOfResult("value DECIMAL -> DECIMAL", (arguments, type) => RoundDecimal(arguments[0]!, 0, rounding, type));
+            .FormOfResult(
+                "value DECIMAL -> DECIMAL", (arguments, type) => RoundDecimal(arguments[0]!, 0, rounding, type));
 
-    private static void DefineRoundingToPlaces(FunctionCatalog catalog, string name, string description, Rounding rounding) =>
+    private static void DefineRoundingToPlaces(
+        FunctionCatalog catalog, string name, string description, Rounding rounding) =>
         catalog.Define(name, description)
             .Form("value INTEGER -> BIGINT", arguments => (long)(int)arguments[0]!)
             .Form("value BIGINT -> BIGINT", arguments => arguments[0])
             .Form("value DOUBLE -> BIGINT", arguments => RoundToBigint(arguments[0]!, rounding))
-            .Form("value DOUBLE, places INTEGER -> DOUBLE", arguments => RoundDouble((double)arguments[0]!, (int)arguments[1]!, rounding))
+            .Form(
+                "value DOUBLE, places INTEGER -> DOUBLE",
+                arguments => RoundDouble((double)arguments[0]!, (int)arguments[1]!, rounding))
             .FormOfResult(
                 "value DECIMAL -> DECIMAL",
                 (arguments, type) => RoundDecimal(arguments[0]!, 0, rounding, type),
@@ -195,7 +223,8 @@ internal static class NumberFunctions
     }
 
     /// <summary>
-    /// Checks that the argument types are unambiguous. As in ksqlDB, different number types may be mixed only if one of them is DOUBLE.
+    /// Checks that the argument types are unambiguous. As in ksqlDB, different number types may be mixed only if one of
+    /// them is DOUBLE.
     /// </summary>
     /// <returns>Always null, which selects the result type of the signature.</returns>
     /// <exception cref="SqlException">The types are ambiguous.</exception>
@@ -236,7 +265,8 @@ internal static class NumberFunctions
         Allocations.ReserveParts(count > MaxSeriesLength ? 0 : (long)count);
         if (count > MaxSeriesLength)
         {
-            throw new ArgumentException($"GENERATE_SERIES makes at most {MaxSeriesLength} numbers, and {count} are asked for.");
+            throw new ArgumentException(
+                $"GENERATE_SERIES makes at most {MaxSeriesLength} numbers, and {count} are asked for.");
         }
 
         return [.. Enumerable.Range(0, (int)count).Select(index => (object?)convert(from + ((long)index * step)))];

@@ -12,22 +12,28 @@ internal static class PatternFunctions
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        catalog.Define("REGEXP_REPLACE", "Replaces all that matches a regular expression. $1 stands for the first group.")
+        catalog.Define(
+            "REGEXP_REPLACE", "Replaces all that matches a regular expression. $1 stands for the first group.")
             .Form(
                 "text STRING, pattern STRING, new STRING -> STRING",
-                arguments => ReplaceMatches(ReserveForSearch(arguments[0], arguments[1]), GetPattern(arguments[1]), (string)arguments[2]!));
-        catalog.Define("REGEXP_EXTRACT", "The first part of a text that matches a regular expression, or a group of it.")
+                arguments => ReplaceMatches(
+                    ReserveForSearch(arguments[0], arguments[1]), GetPattern(arguments[1]), (string)arguments[2]!));
+        catalog.Define(
+            "REGEXP_EXTRACT", "The first part of a text that matches a regular expression, or a group of it.")
             .Form("pattern STRING, text STRING -> STRING", arguments => ExtractMatches(arguments, 0).FirstOrDefault())
             .Form(
                 "pattern STRING, text STRING, group INTEGER -> STRING",
-                arguments => HasGroup(arguments) ? ExtractMatches(arguments, (int)arguments[2]!).FirstOrDefault() : null);
+                arguments =>
+                    HasGroup(arguments) ? ExtractMatches(arguments, (int)arguments[2]!).FirstOrDefault() : null);
         catalog.Define("REGEXP_EXTRACT_ALL", "All parts of a text that match a regular expression, or a group of each.")
             .Form("pattern STRING, text STRING -> ARRAY<STRING>", arguments => ExtractMatches(arguments, 0).ToList())
             .Form(
                 "pattern STRING, text STRING, group INTEGER -> ARRAY<STRING>",
                 arguments => HasGroup(arguments) ? ExtractMatches(arguments, (int)arguments[2]!).ToList() : null);
         catalog.Define("REGEXP_SPLIT_TO_ARRAY", "Splits a text wherever a regular expression matches.")
-            .Form("text STRING, pattern STRING -> ARRAY<STRING>", arguments => SplitAtMatches(ReserveForSearch(arguments[0], arguments[1]), GetPattern(arguments[1])));
+            .Form(
+                "text STRING, pattern STRING -> ARRAY<STRING>",
+                arguments => SplitAtMatches(ReserveForSearch(arguments[0], arguments[1]), GetPattern(arguments[1])));
     }
 
     private static RegularExpression CompilePattern(string pattern)
@@ -43,7 +49,8 @@ internal static class PatternFunctions
 
     private static RegularExpression GetPattern(object? pattern) => CompiledPatterns.Get((string)pattern!);
 
-    private static string ReserveForSearch(object? text, object? pattern) => Allocations.ReserveRegexStack((string)text!, (string)pattern!);
+    private static string ReserveForSearch(object? text, object? pattern) =>
+        Allocations.ReserveRegexStack((string)text!, (string)pattern!);
 
     private static string ReplaceMatches(string text, RegularExpression pattern, string replacement)
     {
@@ -58,7 +65,8 @@ internal static class PatternFunctions
             insertedLength += part.Length;
             if (insertedLength > TextFunctions.MaxLength)
             {
-                throw new ArgumentException($"A regular expression puts in at most {TextFunctions.MaxLength} characters.");
+                throw new ArgumentException(
+                    $"A regular expression puts in at most {TextFunctions.MaxLength} characters.");
             }
 
             return part;
@@ -79,7 +87,9 @@ internal static class PatternFunctions
         return matches.Select(match => match.Groups[group] is { Success: true } found ? (object?)found.Value : null);
     }
 
-    /// <summary>Follows Java's rule for patterns that match the empty string: there are no empty parts at either end.</summary>
+    /// <summary>
+    /// Follows Java's rule for patterns that match the empty string: there are no empty parts at either end.
+    /// </summary>
     private static List<object?> SplitAtMatches(string text, RegularExpression pattern)
     {
         var parts = new List<object?>();

@@ -13,17 +13,19 @@ internal sealed record LambdaType(IReadOnlyList<SqlType> Parameters, SqlType Res
 {
     protected override string Text => $"({string.Join(", ", Parameters)}) => {Result}";
 
-    public bool Equals(LambdaType? other) => other is not null && Parameters.SequenceEqual(other.Parameters) && Result == other.Result;
+    public bool Equals(LambdaType? other) =>
+        other is not null && Parameters.SequenceEqual(other.Parameters) && Result == other.Result;
 
     public override int GetHashCode() => Parameters.Count;
 }
 
 /// <summary>
-/// The parameter and result types of a function, written as <c>items ARRAY&lt;T&gt;, item T -> BOOLEAN</c>. Parameter names are in lower
-/// case, and are optional. Three dots after the last parameter make it variadic. ORDERED stands for any sortable type; strings are accepted
-/// for its dates and times.
+/// The parameter and result types of a function, written as <c>items ARRAY&lt;T&gt;, item T -> BOOLEAN</c>. Parameter
+/// names are in lower case, and are optional. Three dots after the last parameter make it variadic. ORDERED stands for
+/// any sortable type; strings are accepted for its dates and times.
 /// </summary>
-internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlType> Parameters, SqlType Result, bool IsVariadic)
+internal sealed record Signature(
+    IReadOnlyList<string> Names, IReadOnlyList<SqlType> Parameters, SqlType Result, bool IsVariadic)
 {
     // The distances that rank overloads. The overload with the lowest sum wins.
     private const int ExactDistance = 0;
@@ -35,7 +37,8 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
     private const int VariadicDistance = 100;
 
     private static readonly Dictionary<string, SqlType> Variables =
-        new[] { "T", "U", "K", "V", "S", "ANY", "ORDERED", "DECIMAL" }.ToDictionary(name => name, name => (SqlType)new AnyType(name));
+        new[] { "T", "U", "K", "V", "S", "ANY", "ORDERED", "DECIMAL" }.ToDictionary(
+            name => name, name => (SqlType)new AnyType(name));
 
     public static Signature Parse(string text)
     {
@@ -46,7 +49,11 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
 
         var isVariadic = parameters.EndsWith("...", StringComparison.Ordinal);
         var named = SplitParameters(parameters.TrimEnd('.')).Select(SplitNameAndType).ToList();
-        return new Signature([.. named.Select(entry => entry.Name)], [.. named.Select(entry => ParseType(entry.Type))], ParseType(result), isVariadic);
+        return new Signature(
+            [.. named.Select(entry => entry.Name)],
+            [.. named.Select(entry => ParseType(entry.Type))],
+            ParseType(result),
+            isVariadic);
     }
 
     /// <summary>Matches arguments with the parameters.</summary>
@@ -115,7 +122,8 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
 
                 bound.TryAdd("DECIMAL", argument);
                 return ExactDistance;
-            case AnyType { Name: "ORDERED" } when argument is ArrayType or MapType or StructType || argument == SqlType.Boolean:
+            case AnyType { Name: "ORDERED" } when argument is ArrayType or MapType or StructType
+                || argument == SqlType.Boolean:
                 return null;
             case AnyType variable:
                 return TryBindVariable(variable.Name, argument!, bound) ? TypeVariableDistance : null;
@@ -157,7 +165,9 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
         return parameter == SqlType.Double ? CastToDoubleDistance : CastDistance;
     }
 
-    /// <summary>A variable that is already bound is widened to the type that it has in common with the argument.</summary>
+    /// <summary>
+    /// A variable that is already bound is widened to the type that it has in common with the argument.
+    /// </summary>
     private static bool TryBindVariable(string name, SqlType argument, Dictionary<string, SqlType> bound)
     {
         if (bound.TryAdd(name, argument))

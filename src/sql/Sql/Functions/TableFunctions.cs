@@ -1,6 +1,8 @@
 namespace Milena.Sql.Functions;
 
-/// <summary>Table functions, which turn one row into several. Each returns an array, and each item of the array becomes a row.</summary>
+/// <summary>
+/// Table functions, which turn one row into several. Each returns an array, and each item of the array becomes a row.
+/// </summary>
 internal static class TableFunctions
 {
     private const int MaxColumns = 20;
@@ -9,13 +11,16 @@ internal static class TableFunctions
     {
         catalog.Define("EXPLODE", "A row for each item of an array.", FunctionKind.Table)
             .Form("items ARRAY<T> -> ARRAY<T>", arguments => arguments[0]);
-        catalog.Define("CUBE_EXPLODE", "A row for each way to replace some of the items of an array by null.", FunctionKind.Table)
-            .Form("columns ARRAY<T> -> ARRAY<ARRAY<T>>", arguments => BuildCube(CollectionFunctions.AsList(arguments[0])));
+        catalog.Define(
+            "CUBE_EXPLODE", "A row for each way to replace some of the items of an array by null.", FunctionKind.Table)
+            .Form(
+                "columns ARRAY<T> -> ARRAY<ARRAY<T>>",
+                arguments => BuildCube(CollectionFunctions.AsList(arguments[0])));
     }
 
     /// <summary>
-    /// Builds all combinations in binary counting order, where 1 stands for the item and 0 for null. An item that is already
-    /// null adds no combinations.
+    /// Builds all combinations in binary counting order, where 1 stands for the item and 0 for null. An item that is
+    /// already null adds no combinations.
     /// </summary>
     private static List<object?> BuildCube(List<object?> columns)
     {

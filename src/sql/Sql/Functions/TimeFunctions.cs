@@ -11,33 +11,54 @@ internal static class TimeFunctions
     private const string LegacyNote = " An older function, for numbers in place of dates and times.";
     private const int MsPerDay = 86_400_000;
 
-    private static readonly Cache<DatePattern> PatternCache = new(pattern => new DatePattern(pattern, DateDialect.DateTimeFormatter));
+    private static readonly Cache<DatePattern> PatternCache =
+        new(pattern => new DatePattern(pattern, DateDialect.DateTimeFormatter));
     private static readonly Cache<TimeZoneInfo> TimeZoneCache = new(TimeZones.Find);
 
     public static void AddTo(FunctionCatalog catalog)
     {
-        catalog.Define("FORMAT_DATE", "A DATE as a text." + PatternNote).Form("date DATE, pattern STRING -> STRING", arguments => FormatDate(arguments));
+        catalog.Define("FORMAT_DATE", "A DATE as a text." + PatternNote)
+            .Form("date DATE, pattern STRING -> STRING", arguments => FormatDate(arguments));
         catalog.Define("DATETOSTRING", "The days since 1970-01-01 as a text." + PatternNote + LegacyNote)
             .Form("days INTEGER, pattern STRING -> STRING", arguments => FormatDate(arguments));
         catalog.Define("FORMAT_TIME", "A TIME as a text." + PatternNote)
-            .Form("time TIME, pattern STRING -> STRING", arguments => GetPattern(arguments[1]).Format((int)arguments[0]!, TimeZoneInfo.Utc, TimeFields.Time));
-        DefineTimestampFormatter(catalog, "FORMAT_TIMESTAMP", "A TIMESTAMP as a text." + PatternNote + TimeZoneNote, "time TIMESTAMP");
-        DefineTimestampFormatter(catalog, "TIMESTAMPTOSTRING", "The milliseconds since 1970-01-01 as a text." + PatternNote + TimeZoneNote + LegacyNote, "ms BIGINT");
+            .Form(
+                "time TIME, pattern STRING -> STRING",
+                arguments => GetPattern(arguments[1]).Format((int)arguments[0]!, TimeZoneInfo.Utc, TimeFields.Time));
+        DefineTimestampFormatter(
+            catalog, "FORMAT_TIMESTAMP", "A TIMESTAMP as a text." + PatternNote + TimeZoneNote, "time TIMESTAMP");
+        DefineTimestampFormatter(
+            catalog,
+            "TIMESTAMPTOSTRING",
+            "The milliseconds since 1970-01-01 as a text." + PatternNote + TimeZoneNote + LegacyNote,
+            "ms BIGINT");
         catalog.Define("PARSE_DATE", "The DATE that a text holds." + PatternNote)
             .Form("text STRING, pattern STRING -> DATE", arguments => ParseDate(arguments));
-        catalog.Define("STRINGTODATE", "The date that a text holds, as days since 1970-01-01." + PatternNote + LegacyNote)
-            .Form("text STRING, pattern STRING -> INTEGER", arguments => GetPattern(arguments[1]).ReadDate((string)arguments[0]!));
+        catalog.Define(
+            "STRINGTODATE", "The date that a text holds, as days since 1970-01-01." + PatternNote + LegacyNote)
+            .Form(
+                "text STRING, pattern STRING -> INTEGER",
+                arguments => GetPattern(arguments[1]).ReadDate((string)arguments[0]!));
         catalog.Define("PARSE_TIME", "The TIME that a text holds." + PatternNote)
-            .Form("text STRING, pattern STRING -> TIME", arguments => GetPattern(arguments[1]).ReadTime((string)arguments[0]!));
-        DefineTimestampParser(catalog, "PARSE_TIMESTAMP", "The TIMESTAMP that a text holds." + PatternNote + TimeZoneNote, "TIMESTAMP");
-        DefineTimestampParser(catalog, "STRINGTOTIMESTAMP", "The time that a text holds, as milliseconds since 1970-01-01." + PatternNote + TimeZoneNote + LegacyNote, "BIGINT");
+            .Form(
+                "text STRING, pattern STRING -> TIME",
+                arguments => GetPattern(arguments[1]).ReadTime((string)arguments[0]!));
+        DefineTimestampParser(
+            catalog, "PARSE_TIMESTAMP", "The TIMESTAMP that a text holds." + PatternNote + TimeZoneNote, "TIMESTAMP");
+        DefineTimestampParser(
+            catalog,
+            "STRINGTOTIMESTAMP",
+            "The time that a text holds, as milliseconds since 1970-01-01." + PatternNote + TimeZoneNote + LegacyNote,
+            "BIGINT");
         catalog.Define("CONVERT_TZ", "A TIMESTAMP that shows the time of one time zone, as that of another.")
             .Form(
                 "time TIMESTAMP, from STRING, to STRING -> TIMESTAMP",
-                arguments => (long)arguments[0]! + GetUtcOffsetMs(arguments[2], arguments[0]) - GetUtcOffsetMs(arguments[1], arguments[0]));
+                arguments => (long)arguments[0]! + GetUtcOffsetMs(arguments[2], arguments[0])
+                    - GetUtcOffsetMs(arguments[1], arguments[0]));
         DefineArithmetic(catalog, "ADD", "Adds a duration to", sign: 1);
         DefineArithmetic(catalog, "SUB", "Takes a duration from", sign: -1);
-        catalog.Define("FROM_DAYS", "The DATE so many days after 1970-01-01.").Form("days INTEGER -> DATE", arguments => arguments[0]);
+        catalog.Define("FROM_DAYS", "The DATE so many days after 1970-01-01.")
+            .Form("days INTEGER -> DATE", arguments => arguments[0]);
         catalog.Define("FROM_UNIXTIME", "The TIMESTAMP so many milliseconds after 1970-01-01.")
             .Form("ms BIGINT -> TIMESTAMP", arguments => arguments[0]);
         catalog.Define("UNIX_DATE", "The days since 1970-01-01, of today or of a DATE.")
@@ -58,7 +79,8 @@ internal static class TimeFunctions
         catalog.Define("DATE" + suffix, $"{verb} a DATE." + UnitsNote)
             .Form(
                 "unit STRING, count INTEGER, date DATE -> DATE",
-                arguments => checked((int)((Values.DaysToMs((int)arguments[2]!) + (sign * GetDurationMs(arguments))) / MsPerDay)));
+                arguments => checked((int)((Values.DaysToMs((int)arguments[2]!) + (sign * GetDurationMs(arguments)))
+                    / MsPerDay)));
         catalog.Define("TIME" + suffix, $"{verb} a TIME, around midnight if need be." + UnitsNote)
             .Form(
                 "unit STRING, count INTEGER, time TIME -> TIME",
@@ -81,17 +103,25 @@ internal static class TimeFunctions
         return Values.MsToDays(ms);
     }
 
-    private static void DefineTimestampFormatter(FunctionCatalog catalog, string name, string description, string parameter) => catalog.Define(name, description)
-        .Form($"{parameter}, pattern STRING -> STRING", arguments => GetPattern(arguments[1]).Format((long)arguments[0]!, TimeZones.Gmt))
+    private static void DefineTimestampFormatter(
+        FunctionCatalog catalog, string name, string description, string parameter) => catalog.Define(name, description)
+        .Form(
+            $"{parameter}, pattern STRING -> STRING",
+            arguments => GetPattern(arguments[1]).Format((long)arguments[0]!, TimeZones.Gmt))
         .Form(
             $"{parameter}, pattern STRING, zone STRING -> STRING",
-            arguments => GetPattern(arguments[1]).Format((long)arguments[0]!, TimeZoneCache.Get((string)arguments[2]!)));
+            arguments =>
+                GetPattern(arguments[1]).Format((long)arguments[0]!, TimeZoneCache.Get((string)arguments[2]!)));
 
-    private static void DefineTimestampParser(FunctionCatalog catalog, string name, string description, string type) => catalog.Define(name, description)
-        .Form($"text STRING, pattern STRING -> {type}", arguments => GetPattern(arguments[1]).Read((string)arguments[0]!, TimeZoneInfo.Utc))
-        .Form(
-            $"text STRING, pattern STRING, zone STRING -> {type}",
-            arguments => GetPattern(arguments[1]).Read((string)arguments[0]!, TimeZoneCache.Get((string)arguments[2]!)));
+    private static void DefineTimestampParser(FunctionCatalog catalog, string name, string description, string type) =>
+        catalog.Define(name, description)
+            .Form(
+                $"text STRING, pattern STRING -> {type}",
+                arguments => GetPattern(arguments[1]).Read((string)arguments[0]!, TimeZoneInfo.Utc))
+            .Form(
+                $"text STRING, pattern STRING, zone STRING -> {type}",
+                arguments =>
+                    GetPattern(arguments[1]).Read((string)arguments[0]!, TimeZoneCache.Get((string)arguments[2]!)));
 
     private static long GetUtcOffsetMs(object? zone, object? time) =>
         (long)TimeZoneCache.Get((string)zone!).GetUtcOffset(Values.FromEpochMs((long)time!)).TotalMilliseconds;

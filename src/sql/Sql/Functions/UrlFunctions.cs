@@ -15,8 +15,10 @@ internal static partial class UrlFunctions
             .Form("text STRING -> STRING", arguments => PercentDecode(((string)arguments[0]!).Replace('+', ' ')));
         DefineExtractor(catalog, "URL_EXTRACT_PROTOCOL", "The protocol of a URL, such as https.", ExtractScheme);
         DefineExtractor(catalog, "URL_EXTRACT_HOST", "The host of a URL.", ExtractHost);
-        DefineExtractor(catalog, "URL_EXTRACT_PATH", "The path of a URL, with what is escaped in it decoded.", ExtractPath);
-        DefineExtractor(catalog, "URL_EXTRACT_QUERY", "The query of a URL, with what is escaped in it decoded.", ExtractQuery);
+        DefineExtractor(
+            catalog, "URL_EXTRACT_PATH", "The path of a URL, with what is escaped in it decoded.", ExtractPath);
+        DefineExtractor(
+            catalog, "URL_EXTRACT_QUERY", "The query of a URL, with what is escaped in it decoded.", ExtractQuery);
         DefineExtractor(
             catalog,
             "URL_EXTRACT_FRAGMENT",
@@ -24,11 +26,15 @@ internal static partial class UrlFunctions
             ExtractFragment);
         catalog.Define("URL_EXTRACT_PORT", "The port that a URL names; null where it names none.")
             .Form("url STRING -> INTEGER", arguments => ExtractPort(ParseUrl(arguments[0])));
-        catalog.Define("URL_EXTRACT_PARAMETER", "The value of a parameter in the query of a URL; an empty text where it has none.")
-            .Form("url STRING, parameter STRING -> STRING", arguments => FindParameter(ExtractQuery(ParseUrl(arguments[0])), (string)arguments[1]!));
+        catalog.Define(
+            "URL_EXTRACT_PARAMETER", "The value of a parameter in the query of a URL; an empty text where it has none.")
+            .Form(
+                "url STRING, parameter STRING -> STRING",
+                arguments => FindParameter(ExtractQuery(ParseUrl(arguments[0])), (string)arguments[1]!));
     }
 
-    private static void DefineExtractor(FunctionCatalog catalog, string name, string description, Func<Match, string?> extract) =>
+    private static void DefineExtractor(
+        FunctionCatalog catalog, string name, string description, Func<Match, string?> extract) =>
         catalog.Define(name, description).Form("url STRING -> STRING", arguments => extract(ParseUrl(arguments[0])));
 
     /// <exception cref="FormatException">The string is not a valid URL.</exception>
@@ -42,7 +48,10 @@ internal static partial class UrlFunctions
         return url;
     }
 
-    /// <summary>Checks what the regex does not: the first colon must end the scheme, and brackets may only enclose an IPv6 address.</summary>
+    /// <summary>
+    /// Checks what the regex does not: the first colon must end the scheme, and brackets may only enclose an IPv6
+    /// address.
+    /// </summary>
     private static bool HasValidDelimiters(Match url)
     {
         if (!url.Groups["scheme"].Success)
@@ -156,7 +165,8 @@ internal static partial class UrlFunctions
             }
 
             if (i + 2 >= text.Length
-                || !byte.TryParse(text.AsSpan(i + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value))
+                || !byte.TryParse(
+                    text.AsSpan(i + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value))
             {
                 throw new FormatException("A % in a URL needs two hexadecimal digits behind it.");
             }
@@ -173,6 +183,8 @@ internal static partial class UrlFunctions
         RegexOptions.CultureInvariant | RegexOptions.NonBacktracking)]
     private static partial Regex Url();
 
-    [GeneratedRegex("""^(?:[^@]*@)?(?<host>\[[0-9A-Fa-f:.]+\]|[0-9]{1,3}(?:\.[0-9]{1,3}){3}|(?:[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?\.)*[A-Za-z](?:[A-Za-z0-9-]*[A-Za-z0-9])?\.?)(?::(?<port>[0-9]{0,9}))?$""", RegexOptions.CultureInvariant | RegexOptions.NonBacktracking)]
+    [GeneratedRegex(
+        """^(?:[^@]*@)?(?<host>\[[0-9A-Fa-f:.]+\]|[0-9]{1,3}(?:\.[0-9]{1,3}){3}|(?:[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?\.)*[A-Za-z](?:[A-Za-z0-9-]*[A-Za-z0-9])?\.?)(?::(?<port>[0-9]{0,9}))?$""",
+        RegexOptions.CultureInvariant | RegexOptions.NonBacktracking)]
     private static partial Regex Authority();
 }

@@ -29,7 +29,8 @@ internal static class ValueAggregates
     }
 
     /// <summary>
-    /// EARLIEST_BY_OFFSET and LATEST_BY_OFFSET. Values are kept with sequence numbers, because the rows of two merged sessions may be interleaved.
+    /// EARLIEST_BY_OFFSET and LATEST_BY_OFFSET. Values are kept with sequence numbers, because the rows of two merged
+    /// sessions may be interleaved.
     /// </summary>
     /// <param name="count">The number of values to keep; null for a single value instead of an array.</param>
     public static Aggregate ByOffset(AggregateCall call, int? count, bool ignoresNulls, bool isLatest)
@@ -116,7 +117,10 @@ internal static class ValueAggregates
         return merged;
     }
 
-    /// <summary>A number that is larger than all earlier ones. It is based on the clock, so that this also holds across restarts.</summary>
+    /// <summary>
+    /// A number that is larger than all earlier ones. It is based on the clock, so that this also holds across
+    /// restarts.
+    /// </summary>
     private static long NextSequenceNumber()
     {
         while (true)

@@ -19,7 +19,8 @@ internal static class Allocations
     private const int ShortLength = 1000;
 
     private static readonly SearchValues<char> ItemStarts = SearchValues.Create(",:[{");
-    private static readonly SearchValues<string> RepeatedGroups = SearchValues.Create([")*", ")+", "){"], StringComparison.Ordinal);
+    private static readonly SearchValues<string> RepeatedGroups = SearchValues.Create(
+        [")*", ")+", "){"], StringComparison.Ordinal);
 
     public static string[] ReserveAndSplit(string text, string separator)
     {
@@ -58,7 +59,8 @@ internal static class Allocations
     }
 
     /// <summary>Reserves for writing a value as text or JSON.</summary>
-    public static void ReserveEncoding(object? value, SqlType? type) => CallGuard.Reserve(RowEncoding.EstimateBytes(value, type));
+    public static void ReserveEncoding(object? value, SqlType? type) =>
+        CallGuard.Reserve(RowEncoding.EstimateBytes(value, type));
 
     /// <summary>Reserves the stack of a regular expression, which grows with each repetition of a group.</summary>
     /// <returns>The text.</returns>
@@ -72,7 +74,9 @@ internal static class Allocations
         return text;
     }
 
-    /// <summary>Finds and reserves matches one by one. LINQ would ask their collection for its count, which finds them all.</summary>
+    /// <summary>
+    /// Finds and reserves matches one by one. LINQ would ask their collection for its count, which finds them all.
+    /// </summary>
     public static IEnumerable<Match> ReserveMatches(IEnumerable<Match> matches)
     {
         foreach (var match in matches)

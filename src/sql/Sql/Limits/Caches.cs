@@ -10,14 +10,18 @@ internal interface ICache
     void Clear();
 }
 
-/// <summary>Knows the caches of each budget, so that no statement fails for the memory that they hold. Thread-safe.</summary>
+/// <summary>
+/// Knows the caches of each budget, so that no statement fails for the memory that they hold. Thread-safe.
+/// </summary>
 internal static class Caches
 {
     private static readonly ConditionalWeakTable<ServiceMemory, ConcurrentDictionary<ICache, bool>> CachesByBudget = [];
 
-    public static void Register(ServiceMemory memory, ICache cache) => CachesByBudget.GetOrCreateValue(memory).TryAdd(cache, true);
+    public static void Register(ServiceMemory memory, ICache cache) =>
+        CachesByBudget.GetOrCreateValue(memory).TryAdd(cache, true);
 
-    public static void Unregister(ServiceMemory memory, ICache cache) => CachesByBudget.GetOrCreateValue(memory).TryRemove(cache, out _);
+    public static void Unregister(ServiceMemory memory, ICache cache) =>
+        CachesByBudget.GetOrCreateValue(memory).TryRemove(cache, out _);
 
     /// <summary>Clears all caches of a budget.</summary>
     /// <returns>Whether it has any.</returns>

@@ -29,7 +29,9 @@ internal sealed class CallGuard(Growth growth)
 
     private StatementBudget? Budget => _planningBudget ?? StatementBudget.Current;
 
-    /// <summary>Declares bytes that the running call is about to allocate, besides those of its <see cref="Growth"/>.</summary>
+    /// <summary>
+    /// Declares bytes that the running call is about to allocate, besides those of its <see cref="Growth"/>.
+    /// </summary>
     /// <exception cref="SqlException">The budget lacks them.</exception>
     public static void Reserve(long bytes) => _frame.Add(bytes);
 
@@ -37,7 +39,9 @@ internal sealed class CallGuard(Growth growth)
     /// As <see cref="Reserve"/>, for an estimate that covers mostly short-lived objects, or is far too high for most
     /// arguments.
     /// </summary>
-    /// <remarks>A persistent query reserves only a part of it, because it could never get past a record that it wrongly rejects.</remarks>
+    /// <remarks>
+    /// A persistent query reserves only a part of it, because it could never get past a record that it wrongly rejects.
+    /// </remarks>
     public static void ReserveWorstCase(long bytes)
     {
         if (_frame.Guard?.Budget is { IsPersistent: true })
@@ -61,7 +65,8 @@ internal sealed class CallGuard(Growth growth)
     }
 
     /// <summary>Guards a conversion, unless the values of its type are always small.</summary>
-    public static Func<object, object?> GuardConversion(SqlType? from, Func<object, object?> convert, Growth growth = Growth.Usual)
+    public static Func<object, object?> GuardConversion(
+        SqlType? from, Func<object, object?> convert, Growth growth = Growth.Usual)
     {
         if (from is null || Sizes.IsFixed(from))
         {

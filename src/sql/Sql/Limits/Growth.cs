@@ -1,7 +1,9 @@
 namespace Milena.Sql.Limits;
 
 /// <summary>What a function may allocate, as a multiple of the size of its arguments.</summary>
-/// <remarks>A function whose result can be larger than any such multiple also calls <see cref="CallGuard.Reserve"/>.</remarks>
+/// <remarks>
+/// A function whose result can be larger than any such multiple also calls <see cref="CallGuard.Reserve"/>.
+/// </remarks>
 internal enum Growth
 {
     /// <summary>It only reads its arguments, so they are not measured.</summary>

@@ -3,7 +3,9 @@ using Milena.Model;
 
 namespace Milena.Sql.Limits;
 
-/// <summary>Counts the bytes of one owner, and reserves them in steps, so that most changes take no lock. Thread-safe.</summary>
+/// <summary>
+/// Counts the bytes of one owner, and reserves them in steps, so that most changes take no lock. Thread-safe.
+/// </summary>
 /// <param name="owner">The subject of the error message.</param>
 /// <param name="related">
 /// An account of the same request or session. An error reports the bytes of all related accounts, because a retry would
@@ -105,7 +107,8 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
         return hasClearedCaches && TryReserveShared(bytes);
     }
 
-    private bool TryReserveShared(long bytes) => bytes <= MaxBytes - memory.ReservedBytes && _reservation.TryGrow(bytes);
+    private bool TryReserveShared(long bytes) =>
+        bytes <= MaxBytes - memory.ReservedBytes && _reservation.TryGrow(bytes);
 
     private void AddReservedBytes(long bytes)
     {
@@ -119,7 +122,8 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
         var needed = ownBytes + missing;
         var cause = new MemoryLimitException(owner, needed, memory.MaxBytes);
 
-        // Work that grows row by row always fails just below the limit, so other work is the cause only if it holds the larger part.
+        // Work that grows row by row always fails just below the limit, so other work is the cause only if it holds the
+        // larger part.
         var otherBytes = memory.ReservedBytes - ownBytes;
         var isRetriable = needed <= MaxBytes && ownBytes <= otherBytes;
         var message = cause.Message;

@@ -3,7 +3,9 @@ using System.Collections;
 
 namespace Milena.Sql.Limits;
 
-/// <summary>Reserves the buffers in which the rows of one result are encoded for a client, as text, JSON or binary.</summary>
+/// <summary>
+/// Reserves the buffers in which the rows of one result are encoded for a client, as text, JSON or binary.
+/// </summary>
 internal sealed class RowEncoding(IEnumerable<SqlType> columns)
 {
     private const int ValueBytes = 128;
@@ -15,7 +17,8 @@ internal sealed class RowEncoding(IEnumerable<SqlType> columns)
     private static readonly SearchValues<char> UnescapedCharacters =
         SearchValues.Create([.. Enumerable.Range(' ', '~' - ' ' + 1).Select(code => (char)code).Except("\"\\")]);
 
-    private readonly (int Index, SqlType Type)[] _variableSizeColumns = [.. columns.Index().Where(column => !Sizes.IsFixed(column.Item))];
+    private readonly (int Index, SqlType Type)[] _variableSizeColumns =
+        [.. columns.Index().Where(column => !Sizes.IsFixed(column.Item))];
     private readonly CallGuard _guard = new(Growth.None);
 
     /// <exception cref="SqlException">The budget lacks the memory to encode the row.</exception>
@@ -30,11 +33,15 @@ internal sealed class RowEncoding(IEnumerable<SqlType> columns)
         _guard.ReserveResultBytes(bytes);
     }
 
-    /// <summary>Estimates the memory for encoding a value. It depends on the type, because each struct repeats the names of its fields.</summary>
+    /// <summary>
+    /// Estimates the memory for encoding a value. It depends on the type, because each struct repeats the names of its
+    /// fields.
+    /// </summary>
     public static long EstimateBytes(object? value, SqlType? type) => value switch
     {
         null => ValueBytes / 4,
-        string { Length: > ShortLength } text when text.AsSpan().ContainsAnyExcept(UnescapedCharacters) => (long)EscapedCharacterBytes * text.Length,
+        string { Length: > ShortLength } text when text.AsSpan().ContainsAnyExcept(UnescapedCharacters) =>
+            (long)EscapedCharacterBytes * text.Length,
         string text => ValueBytes + ((long)CharacterBytes * text.Length),
         byte[] bytes => ValueBytes + (2L * CharacterBytes * bytes.Length),
         WideDecimal wide => ValueBytes + (CharacterBytes * (wide.Scale + (3L * wide.Unscaled.GetByteCount()))),
@@ -46,8 +53,10 @@ internal sealed class RowEncoding(IEnumerable<SqlType> columns)
     private static long EstimateCollectionBytes(ICollection parts, SqlType? type) => parts switch
     {
         object?[] fields when type is StructType row =>
-            row.Fields.Zip(fields, (field, value) => EstimateBytes(field.Name, null) + EstimateBytes(value, field.Type)).Sum(),
-        IDictionary<object, object?> map => map.Sum(entry => EstimateBytes(entry.Key, null) + EstimateBytes(entry.Value, (type as MapType)?.Value)),
+            row.Fields.Zip(fields, (field, value) => EstimateBytes(field.Name, null) + EstimateBytes(value, field.Type))
+                .Sum(),
+        IDictionary<object, object?> map =>
+            map.Sum(entry => EstimateBytes(entry.Key, null) + EstimateBytes(entry.Value, (type as MapType)?.Value)),
         _ => parts.Cast<object?>().Sum(item => EstimateBytes(item, (type as ArrayType)?.Item)),
     };
 }

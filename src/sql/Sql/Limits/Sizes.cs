@@ -21,10 +21,16 @@ internal static class Sizes
     /// <summary>A planned SELECT or source, without its expressions and columns.</summary>
     public const int PlanStep = 4096;
 
-    /// <summary>Up to this many values are not measured: even at their maximum length they take only about <see cref="MaxComputed"/>.</summary>
+    /// <summary>
+    /// Up to this many values are not measured: even at their maximum length they take only about
+    /// <see cref="MaxComputed"/>.
+    /// </summary>
     public const int FewValues = 8;
 
-    /// <summary>The size limit for values that are computed together: a row, an array, a call's arguments, or a statement's constants.</summary>
+    /// <summary>
+    /// The size limit for values that are computed together: a row, an array, a call's arguments, or a statement's
+    /// constants.
+    /// </summary>
     private const long MaxComputed = 256 << 20;
 
     private const int ObjectHeader = 24;
@@ -37,7 +43,8 @@ internal static class Sizes
         bytes += Of(value);
         if (bytes > MaxComputed)
         {
-            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"values that are computed together may take {MaxComputed >> 20} MiB");
+            throw SqlError.Of(
+                SqlError.ProgramLimitExceeded, $"values that are computed together may take {MaxComputed >> 20} MiB");
         }
 
         return value;
@@ -45,7 +52,11 @@ internal static class Sizes
 
     /// <summary>Whether all values of a type are small.</summary>
     public static bool IsFixed(SqlType type) =>
-        type.IsNumber || type == SqlType.Boolean || type == SqlType.Timestamp || type == SqlType.Date || type == SqlType.Time;
+        type.IsNumber
+        || type == SqlType.Boolean
+        || type == SqlType.Timestamp
+        || type == SqlType.Date
+        || type == SqlType.Time;
 
     public static long Of(object? value) => value switch
     {

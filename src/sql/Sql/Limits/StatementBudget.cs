@@ -2,11 +2,19 @@ using Milena.Model;
 
 namespace Milena.Sql.Limits;
 
-/// <summary>The memory and the cancellation of one statement: its text, tokens, syntax tree, plan and computed values. Thread-safe.</summary>
-/// <remarks>It is ambient, so every parser and planner sees it. Stored statements are replayed without one, because they must not fail.</remarks>
+/// <summary>
+/// The memory and the cancellation of one statement: its text, tokens, syntax tree, plan and computed values.
+/// Thread-safe.
+/// </summary>
+/// <remarks>
+/// It is ambient, so every parser and planner sees it. Stored statements are replayed without one, because they must
+/// not fail.
+/// </remarks>
 internal sealed class StatementBudget : IDisposable
 {
-    /// <summary>These bytes need no reservation, so that ROLLBACK, CLOSE and TERMINATE can free a budget that is full.</summary>
+    /// <summary>
+    /// These bytes need no reservation, so that ROLLBACK, CLOSE and TERMINATE can free a budget that is full.
+    /// </summary>
     public const int FreeBytes = 32 << 10;
 
     private static readonly AsyncLocal<StatementBudget?> Ambient = new();
@@ -40,7 +48,8 @@ internal sealed class StatementBudget : IDisposable
     public CancellationToken Cancellation { get; set; }
 
     /// <summary>Sets the budget of the calling method, and of the work that it starts, until it is disposed.</summary>
-    public static StatementBudget Begin(CancellationToken cancellation) => Begin(Current?.Memory ?? ServiceMemory.OfProcess, cancellation);
+    public static StatementBudget Begin(CancellationToken cancellation) =>
+        Begin(Current?.Memory ?? ServiceMemory.OfProcess, cancellation);
 
     /// <inheritdoc cref="Begin(CancellationToken)"/>
     public static StatementBudget Begin(ServiceMemory memory, CancellationToken cancellation) =>
@@ -51,7 +60,8 @@ internal sealed class StatementBudget : IDisposable
         new(memory, new MemoryAccount(memory, "The statement", session)) { Cancellation = cancellation };
 
     /// <summary>Opens an account for a part of the current statement. The caller disposes it.</summary>
-    public static MemoryAccount OpenAccount(ServiceMemory memory, string owner) => new(memory, owner, Current?._account);
+    public static MemoryAccount OpenAccount(ServiceMemory memory, string owner) =>
+        new(memory, owner, Current?._account);
 
     /// <summary>Sets the budget for one attempt of a persistent query.</summary>
     public static StatementBudget BeginPersistent(ServiceMemory memory) =>
@@ -73,8 +83,12 @@ internal sealed class StatementBudget : IDisposable
     /// <inheritdoc cref="MemoryAccount.Add"/>
     public void Add(long bytes) => _account.Add(bytes);
 
-    /// <summary>Keeps the memory reserved for a prepared statement or cursor, until the result is disposed too.</summary>
-    /// <param name="countsAll">Whether <see cref="FreeBytes"/> are reserved too, because a session can have many such owners.</param>
+    /// <summary>
+    /// Keeps the memory reserved for a prepared statement or cursor, until the result is disposed too.
+    /// </summary>
+    /// <param name="countsAll">
+    /// Whether <see cref="FreeBytes"/> are reserved too, because a session can have many such owners.
+    /// </param>
     public IDisposable Retain(bool countsAll = false)
     {
         if (countsAll && !_hasReservedFreeBytes)

@@ -22,7 +22,10 @@ internal sealed record Literal(object? Value) : Expression;
 /// <param name="Source">Null if the name is unqualified.</param>
 internal sealed record ColumnReference(string? Source, string Name) : Expression
 {
-    /// <summary>Whether the whole reference was written in double quotes, like a string of other languages. Only errors depend on it.</summary>
+    /// <summary>
+    /// Whether the whole reference was written in double quotes, like a string of other languages. Only errors depend
+    /// on it.
+    /// </summary>
     public bool IsInDoubleQuotes { get; init; }
 
     public bool Equals(ColumnReference? other) => other is not null && Source == other.Source && Name == other.Name;
@@ -40,7 +43,10 @@ internal sealed record Unary(string Operator, Expression Operand) : Expression
 /// <summary>Arithmetic, comparison, AND, OR, and string concatenation.</summary>
 internal sealed record Binary(string Operator, Expression Left, Expression Right) : Expression
 {
-    /// <summary>Whether a decimal result is rounded to the 28 digits of <see cref="decimal"/>, as in queries that earlier versions made.</summary>
+    /// <summary>
+    /// Whether a decimal result is rounded to the 28 digits of <see cref="decimal"/>, as in queries that earlier
+    /// versions made.
+    /// </summary>
     public bool IsRounded { get; init; }
 
     public override IEnumerable<Expression> Parts => [Left, Right];
@@ -67,7 +73,8 @@ internal sealed record IsNull(Expression Value) : Expression
 }
 
 /// <param name="Value">Null where each case has a condition of its own.</param>
-internal sealed record Case(Expression? Value, IReadOnlyList<(Expression When, Expression Then)> Cases, Expression? Else) : Expression
+internal sealed record Case(
+    Expression? Value, IReadOnlyList<(Expression When, Expression Then)> Cases, Expression? Else) : Expression
 {
     public override IEnumerable<Expression> Parts
     {

@@ -2,15 +2,21 @@ using System.Globalization;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>Reads expressions. Operators bind as in ksqlDB: OR, AND, NOT, comparisons, + and -, then * / and %, then signs.</summary>
+/// <summary>
+/// Reads expressions. Operators bind as in ksqlDB: OR, AND, NOT, comparisons, + and -, then * / and %, then signs.
+/// </summary>
 internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string, SqlType> types) : Reader(text, types)
 {
     private static readonly string[] Comparisons = ["=", "<>", "!=", "<", "<=", ">", ">="];
 
     /// <summary>Functions whose first argument is a time unit such as MINUTES, and not a column.</summary>
-    private static readonly string[] FunctionsWithTimeUnit = ["DATEADD", "DATESUB", "TIMEADD", "TIMESUB", "TIMESTAMPADD", "TIMESTAMPSUB"];
+    private static readonly string[] FunctionsWithTimeUnit =
+        ["DATEADD", "DATESUB", "TIMEADD", "TIMESUB", "TIMESTAMPADD", "TIMESTAMPSUB"];
 
-    /// <summary>A chain of operators becomes a nested tree that is evaluated recursively, so longer chains would overflow the stack.</summary>
+    /// <summary>
+    /// A chain of operators becomes a nested tree that is evaluated recursively, so longer chains would overflow the
+    /// stack.
+    /// </summary>
     private const int MaxOperators = 2000;
 
     private static readonly string[] TimeUnits = ["MILLISECOND", "SECOND", "MINUTE", "HOUR", "DAY"];
@@ -153,7 +159,8 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         return escape[0];
     }
 
-    private static Expression NegateIf(bool isNegated, Expression expression) => isNegated ? new Unary("NOT", expression) : expression;
+    private static Expression NegateIf(bool isNegated, Expression expression) =>
+        isNegated ? new Unary("NOT", expression) : expression;
 
     private Expression ReadSum()
     {
@@ -264,7 +271,8 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
                 var real = double.Parse(token.Text, CultureInfo.InvariantCulture);
                 if (!double.IsFinite(real))
                 {
-                    throw CreateErrorAtCurrentToken($"number overflows DOUBLE: {token.Text}.", SqlError.NumericValueOutOfRange);
+                    throw CreateErrorAtCurrentToken(
+                        $"number overflows DOUBLE: {token.Text}.", SqlError.NumericValueOutOfRange);
                 }
 
                 return new Literal(real);

@@ -45,7 +45,8 @@ internal static class ExpressionRewriter
                 Filter = RewriteOptional(call.Filter),
                 Over = RewriteOver(call.Over),
             },
-            Quantified quantified => quantified with { Value = Rewrite(quantified.Value), Array = Rewrite(quantified.Array) },
+            Quantified quantified =>
+                quantified with { Value = Rewrite(quantified.Value), Array = Rewrite(quantified.Array) },
             Slice slice => new Slice(Rewrite(slice.Value), RewriteOptional(slice.From), RewriteOptional(slice.To)),
             RowOf row => new RowOf([.. row.Items.Select(Rewrite)]),
             SubQuery query => query with { Value = RewriteOptional(query.Value) },
@@ -78,7 +79,8 @@ internal static class ExpressionRewriter
                 return null;
             }
 
-            return new Over([.. over.PartitionBy.Select(Rewrite)], RewriteOrderings(over.OrderBy), RewriteFrame(over.Frame));
+            return new Over(
+                [.. over.PartitionBy.Select(Rewrite)], RewriteOrderings(over.OrderBy), RewriteFrame(over.Frame));
         }
     }
 }

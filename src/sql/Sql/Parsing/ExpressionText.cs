@@ -30,7 +30,8 @@ internal static class ExpressionText
                 + $"{Of(@case.Else)} END)",
         Cast { Modifier: { } size } cast => $"CAST({Of(cast.Value)} AS {cast.Type}({size}))",
         Cast cast => $"CAST({Of(cast.Value)} AS {cast.Type})",
-        Call { IsDistinct: true } call => $"{call.Name}(DISTINCT {FormatList(call.Arguments)}){FormatCallClauses(call)}",
+        Call { IsDistinct: true } call =>
+            $"{call.Name}(DISTINCT {FormatList(call.Arguments)}){FormatCallClauses(call)}",
         Call call => $"{call.Name}({FormatList(call.Arguments)}){FormatCallClauses(call)}",
         Parameter parameter => $"${parameter.Number}",
         Quantified any => $"({Of(any.Value)} {any.Operator} {(any.IsAll ? "ALL" : "ANY")} ({Of(any.Array)}))",
@@ -44,7 +45,8 @@ internal static class ExpressionText
         Field field => $"{Of(field.Value)}->{field.Name}",
         ArrayOf array => $"ARRAY[{FormatList(array.Items)}]",
         MapOf map => $"MAP({string.Join(", ", map.Entries.Select(entry => $"{Of(entry.Key)}:={Of(entry.Value)}"))})",
-        StructOf fields => $"STRUCT({string.Join(", ", fields.Fields.Select(field => $"{field.Name}:={Of(field.Value)}"))})",
+        StructOf fields =>
+            $"STRUCT({string.Join(", ", fields.Fields.Select(field => $"{field.Name}:={Of(field.Value)}"))})",
         _ => throw new InvalidOperationException(expression.GetType().Name),
     };
 
@@ -95,7 +97,8 @@ internal static class ExpressionText
         return $"{unit} BETWEEN {Of(start.Offset)} {start.Kind} AND {Of(end.Offset)} {end.Kind}";
     }
 
-    private static string FormatOrderings(IEnumerable<Ordering> orderings) => string.Join(", ", orderings.Select(FormatOrdering));
+    private static string FormatOrderings(IEnumerable<Ordering> orderings) =>
+        string.Join(", ", orderings.Select(FormatOrdering));
 
     private static string FormatOrdering(Ordering ordering)
     {

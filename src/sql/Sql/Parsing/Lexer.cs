@@ -7,7 +7,8 @@ internal sealed class Lexer(string text)
 {
     private static readonly string[] Symbols =
     [
-        "->", "=>", ":=", "<>", "!=", "<=", ">=", "||", "=", "<", ">", "+", "-", "*", "/", "%", "(", ")", "[", "]", ",", ".", ";", "{", "}", "?",
+        "->", "=>", ":=", "<>", "!=", "<=", ">=", "||", "=", "<", ">", "+", "-", "*", "/", "%", "(", ")", "[", "]",
+        ",", ".", ";", "{", "}", "?",
         // Operators of other databases: the parser says what to write instead.
         "::", "!~", "~", "^",
     ];
@@ -78,7 +79,8 @@ internal sealed class Lexer(string text)
             return new Token(TokenKind.Word, ReadWord().ToUpperInvariant(), start, _position);
         }
 
-        var symbol = Symbols.FirstOrDefault(symbol => string.CompareOrdinal(text, _position, symbol, 0, symbol.Length) == 0)
+        var symbol = Symbols.FirstOrDefault(
+            symbol => string.CompareOrdinal(text, _position, symbol, 0, symbol.Length) == 0)
             ?? throw CreateSyntaxError($"'{first}' has no meaning here");
         _position += symbol.Length;
         return new Token(TokenKind.Symbol, symbol, start, _position);

@@ -57,7 +57,9 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
             return TryTake("SYSTEM") ? ReadAlterSystem() : ReadAlterSource();
         }
 
-        return TryReadInspection() ?? TryReadControlStatement() ?? throw Wrong($"expected a statement such as CREATE or SELECT, and found {Current}");
+        return TryReadInspection()
+            ?? TryReadControlStatement()
+                ?? throw Wrong($"expected a statement such as CREATE or SELECT, and found {Current}");
     }
 
     private Statement ReadCreate()

@@ -67,7 +67,9 @@ internal partial class QueryReader
     }
 
     private SqlException CreatePullOnlyError(string clause) =>
-        CreateErrorAtCurrentToken($"{clause} works in SELECT and CREATE … AS, but not here.{UnsupportedSql.ForEndlessQuery(clause)}", SqlError.FeatureNotSupported);
+        CreateErrorAtCurrentToken(
+            $"{clause} works in SELECT and CREATE … AS, but not here.{UnsupportedSql.ForEndlessQuery(clause)}",
+            SqlError.FeatureNotSupported);
 
     private QueryExpression ReadQueryExpression()
     {
@@ -153,7 +155,9 @@ internal partial class QueryReader
         return (name, query);
     }
 
-    /// <summary>The last SELECT, which has consumed the LIMIT of the whole query; null if the query ends with a parenthesis.</summary>
+    /// <summary>
+    /// The last SELECT, which has consumed the LIMIT of the whole query; null if the query ends with a parenthesis.
+    /// </summary>
     private static Query? FindLastSelect(IReadOnlyList<QueryBranch> branches)
     {
         var last = branches[^1];
@@ -191,7 +195,8 @@ internal partial class QueryReader
         RequirePullQuery(Current.Text);
         if (FindLastSelect(before) is { Limit: not null })
         {
-            throw Wrong($"LIMIT stands behind the last SELECT of {Current.Text}; one of a single SELECT needs parentheses around it");
+            throw Wrong(
+                $"LIMIT stands behind the last SELECT of {Current.Text}; one of a single SELECT needs parentheses around it");
         }
 
         Take();

@@ -1,7 +1,8 @@
 namespace Milena.Sql.Parsing;
 
 /// <summary>Reads a SELECT with all its clauses.</summary>
-internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlType> types) : ExpressionReader(text, types)
+internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlType> types)
+    : ExpressionReader(text, types)
 {
     protected Query ReadQuery()
     {
@@ -58,7 +59,10 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
             RequirePullQuery(Current.Text);
         }
 
-        return new Query(items, from, joins, window, where, groupBy, partitionBy, having, emits, limit) { IsDistinct = isDistinct };
+        return new Query(items, from, joins, window, where, groupBy, partitionBy, having, emits, limit)
+        {
+            IsDistinct = isDistinct,
+        };
     }
 
     private SelectItem ReadSelectItem()

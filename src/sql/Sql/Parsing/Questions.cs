@@ -40,6 +40,7 @@ internal sealed record Explain(string? QueryId, Statement? Explained) : ReadOnly
 internal sealed record PrintTopic(string Topic, bool FromBeginning, int Interval, int? Limit) : ReadOnlyStatement;
 
 /// <param name="Timeout">How long to wait for it; null for the default.</param>
-internal sealed record AssertTopic(string Topic, bool Exists, IReadOnlyDictionary<string, object?> Properties, TimeSpan? Timeout) : ReadOnlyStatement;
+internal sealed record AssertTopic(
+    string Topic, bool Exists, IReadOnlyDictionary<string, object?> Properties, TimeSpan? Timeout) : ReadOnlyStatement;
 
 internal sealed record AssertSchema(string? Subject, int? Id, bool Exists, TimeSpan? Timeout) : ReadOnlyStatement;

@@ -8,20 +8,31 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
 {
     private static readonly HashSet<string> ReservedWords =
     [
-        "ALL", "AND", "AS", "AT", "BEGINNING", "BETWEEN", "BY", "CASE", "CAST", "CONNECTOR", "CONNECTORS", "CREATE", "DELETE", "DESCRIBE",
-        "DISTINCT", "DROP", "ELSE", "END", "EXISTS", "FALSE", "FROM", "FULL", "GROUP", "HAVING", "IN", "INNER", "INSERT", "INTO", "IS", "JOIN",
-        "LEFT", "LIKE", "LIMIT", "LIST", "LOAD", "NOT", "NULL", "ON", "OR", "OUTER", "PRINT", "PROPERTIES", "QUERIES", "RENAME", "RIGHT", "RUN",
-        "SCRIPT", "SELECT", "STREAM", "STREAMS", "TABLE", "TERMINATE", "THEN", "TOPIC", "TRUE", "UNSET", "VALUES", "WHEN", "WHERE", "WINDOW",
+        "ALL", "AND", "AS", "AT", "BEGINNING", "BETWEEN", "BY", "CASE", "CAST", "CONNECTOR", "CONNECTORS", "CREATE",
+        "DELETE", "DESCRIBE",
+        "DISTINCT", "DROP", "ELSE", "END", "EXISTS", "FALSE", "FROM", "FULL", "GROUP", "HAVING", "IN", "INNER",
+        "INSERT", "INTO", "IS", "JOIN",
+        "LEFT", "LIKE", "LIMIT", "LIST", "LOAD", "NOT", "NULL", "ON", "OR", "OUTER", "PRINT", "PROPERTIES", "QUERIES",
+        "RENAME", "RIGHT", "RUN",
+        "SCRIPT", "SELECT", "STREAM", "STREAMS", "TABLE", "TERMINATE", "THEN", "TOPIC", "TRUE", "UNSET", "VALUES",
+        "WHEN", "WHERE", "WINDOW",
         "WITH", "WITHIN",
     ];
 
-    /// <summary>The error at the current token. If the token belongs to unsupported SQL, the error says that instead.</summary>
-    protected override SqlException Wrong(string problem) => CreateErrorAtCurrentToken(UnsupportedSql.ExplainFailureAt(Tokens, At) ?? $"{problem}.");
+    /// <summary>
+    /// The error at the current token. If the token belongs to unsupported SQL, the error says that instead.
+    /// </summary>
+    protected override SqlException Wrong(string problem) =>
+        CreateErrorAtCurrentToken(UnsupportedSql.ExplainFailureAt(Tokens, At) ?? $"{problem}.");
 
     protected SqlException CreateErrorAtCurrentToken(string message, string? state = null)
     {
         var (line, column) = Lexer.GetLineAndColumn(Text, Current.Start);
-        return new SqlException($"line {line}, column {column}: {message}") { State = state, Position = Current.Start + 1 };
+        return new SqlException($"line {line}, column {column}: {message}")
+        {
+            State = state,
+            Position = Current.Start + 1,
+        };
     }
 
     protected string ReadName(string what = "a name")
@@ -33,7 +44,8 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
 
         if (Current.Kind == TokenKind.Word && UnsupportedSql.ExplainFailureAt(Tokens, At) is null)
         {
-            throw CreateErrorAtCurrentToken($"{Current} is a word of the language; as {what} it needs back-ticks.", SqlError.ReservedName);
+            throw CreateErrorAtCurrentToken(
+                $"{Current} is a word of the language; as {what} it needs back-ticks.", SqlError.ReservedName);
         }
 
         throw Wrong($"expected {what}, and found {Current}");
@@ -48,7 +60,8 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
 
     protected int ReadInteger()
     {
-        if (Current.Kind != TokenKind.Integer || !int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var number))
+        if (Current.Kind != TokenKind.Integer
+            || !int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var number))
         {
             throw Wrong($"expected a whole number, and found {Current}");
         }
@@ -150,7 +163,8 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
                 Expect(")");
                 if (scale > precision || precision <= 0)
                 {
-                    throw Wrong($"DECIMAL({precision}, {scale}) needs at least one digit, and no more behind the point than in all");
+                    throw Wrong(
+                        $"DECIMAL({precision}, {scale}) needs at least one digit, and no more behind the point than in all");
                 }
 
                 return new DecimalType(precision, scale);

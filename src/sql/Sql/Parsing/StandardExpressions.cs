@@ -26,7 +26,11 @@ internal sealed record RowOf(IReadOnlyList<Expression> Items) : Expression
 internal sealed record Over(IReadOnlyList<Expression> PartitionBy, IReadOnlyList<Ordering> OrderBy, Frame? Frame)
 {
     public IEnumerable<Expression> Parts =>
-        [.. PartitionBy, .. OrderBy.Select(ordering => ordering.Value), .. new[] { Frame?.Start.Offset, Frame?.End.Offset }.OfType<Expression>()];
+        [
+            .. PartitionBy,
+            .. OrderBy.Select(ordering => ordering.Value),
+            .. new[] { Frame?.Start.Offset, Frame?.End.Offset }.OfType<Expression>(),
+        ];
 }
 
 internal enum FrameUnit

@@ -15,19 +15,33 @@ internal enum ColumnKind
     Header,
 }
 
-/// <param name="Header">The header whose value the column has. For a key column: PRIMARY, or null for a plain KEY.</param>
+/// <param name="Header">
+/// The header whose value the column has. For a key column: PRIMARY, or null for a plain KEY.
+/// </param>
 internal sealed record ColumnDefinition(string Name, SqlType Type, ColumnKind Kind, string? Header);
 
 internal sealed record CreateSource(
-    string Name, bool IsTable, bool OrReplace, bool IfNotExists, bool IsReadOnly, IReadOnlyList<ColumnDefinition> Columns,
+    string Name,
+    bool IsTable,
+    bool OrReplace,
+    bool IfNotExists,
+    bool IsReadOnly,
+    IReadOnlyList<ColumnDefinition> Columns,
     IReadOnlyDictionary<string, object?> Properties) : Statement;
 
 internal sealed record CreateAs(
-    string Name, bool IsTable, bool OrReplace, bool IfNotExists, IReadOnlyDictionary<string, object?> Properties, Query Query) : Statement;
+    string Name,
+    bool IsTable,
+    bool OrReplace,
+    bool IfNotExists,
+    IReadOnlyDictionary<string, object?> Properties,
+    Query Query) : Statement;
 
-internal sealed record InsertInto(string Name, IReadOnlyDictionary<string, object?> Properties, Query Query) : Statement;
+internal sealed record InsertInto(string Name, IReadOnlyDictionary<string, object?> Properties, Query Query)
+    : Statement;
 
-internal sealed record InsertValues(string Name, IReadOnlyList<string> Columns, IReadOnlyList<Expression> Values) : Statement;
+internal sealed record InsertValues(string Name, IReadOnlyList<string> Columns, IReadOnlyList<Expression> Values)
+    : Statement;
 
 internal sealed record DropSource(string Name, bool IsTable, bool IfExists, bool DeletesTopic) : Statement
 {
@@ -39,9 +53,11 @@ internal sealed record CreateType(string Name, bool IfNotExists, SqlType Type) :
 
 internal sealed record DropType(string Name, bool IfExists) : Statement;
 
-internal sealed record AlterSource(string Name, bool IsTable, IReadOnlyList<(string Name, SqlType Type)> Columns) : Statement;
+internal sealed record AlterSource(string Name, bool IsTable, IReadOnlyList<(string Name, SqlType Type)> Columns)
+    : Statement;
 
-internal sealed record CreateConnector(string Name, bool IsSource, bool IfNotExists, IReadOnlyDictionary<string, object?> Properties) : Statement;
+internal sealed record CreateConnector(
+    string Name, bool IsSource, bool IfNotExists, IReadOnlyDictionary<string, object?> Properties) : Statement;
 
 internal sealed record DropConnector(string Name, bool IfExists) : Statement;
 
@@ -51,7 +67,9 @@ internal sealed record Select(Query Query) : Statement
     /// <summary>The whole pull query; null for a push query.</summary>
     public QueryExpression? Expression { get; init; }
 
-    /// <summary>Null unless it is a push query for the view planner. Of <see cref="Query"/>, only EMIT and LIMIT count then.</summary>
+    /// <summary>
+    /// Null unless it is a push query for the view planner. Of <see cref="Query"/>, only EMIT and LIMIT count then.
+    /// </summary>
     public ViewQuery? View { get; init; }
 
     /// <summary>Whether the client takes the types of the query's dialect, and not only those of records.</summary>
@@ -64,7 +82,8 @@ internal sealed record Select(Query Query) : Statement
 /// <param name="Alias">Null where none was given.</param>
 /// <param name="Value">Null for all columns.</param>
 /// <param name="Of">
-/// If <paramref name="IsAll"/> is true, the source whose columns are selected. Null for all sources, or for all fields of <paramref name="Value"/>.
+/// If <paramref name="IsAll"/> is true, the source whose columns are selected. Null for all sources, or for all fields
+/// of <paramref name="Value"/>.
 /// </param>
 internal sealed record SelectItem(Expression? Value, string? Alias, bool IsAll, string? Of);
 
@@ -104,7 +123,8 @@ internal sealed record JoinedSources(SourceReference From, IReadOnlyList<JoinCla
 
 /// <param name="Kind">INNER, LEFT, RIGHT, OUTER or CROSS.</param>
 /// <param name="Before">How much earlier than a record its matches may be; null for joins with tables.</param>
-internal sealed record JoinClause(string Kind, SourceReference Source, TimeSpan? Before, TimeSpan? After, TimeSpan? Grace, Expression On)
+internal sealed record JoinClause(
+    string Kind, SourceReference Source, TimeSpan? Before, TimeSpan? After, TimeSpan? Grace, Expression On)
 {
     /// <summary>The columns that must be equal on both sides. <see cref="On"/> is then TRUE.</summary>
     public IReadOnlyList<string> Using { get; init; } = [];
@@ -141,6 +161,8 @@ internal sealed record Query(
     /// <summary>Of the rows that agree in these expressions, only the first is kept.</summary>
     public IReadOnlyList<Expression> DistinctOn { get; init; } = [];
 
-    /// <summary>The sets of ROLLUP, CUBE and GROUPING SETS, as indexes into <see cref="GroupBy"/>; null for a plain GROUP BY.</summary>
+    /// <summary>
+    /// The sets of ROLLUP, CUBE and GROUPING SETS, as indexes into <see cref="GroupBy"/>; null for a plain GROUP BY.
+    /// </summary>
     public IReadOnlyList<IReadOnlyList<int>>? GroupingSets { get; init; }
 }

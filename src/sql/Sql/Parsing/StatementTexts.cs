@@ -3,14 +3,16 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>Preprocesses SQL text: splits it into statements, and substitutes variables of the form <c>${name}</c>.</summary>
+/// <summary>
+/// Preprocesses SQL text: splits it into statements, and substitutes variables of the form <c>${name}</c>.
+/// </summary>
 internal static partial class StatementTexts
 {
     private const int MaxVariableReferenceLength = 260;
 
     /// <summary>
-    /// Splits a text at its semicolons. Statements are parsed one by one, because each may need what earlier ones define. Each keeps its semicolon
-    /// and the comments before it.
+    /// Splits a text at its semicolons. Statements are parsed one by one, because each may need what earlier ones
+    /// define. Each keeps its semicolon and the comments before it.
     /// </summary>
     public static IReadOnlyList<string> Split(string text)
     {
@@ -21,7 +23,9 @@ internal static partial class StatementTexts
         for (var position = 0; position < text.Length;)
         {
             var end = FindEndOfPart(text, position);
-            hasContent |= !char.IsWhiteSpace(text[position]) && text[position] != ';' && !IsCommentStart(text, position);
+            hasContent |= !char.IsWhiteSpace(text[position])
+                && text[position] != ';'
+                && !IsCommentStart(text, position);
             if (text[position] == ';')
             {
                 if (hasContent)
@@ -46,10 +50,13 @@ internal static partial class StatementTexts
     }
 
     /// <summary>
-    /// Substitutes variables. Inside quotes, unknown variables stay unchanged, and quotes in a value are escaped so that they cannot end the string.
+    /// Substitutes variables. Inside quotes, unknown variables stay unchanged, and quotes in a value are escaped so
+    /// that they cannot end the string.
     /// </summary>
     /// <param name="variables">Values by name.</param>
-    /// <exception cref="SqlException">A variable outside quotes is undefined, or its value is not a single token.</exception>
+    /// <exception cref="SqlException">
+    /// A variable outside quotes is undefined, or its value is not a single token.
+    /// </exception>
     public static string Substitute(string text, IReadOnlyDictionary<string, string> variables)
     {
         if (!text.Contains("${", StringComparison.Ordinal))
@@ -114,7 +121,8 @@ internal static partial class StatementTexts
     private static void ReserveCopies(string part) => StatementBudget.Step(4 * Sizes.Of(part));
 
     /// <summary>
-    /// The value of a variable outside quotes. It must be a single name, string, number or word, so that a variable cannot inject clauses.
+    /// The value of a variable outside quotes. It must be a single name, string, number or word, so that a variable
+    /// cannot inject clauses.
     /// </summary>
     private static string GetSingleTokenValue(string name, IReadOnlyDictionary<string, string> variables)
     {
@@ -132,7 +140,9 @@ internal static partial class StatementTexts
         return value;
     }
 
-    /// <summary>The end of the comment or quoted text that starts here; otherwise the position after this character.</summary>
+    /// <summary>
+    /// The end of the comment or quoted text that starts here; otherwise the position after this character.
+    /// </summary>
     private static int FindEndOfPart(string text, int position)
     {
         if (text[position] is '\'' or '"' or '`')
@@ -158,6 +168,7 @@ internal static partial class StatementTexts
     [GeneratedRegex(@"\$\{([A-Za-z_][A-Za-z0-9_@]{0,255})\}")]
     private static partial Regex Variable();
 
-    [GeneratedRegex(@"^(?:'(?>[^']|'')*'|`(?>[^`]|``)+`|""(?>[^""]|"""")+""|[A-Za-z_][A-Za-z0-9_@]*|-?[0-9]+(?:\.[0-9]*)?(?:[eE][+-]?[0-9]+)?)\z")]
+    [GeneratedRegex(
+        @"^(?:'(?>[^']|'')*'|`(?>[^`]|``)+`|""(?>[^""]|"""")+""|[A-Za-z_][A-Za-z0-9_@]*|-?[0-9]+(?:\.[0-9]*)?(?:[eE][+-]?[0-9]+)?)\z")]
     private static partial Regex SingleToken();
 }

@@ -2,8 +2,8 @@ namespace Milena.Sql.Parsing;
 
 /// <summary>The SQL of other databases that Milena lacks, and what to write instead.</summary>
 /// <remarks>
-/// The parser asks only after a statement has failed, so no word here is reserved. Advice ends with an example that runs on the stream
-/// <c>orders (id, customer, amount, ts, tags, doc)</c> and the table <c>customers (name, city)</c>.
+/// The parser asks only after a statement has failed, so no word here is reserved. Advice ends with an example that
+/// runs on the stream <c>orders (id, customer, amount, ts, tags, doc)</c> and the table <c>customers (name, city)</c>.
 /// </remarks>
 internal static class UnsupportedSql
 {
@@ -55,7 +55,11 @@ internal static class UnsupportedSql
         new("A list of sources", ["FROM _ ,", "FROM _ _ ,", "FROM _ AS _ ,"], "Join them.", JoinExample),
         new("USING", ["USING ("], "Name the columns of both sides.", JoinExample),
         new("NATURAL JOIN", ["NATURAL JOIN _ *", "NATURAL JOIN _ _ *"], "Name the columns of both sides.", JoinExample),
-        new("GROUPING SETS or ROLLUP", ["GROUPING SETS", "WITH ROLLUP|CUBE"], "Ask for each grouping.", SubtotalsExample),
+        new("GROUPING SETS or ROLLUP",
+        [
+            "GROUPING SETS",
+            "WITH ROLLUP|CUBE",
+        ], "Ask for each grouping.", SubtotalsExample),
         new("A window in FROM", ["TABLE ( TUMBLE|HOP|SESSION"], "", WindowExample),
         new("WITH RECURSIVE", ["WITH RECURSIVE _"], "Join once for each level.", JoinExample),
         new("A view that is not materialized", ["CREATE|REPLACE VIEW"], "A materialized view is always up to date.",
@@ -87,9 +91,11 @@ internal static class UnsupportedSql
         ("CURRENT_DATE CURDATE TODAY", "", "FROM_DAYS(UNIX_DATE())"),
         ("YEAR MONTH DAY HOUR MINUTE SECOND DATE_PART DATEPART", TimePartHint, TimePartExample),
         ("DATE", "", "CAST(ts AS DATE)"),
-        ("DATE_TRUNC DATETRUNC", "Format the time with the parts that you need, or group with WINDOW.", "FORMAT_TIMESTAMP(ts, 'yyyy-MM-dd HH:00')"),
+        ("DATE_TRUNC DATETRUNC", "Format the time with the parts that you need, or group with WINDOW.",
+            "FORMAT_TIMESTAMP(ts, 'yyyy-MM-dd HH:00')"),
         ("TUMBLE HOP TIME_BUCKET", "", WindowExample),
-        ("DATEDIFF DATE_DIFF TIMESTAMPDIFF", "Subtract milliseconds.", "(UNIX_TIMESTAMP() - UNIX_TIMESTAMP(ts)) / 86400000"),
+        ("DATEDIFF DATE_DIFF TIMESTAMPDIFF", "Subtract milliseconds.",
+            "(UNIX_TIMESTAMP() - UNIX_TIMESTAMP(ts)) / 86400000"),
         ("DATE_ADD DATE_SUB", "", "TIMESTAMPADD(DAYS, 1, ts)"),
         ("TO_CHAR DATE_FORMAT STRFTIME", "", "FORMAT_TIMESTAMP(ts, 'yyyy-MM-dd')"),
         ("TO_DATE STR_TO_DATE", "", "PARSE_DATE('2024-05-01', 'yyyy-MM-dd')"),
@@ -106,21 +112,25 @@ internal static class UnsupportedSql
         ("LAST LAST_VALUE", "", "LATEST_BY_OFFSET(amount)"),
         ("STDDEV STDEV", "", "STDDEV_SAMPLE(amount)"),
         ("VARIANCE VAR_SAMP", "", "POWER(STDDEV_SAMPLE(amount), 2)"),
-        ("MEDIAN PERCENTILE APPROX_PERCENTILE", "", "ARRAY_SORT(COLLECT_LIST(amount))[CAST((COUNT(amount) + 1) / 2 AS INT)]"),
+        ("MEDIAN PERCENTILE APPROX_PERCENTILE", "",
+            "ARRAY_SORT(COLLECT_LIST(amount))[CAST((COUNT(amount) + 1) / 2 AS INT)]"),
         ("ROLLUP CUBE", "Ask for each grouping.", SubtotalsExample));
 
     private static readonly Dictionary<string, string> Types = IndexAdviceByName(
         ("TEXT CHAR NVARCHAR VARCHAR2 UUID JSON JSONB", "", "CAST(amount AS STRING)"),
         ("FLOAT REAL FLOAT8 FLOAT64", "", "CAST(amount AS DOUBLE)"),
-        ("DECIMAL NUMERIC NUMBER", "A DECIMAL names its digits: in all, and behind the point.", "CAST(amount AS DECIMAL(10, 2))"),
+        ("DECIMAL NUMERIC NUMBER", "A DECIMAL names its digits: in all, and behind the point.",
+            "CAST(amount AS DECIMAL(10, 2))"),
         ("SMALLINT TINYINT INT4", "", "CAST(amount AS INT)"),
         ("LONG INT8 INT64", "", "CAST(amount AS BIGINT)"),
         ("BOOL", "", "CAST('true' AS BOOLEAN)"),
         ("DATETIME TIMESTAMPTZ", "", "CAST('2024-05-01T12:00:00' AS TIMESTAMP)"));
 
-    public static string WithoutFrom => $"SELECT without FROM is not supported.{FormatAdvice("Read one row.", $"SELECT {NowExample} FROM orders LIMIT 1")}";
+    public static string WithoutFrom =>
+        $"SELECT without FROM is not supported.{FormatAdvice("Read one row.", $"SELECT {NowExample} FROM orders LIMIT 1")}";
 
-    public static string SeveralRows => $"VALUES with several rows is not supported.{FormatAdvice("Insert each row by itself.", InsertExample)}";
+    public static string SeveralRows =>
+        $"VALUES with several rows is not supported.{FormatAdvice("Insert each row by itself.", InsertExample)}";
 
     public static SqlException CreateOrderWithoutLimitError() =>
         new($"In a query without an end, ORDER BY needs LIMIT.{ForEndlessQuery("ORDER BY")}");
@@ -145,14 +155,16 @@ internal static class UnsupportedSql
     public static bool ContainsConstruct(IReadOnlyList<Token> tokens)
     {
         var patterns = Constructs.SelectMany(construct => construct.Patterns).Select(ParsePattern);
-        return patterns.Any(pattern => Enumerable.Range(0, tokens.Count).Any(start => MatchesAt(pattern, tokens, start)));
+        return patterns.Any(
+            pattern => Enumerable.Range(0, tokens.Count).Any(start => MatchesAt(pattern, tokens, start)));
     }
 
     /// <returns>Sentences to append to a rejection; null if the name is not known from other databases.</returns>
     public static string? ForFunction(string name) => Functions.GetValueOrDefault(name);
 
     /// <inheritdoc cref="ForFunction"/>
-    public static string? ForColumn(string name) => name is "CURRENT_TIMESTAMP" or "CURRENT_DATE" or "SYSDATE" ? Functions[name] : null;
+    public static string? ForColumn(string name) =>
+        name is "CURRENT_TIMESTAMP" or "CURRENT_DATE" or "SYSDATE" ? Functions[name] : null;
 
     /// <inheritdoc cref="ForFunction"/>
     public static string? ForType(string name) => Types.GetValueOrDefault(name);
@@ -160,12 +172,17 @@ internal static class UnsupportedSql
     /// <summary>Advice for a clause of pull queries that is used in a push query or a persistent query.</summary>
     public static string ForEndlessQuery(string clause) => clause switch
     {
-        "UNION" => FormatAdvice("Let several queries write to one stream.", $"{DerivedStreamExample}; INSERT INTO large SELECT * FROM orders WHERE amount < 0"),
+        "UNION" => FormatAdvice(
+            "Let several queries write to one stream.",
+            $"{DerivedStreamExample}; INSERT INTO large SELECT * FROM orders WHERE amount < 0"),
         "INTERSECT" or "EXCEPT" or "CROSS JOIN" => FormatAdvice("Join by a key.", JoinExample),
-        "ORDER" or "ORDER BY" or "OFFSET" => FormatAdvice("Sort when you ask for the results.", "SELECT id FROM orders ORDER BY amount DESC LIMIT 10"),
-        "SELECT DISTINCT" => FormatAdvice("Group the rows.", "SELECT customer, COUNT(*) AS n FROM orders GROUP BY customer"),
+        "ORDER" or "ORDER BY" or "OFFSET" =>
+            FormatAdvice("Sort when you ask for the results.", "SELECT id FROM orders ORDER BY amount DESC LIMIT 10"),
+        "SELECT DISTINCT" =>
+            FormatAdvice("Group the rows.", "SELECT customer, COUNT(*) AS n FROM orders GROUP BY customer"),
         "COUNT(DISTINCT …)" => FormatAdvice("", "COUNT_DISTINCT(customer)"),
-        _ when clause.EndsWith("(DISTINCT …)", StringComparison.Ordinal) => FormatAdvice("Collect the different values.", "COLLECT_SET(amount)"),
+        _ when clause.EndsWith("(DISTINCT …)", StringComparison.Ordinal) =>
+            FormatAdvice("Collect the different values.", "COLLECT_SET(amount)"),
         _ => FormatAdvice("Make a stream or table of the inner query, and read or join that.", DerivedStreamExample),
     };
 
@@ -176,7 +193,8 @@ internal static class UnsupportedSql
         return $"{separator}{hint} Write, for example: {example}";
     }
 
-    private static Dictionary<string, string> IndexAdviceByName(params (string Names, string Hint, string Example)[] rows)
+    private static Dictionary<string, string> IndexAdviceByName(
+        params (string Names, string Hint, string Example)[] rows)
     {
         var adviceByName = new Dictionary<string, string>();
         foreach (var (names, hint, example) in rows)
@@ -191,7 +209,8 @@ internal static class UnsupportedSql
     }
 
     /// <returns>The choices for each token of the pattern.</returns>
-    private static string[][] ParsePattern(string pattern) => Array.ConvertAll(pattern.Split(' '), part => part.Split('|'));
+    private static string[][] ParsePattern(string pattern) =>
+        Array.ConvertAll(pattern.Split(' '), part => part.Split('|'));
 
     /// <summary>Whether the pattern matches a run of tokens that includes the failed one.</summary>
     private static bool MatchesAround(string[][] pattern, IReadOnlyList<Token> tokens, int failed) =>
@@ -226,8 +245,8 @@ internal static class UnsupportedSql
     };
 
     /// <param name="Patterns">
-    /// Tokens with spaces between them, one of which the parser fails at. <c>|</c> separates choices, <c>*</c> is any token, <c>_</c> a name,
-    /// <c>'</c> a text and <c>0</c> a whole number.
+    /// Tokens with spaces between them, one of which the parser fails at. <c>|</c> separates choices, <c>*</c> is any
+    /// token, <c>_</c> a name, <c>'</c> a text and <c>0</c> a whole number.
     /// </param>
     private sealed record Construct(string Name, string[] Patterns, string Hint, string Example);
 }

@@ -6,10 +6,13 @@ using Milena.TextFiles;
 
 namespace Milena.Sql.Parsing;
 
-/// <summary>Reads the statements that <see cref="Parser"/> refuses because they have syntax for the view planner.</summary>
+/// <summary>
+/// Reads the statements that <see cref="Parser"/> refuses because they have syntax for the view planner.
+/// </summary>
 /// <remarks>
-/// The query of CREATE TABLE, CREATE STREAM and EMIT CHANGES is in ksqlDB's dialect if the parser of pull queries reads it, and otherwise in
-/// PostgreSQL's. A text that <see cref="Parser"/> accepts never comes here, so those statements keep their meaning.
+/// The query of CREATE TABLE, CREATE STREAM and EMIT CHANGES is in ksqlDB's dialect if the parser of pull queries reads
+/// it, and otherwise in PostgreSQL's. A text that <see cref="Parser"/> accepts never comes here, so those statements
+/// keep their meaning.
 /// </remarks>
 /// <param name="postgres">Null if only ksqlDB's dialect is available.</param>
 internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> types, IPostgresViews? postgres)
@@ -112,7 +115,9 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         return 0;
     }
 
-    /// <summary>The query between a statement's head and its EMIT. Blanks replace the head, so that errors have their positions.</summary>
+    /// <summary>
+    /// The query between a statement's head and its EMIT. Blanks replace the head, so that errors have their positions.
+    /// </summary>
     private static (string Query, Match Emit) ExtractQuery(string text, int start)
     {
         var code = Comments.Sql.Blank(text).TrimEnd().TrimEnd(';').TrimEnd();
@@ -121,13 +126,14 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         return (BlankPrefix(text, start)[..Math.Max(start, end)], emit);
     }
 
-    private static string BlankPrefix(string text, int end) => string.Create(text.Length, (text, end), static (blanked, state) =>
-    {
-        for (var i = 0; i < blanked.Length; i++)
+    private static string BlankPrefix(string text, int end) =>
+        string.Create(text.Length, (text, end), static (blanked, state) =>
         {
-            blanked[i] = i < state.end && state.text[i] != '\n' ? ' ' : state.text[i];
-        }
-    });
+            for (var i = 0; i < blanked.Length; i++)
+            {
+                blanked[i] = i < state.end && state.text[i] != '\n' ? ' ' : state.text[i];
+            }
+        });
 
     private List<Statement>? TryParseKsql(string text, out SqlException? error)
     {
@@ -276,7 +282,8 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
             return null;
         }
 
-        // A reserved word or a large number alone is a mistake in ksqlDB's dialect, and no reason to give the query other rules.
+        // A reserved word or a large number alone is a mistake in ksqlDB's dialect, and no reason to give the query
+        // other rules.
         var isInvalidToken = error.State is SqlError.ReservedName or SqlError.NumericValueOutOfRange;
         if (isInvalidToken && !UnsupportedSql.ContainsConstruct(Lexer.Read(text)))
         {
@@ -291,7 +298,11 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         {
             if (e.Position > error.Position || OnlyPostgres().IsMatch(text))
             {
-                throw new SqlException($"{e.Message}.{IPostgresViews.Hint}", e) { State = e.State, Position = e.Position };
+                throw new SqlException($"{e.Message}.{IPostgresViews.Hint}", e)
+                {
+                    State = e.State,
+                    Position = e.Position,
+                };
             }
 
             return null;
@@ -305,7 +316,8 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     private static partial Regex Start();
 
     [GeneratedRegex(
-        @"\bEMIT\s+(?:CHANGES|(?<final>FINAL))(?:\s+LIMIT\s+(?<limit>[0-9]{1,9}))?\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+        @"\bEMIT\s+(?:CHANGES|(?<final>FINAL))(?:\s+LIMIT\s+(?<limit>[0-9]{1,9}))?\z",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Emit();
 
     [GeneratedRegex(@"\)\s*(?:OVER|FILTER)\s*\(", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]

@@ -5,7 +5,9 @@ namespace Milena.Sql.PullQueries;
 /// <summary>The state of one aggregate function for one group or frame.</summary>
 internal abstract class Accumulator
 {
-    /// <summary>Whether merging takes constant time, and gives exactly the result of adding the rows one by one.</summary>
+    /// <summary>
+    /// Whether merging takes constant time, and gives exactly the result of adding the rows one by one.
+    /// </summary>
     public virtual bool IsAssociative => false;
 
     /// <param name="arguments">The caller reuses the array.</param>
@@ -16,7 +18,8 @@ internal abstract class Accumulator
     /// <param name="sum">The unscaled sum of their values. For a count, each row has the value 1.</param>
     /// <param name="scale">The scale of a decimal sum.</param>
     /// <param name="count">How many rows there are; at least one. None has a null argument.</param>
-    public virtual void AddSum(Int128 sum, int scale, long count) => throw new NotSupportedException($"{GetType().Name} is no sum.");
+    public virtual void AddSum(Int128 sum, int scale, long count) =>
+        throw new NotSupportedException($"{GetType().Name} is no sum.");
 
     /// <summary>Adds the state of rows that come after its own.</summary>
     public abstract void Merge(Accumulator later);
@@ -83,8 +86,11 @@ internal sealed class IntegerSum(Func<Int128, long, object?> finish) : Accumulat
 
 /// <summary>Combines the values that are not null into one.</summary>
 /// <param name="combine">Must be associative.</param>
-/// <param name="finish">Gets the combination and the number of values, if there is one; null to return the combination.</param>
-internal sealed class FoldAccumulator(Func<object, object, object> combine, Func<object, long, object?>? finish = null) : Accumulator
+/// <param name="finish">
+/// Gets the combination and the number of values, if there is one; null to return the combination.
+/// </param>
+internal sealed class FoldAccumulator(Func<object, object, object> combine, Func<object, long, object?>? finish = null)
+    : Accumulator
 {
     private object? _value;
     private long _count;
@@ -122,10 +128,13 @@ internal sealed class FoldAccumulator(Func<object, object, object> combine, Func
 }
 
 /// <summary>Keeps the arguments of all rows, or the distinct ones, in arrival order.</summary>
-internal sealed class ListAccumulator(bool isDistinct, Func<IReadOnlyCollection<object?[]>, object?> finish) : Accumulator
+internal sealed class ListAccumulator(bool isDistinct, Func<IReadOnlyCollection<object?[]>, object?> finish)
+    : Accumulator
 {
     // A set without removals keeps its insertion order.
-    private readonly ICollection<object?[]> _rows = isDistinct ? new HashSet<object?[]>(RowEqualityComparer.Instance) : new List<object?[]>();
+    private readonly ICollection<object?[]> _rows = isDistinct
+        ? new HashSet<object?[]>(RowEqualityComparer.Instance)
+        : new List<object?[]>();
 
     public override void Add(object?[] arguments, Run.Holding held)
     {

@@ -13,7 +13,9 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
 
     private Compiled? Filter { get; init; }
 
-    /// <exception cref="SqlException">Aggregate functions are nested, or the function does not accept its arguments.</exception>
+    /// <exception cref="SqlException">
+    /// Aggregate functions are nested, or the function does not accept its arguments.
+    /// </exception>
     public static Aggregation Of(Call call, Scope scope, FunctionCatalog functions, Run run)
     {
         if (call.Parts.SelectMany(part => part.All).Any(functions.IsAggregate))
@@ -23,7 +25,8 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         }
 
         var compiler = functions.CreateCompiler(scope);
-        var aggregation = functions.Dialect.FindAggregate(call, scope, functions) ?? CompileKsqlAggregate(call, compiler, functions);
+        var aggregation = functions.Dialect.FindAggregate(call, scope, functions)
+            ?? CompileKsqlAggregate(call, compiler, functions);
         if (call.IsDistinct || call is { OrderBy.Count: > 0, IsWithinGroup: false })
         {
             aggregation = aggregation.WithBufferedArguments(call, scope, functions, run);
@@ -43,7 +46,8 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
     }
 
     /// <returns>Null if FILTER leaves the row out.</returns>
-    public object?[]? EvaluateArguments(object?[] row) => Planner.IsSatisfied(Filter, row) ? Parts.EvaluateAll(Arguments, row) : null;
+    public object?[]? EvaluateArguments(object?[] row) =>
+        Planner.IsSatisfied(Filter, row) ? Parts.EvaluateAll(Arguments, row) : null;
 
     private static Aggregation CompileKsqlAggregate(Call call, IExpressionCompiler compiler, FunctionCatalog functions)
     {
@@ -62,9 +66,12 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         var compiler = functions.CreateCompiler(scope);
         var dialect = functions.Dialect;
         var argumentTexts = call.Arguments.Select(scope.GetCanonicalText).ToList();
-        if (call.IsDistinct && call.OrderBy.Any(ordering => !argumentTexts.Contains(scope.GetCanonicalText(ordering.Value))))
+        if (call.IsDistinct
+            && call.OrderBy.Any(ordering => !argumentTexts.Contains(scope.GetCanonicalText(ordering.Value))))
         {
-            throw SqlError.Of(SqlError.InvalidColumnReference, "with DISTINCT, an aggregate can be ordered only by its own arguments");
+            throw SqlError.Of(
+                SqlError.InvalidColumnReference,
+                "with DISTINCT, an aggregate can be ordered only by its own arguments");
         }
 
         var argumentCount = Arguments.Length;

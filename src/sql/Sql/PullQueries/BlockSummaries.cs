@@ -5,21 +5,28 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Identifies the contents of a partition. While it stays the same, an offset never gets another record.</summary>
+/// <summary>
+/// Identifies the contents of a partition. While it stays the same, an offset never gets another record.
+/// </summary>
 /// <param name="LeaderEpoch">A new leader may have truncated the log.</param>
 /// <param name="BlockLength">How many offsets a block has.</param>
 internal readonly record struct LogVersion(Guid TopicId, int LeaderEpoch, int BlockLength);
 
 /// <summary>A column of whole numbers or times that a query compares with constants.</summary>
 /// <param name="IsOfRecord">Whether a row has the column before its value is decoded.</param>
-/// <param name="MayMatch">Gets the smallest and the largest value of some rows, and returns false if none of them satisfies the query.</param>
+/// <param name="MayMatch">
+/// Gets the smallest and the largest value of some rows, and returns false if none of them satisfies the query.
+/// </param>
 internal sealed record BoundedColumn(int Index, bool IsOfRecord, Func<long, long, bool> MayMatch);
 
 /// <summary>
-/// Lets one read of a stream skip blocks of offsets by the smallest and largest values that earlier reads have found in them. So a query about the
-/// last day of a column reads the whole history only once.
+/// Lets one read of a stream skip blocks of offsets by the smallest and largest values that earlier reads have found in
+/// them. So a query about the last day of a column reads the whole history only once.
 /// </summary>
-/// <remarks>Compaction and retention only remove records, so a summary stays true. Summaries live as long as their stream's definition.</remarks>
+/// <remarks>
+/// Compaction and retention only remove records, so a summary stays true. Summaries live as long as their stream's
+/// definition.
+/// </remarks>
 internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn> columns)
 {
     /// <summary>The limit per partition. An entry takes about 100 bytes.</summary>
@@ -29,7 +36,9 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
 
     private readonly Dictionary<int, PartitionSummaries> _partitions = [];
 
-    /// <summary>Leaves out the blocks that have no matching row. The spans that remain are cut only at the ends of blocks.</summary>
+    /// <summary>
+    /// Leaves out the blocks that have no matching row. The spans that remain are cut only at the ends of blocks.
+    /// </summary>
     /// <remarks>Must be called for all partitions before their records are read.</remarks>
     public List<OffsetSpan> PruneBlocks(OffsetSpan span, LogVersion version)
     {
@@ -64,7 +73,10 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     /// <summary>Creates the learner for one reader. The reader must pass it each partition's rows in order.</summary>
     public Learner CreateLearner() => new(columns, _partitions);
 
-    /// <summary>Summarizes the blocks that a reader reads whole: those between the first and the last that it sees of a partition.</summary>
+    /// <summary>
+    /// Summarizes the blocks that a reader reads whole: those between the first and the last that it sees of a
+    /// partition.
+    /// </summary>
     public sealed class Learner(IReadOnlyList<BoundedColumn> columns, Dictionary<int, PartitionSummaries> partitions)
     {
         private readonly Dictionary<int, OpenBlock> _openBlocks = [];

@@ -5,7 +5,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>A part of FROM: a source, or a join of such parts. Conditions are handed down to the smallest part that has their columns.</summary>
+/// <summary>
+/// A part of FROM: a source, or a join of such parts. Conditions are handed down to the smallest part that has their
+/// columns.
+/// </summary>
 internal abstract class FromNode(Scope scope, IReadOnlyList<ScopeColumn> selectable)
 {
     /// <summary>Its columns. The rows of <see cref="Filter"/> may have them in another order.</summary>
@@ -20,14 +23,17 @@ internal abstract class FromNode(Scope scope, IReadOnlyList<ScopeColumn> selecta
     public abstract Relation Filter(IReadOnlyList<Expression> conditions);
 
     /// <summary>Whether a condition names a column, and only columns of this part.</summary>
-    public bool CanEvaluate(Expression condition) => Names.GetColumnReferences(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.HasColumn);
+    public bool CanEvaluate(Expression condition) =>
+        Names.GetColumnReferences(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.HasColumn);
 
-    protected static Relation Where(Relation rows, IEnumerable<Expression> conditions, FunctionCatalog functions, Run run) =>
+    protected static Relation Where(
+        Relation rows, IEnumerable<Expression> conditions, FunctionCatalog functions, Run run) =>
         rows.Where([.. conditions], functions, run);
 }
 
 /// <summary>A source, subquery or function in FROM or JOIN.</summary>
-internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run) : FromNode(rows.Scope, rows.Selectable)
+internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run)
+    : FromNode(rows.Scope, rows.Selectable)
 {
     /// <summary>Set for a stream or table whose columns have their own names.</summary>
     public SourceRows? Source { get; init; }
@@ -52,7 +58,9 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
             }
 
             var (expression, value, wanted) = equality;
-            if (expression is ColumnReference column && wanted.IsConstant && value.Type == rows.Scope.TryFind(column)?.Type)
+            if (expression is ColumnReference column
+                && wanted.IsConstant
+                && value.Type == rows.Scope.TryFind(column)?.Type)
             {
                 rows.Narrow?.Invoke(column.Name, () => wanted.Evaluate([]));
             }
@@ -74,7 +82,9 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
 
     private static bool IsCorrelated(Expression condition) => condition.All.Any(part => part is Computed);
 
-    /// <returns>Null unless the condition is an equality between a value of the row and one that is the same for all rows.</returns>
+    /// <returns>
+    /// Null unless the condition is an equality between a value of the row and one that is the same for all rows.
+    /// </returns>
     private (Expression Expression, Compiled Value, Compiled Wanted)? FindLookupEquality(Expression condition)
     {
         if (condition is not Binary { Operator: "=" } equal)

@@ -10,7 +10,9 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
 {
     private readonly HashSet<string> _sourceNames = [];
 
-    /// <summary>The names of all columns that the SELECT uses. The other columns of its sources are not decoded.</summary>
+    /// <summary>
+    /// The names of all columns that the SELECT uses. The other columns of its sources are not decoded.
+    /// </summary>
     private readonly HashSet<string> _usedColumns = [];
     private int _generatedNameCount;
 
@@ -23,37 +25,45 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
 
     /// <summary>Notes that the columns of these expressions are needed.</summary>
     public void MarkColumnsUsed(IEnumerable<Expression> expressions) =>
-        _usedColumns.UnionWith(expressions.SelectMany(expression => expression.All).OfType<ColumnReference>().Select(column => column.Name));
+        _usedColumns.UnionWith(
+            expressions.SelectMany(expression => expression.All)
+                .OfType<ColumnReference>()
+                .Select(column => column.Name));
 
     /// <summary>Plans the subqueries in an expression, and resolves references to the outer query.</summary>
-    public Expression Resolve(Expression expression, Scope scope, string clause) => Resolve(expression, scope, clause, enclosing);
+    public Expression Resolve(Expression expression, Scope scope, string clause) =>
+        Resolve(expression, scope, clause, enclosing);
 
-    private Expression Resolve(Expression expression, Scope scope, string clause, PlannerScope plannerScope) => expression.ReplaceColumns(part =>
-    {
-        switch (part)
+    private Expression Resolve(Expression expression, Scope scope, string clause, PlannerScope plannerScope) =>
+        expression.ReplaceColumns(part =>
         {
-            case SubQuery query:
-                var outer = new OuterColumns(scope, plannerScope.Outer);
-                var rows = queries.Plan(query.Query, plannerScope with { Outer = outer });
-                var operand = query.Value is null ? null : Resolve(query.Value, scope, clause, plannerScope);
-                return SubQueries.Plan(query, operand, rows, outer, functions, run);
-            case ColumnReference column when !scope.HasColumn(column):
-                var resolved = plannerScope.Outer?.Find(column) ?? FindWholeRowReference(column, scope);
-                if (resolved is null && column.Name is "ROWPARTITION" or "ROWOFFSET")
-                {
-                    throw new SqlException($"`{column.Name}` cannot be used in the {clause} of a pull query.");
-                }
+            switch (part)
+            {
+                case SubQuery query:
+                    var outer = new OuterColumns(scope, plannerScope.Outer);
+                    var rows = queries.Plan(query.Query, plannerScope with { Outer = outer });
+                    var operand = query.Value is null ? null : Resolve(query.Value, scope, clause, plannerScope);
+                    return SubQueries.Plan(query, operand, rows, outer, functions, run);
+                case ColumnReference column when !scope.HasColumn(column):
+                    var resolved = plannerScope.Outer?.Find(column) ?? FindWholeRowReference(column, scope);
+                    if (resolved is null && column.Name is "ROWPARTITION" or "ROWOFFSET")
+                    {
+                        throw new SqlException($"`{column.Name}` cannot be used in the {clause} of a pull query.");
+                    }
 
-                return resolved ?? part;
-            default:
-                return null;
-        }
-    });
+                    return resolved ?? part;
+                default:
+                    return null;
+            }
+        });
 
-    /// <summary>In PostgreSQL's dialect, the name of a source stands for its row, as in <c>row_to_json(t)</c>.</summary>
+    /// <summary>
+    /// In PostgreSQL's dialect, the name of a source stands for its row, as in <c>row_to_json(t)</c>.
+    /// </summary>
     private Computed? FindWholeRowReference(ColumnReference reference, Scope scope)
     {
-        var columns = scope.Columns.Where(column => column.Source == reference.Name && column.Label is not null).ToList();
+        var columns = scope.Columns.Where(column => column.Source == reference.Name && column.Label is not null)
+            .ToList();
         if (!functions.Dialect.Rules.HasStandardNames || reference.Source is not null || columns.Count == 0)
         {
             return null;
@@ -66,7 +76,10 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
             values => new Compiled(type, row => values.Select(value => value.Evaluate(row)).ToArray()));
     }
 
-    /// <summary>The parts of a condition. Their columns are named with their sources, so that they mean the same in any part of FROM.</summary>
+    /// <summary>
+    /// The parts of a condition. Their columns are named with their sources, so that they mean the same in any part of
+    /// FROM.
+    /// </summary>
     private List<Expression> ResolveConditions(Expression? condition, Scope scope, string clause)
     {
         var compiler = functions.CreateCompiler(scope);
@@ -91,7 +104,8 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
         {
             // Each join has its own lists of all columns so far.
             StatementBudget.Step(Sizes.Entry * beforeComma.Append(left).Sum(node => (long)node.Scope.Columns.Count));
-            var right = PlanItem(join.Source, new Scope([.. beforeComma.Append(left).SelectMany(node => node.Scope.Columns)]));
+            var right = PlanItem(
+                join.Source, new Scope([.. beforeComma.Append(left).SelectMany(node => node.Scope.Columns)]));
             if (join.IsComma)
             {
                 beforeComma.Add(left);
@@ -99,7 +113,8 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
                 continue;
             }
 
-            var conditions = ResolveConditions(join.On, new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), "JOIN");
+            var conditions = ResolveConditions(
+                join.On, new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), "JOIN");
             if (left.Lateral is not null || right.Lateral is not null)
             {
                 left = JoinedSet.Of([.. beforeComma, left], [], functions, run);
@@ -109,7 +124,8 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
             if (join.IsNatural || join.Using.Count > 0)
             {
                 left = MergedColumns.Of(left, right, join, GenerateSourceName(), functions, run);
-                _usedColumns.UnionWith(left.Scope.Columns.Where(column => column.NeedsSource).Select(column => column.Name));
+                _usedColumns.UnionWith(
+                    left.Scope.Columns.Where(column => column.NeedsSource).Select(column => column.Name));
             }
             else if (functions.Dialect.Rules.ReordersJoins && join.Kind is "INNER" or "CROSS")
             {
@@ -143,7 +159,8 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
 
         if (name is not null && !_sourceNames.Add(name))
         {
-            throw SqlError.Of(SqlError.DuplicateAlias, $"{name} is joined to itself: give one of them another name with AS.");
+            throw SqlError.Of(
+                SqlError.DuplicateAlias, $"{name} is joined to itself: give one of them another name with AS.");
         }
 
         if (isNamed && reference.Function is null)
@@ -172,7 +189,10 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
         }
 
         MarkColumnsUsed(lateral?.Arguments ?? []);
-        return new FromItem(ApplyAliases(rows, name, reference), functions, run) { Lateral = lateral is { IsUsed: true } ? lateral : null };
+        return new FromItem(ApplyAliases(rows, name, reference), functions, run)
+        {
+            Lateral = lateral is { IsUsed: true } ? lateral : null,
+        };
     }
 
     /// <summary>A join in parentheses with a name of its own counts as a subquery.</summary>
@@ -225,7 +245,11 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
         }
 
         var shared = new SharedRows(rows, run, isFixed: true);
-        return new FromItem(shared.AddReader(enclosing.Outer) with { Narrow = rows.Narrow }, functions, run) { Source = source, Shared = shared };
+        return new FromItem(shared.AddReader(enclosing.Outer) with { Narrow = rows.Narrow }, functions, run)
+        {
+            Source = source,
+            Shared = shared,
+        };
     }
 
     private static bool HaveSameColumnNames(Relation left, Relation right) =>

@@ -32,7 +32,8 @@ internal sealed partial class HashAggregation
         };
     }
 
-    private (VectorFunction[] Keys, BatchCall[] Calls)? CompileVectors(IReadOnlyList<Expression> groups, List<Call> calls)
+    private (VectorFunction[] Keys, BatchCall[] Calls)? CompileVectors(
+        IReadOnlyList<Expression> groups, List<Call> calls)
     {
         if (_input.Batches is null || _window is not null || _groupingSets is not null)
         {
@@ -46,7 +47,8 @@ internal sealed partial class HashAggregation
 
         var compiler = new VectorCompiler(_input.Scope, _functions);
         var keys = groups.Select(compiler.Compile).ToArray();
-        var batchCalls = calls.Select(call => new BatchCall(FindReduction(call)!.Value, CompileArgument(call))).ToArray();
+        var batchCalls = calls.Select(call => new BatchCall(FindReduction(call)!.Value, CompileArgument(call)))
+            .ToArray();
         return (keys, batchCalls);
 
         VectorFunction CompileArgument(Call call)
@@ -79,10 +81,12 @@ internal sealed partial class HashAggregation
             return Parts.ReduceAsync(_input, part => GroupRowsAsync(part, reservation), _run);
         }
 
-        return Parts.ReduceAsync(_input.Batches!, part => GroupBatchesAsync(part, vectors.Keys, vectors.Calls, reservation), _run);
+        return Parts.ReduceAsync(
+            _input.Batches!, part => GroupBatchesAsync(part, vectors.Keys, vectors.Calls, reservation), _run);
     }
 
-    private Task<Groups> GroupBatchesAsync(IAsyncEnumerable<Batch> batches, VectorFunction[] keys, BatchCall[] calls, Run.Holding reservation)
+    private Task<Groups> GroupBatchesAsync(
+        IAsyncEnumerable<Batch> batches, VectorFunction[] keys, BatchCall[] calls, Run.Holding reservation)
     {
         var groups = new Groups(RowEqualityComparer.Instance);
         var aggregator = new BatchAggregator(keys, calls, GetOrCreateStates, reservation);

@@ -5,10 +5,12 @@ using Groups = System.Collections.Generic.Dictionary<object?[], Milena.Sql.PullQ
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Groups rows by the values of some expressions and by window. Groups are returned in the order of their first rows.</summary>
+/// <summary>
+/// Groups rows by the values of some expressions and by window. Groups are returned in the order of their first rows.
+/// </summary>
 /// <remarks>
-/// Each reader aggregates its own part, and the parts are merged at the end. The key of a group has the grouping values, and then the start of its
-/// window or the number of its grouping set.
+/// Each reader aggregates its own part, and the parts are merged at the end. The key of a group has the grouping
+/// values, and then the start of its window or the number of its grouping set.
 /// </remarks>
 internal sealed partial class HashAggregation
 {
@@ -22,13 +24,22 @@ internal sealed partial class HashAggregation
     private readonly List<string> _callTexts = [];
     private readonly Aggregation[] _calls;
 
-    /// <summary>For each grouping set, whether it has each of the grouping expressions; null without such sets.</summary>
+    /// <summary>
+    /// For each grouping set, whether it has each of the grouping expressions; null without such sets.
+    /// </summary>
     private readonly bool[][]? _groupingSets;
 
-    /// <param name="groups">The grouping expressions. If there are none, all rows form one group, even if there are no rows.</param>
+    /// <param name="groups">
+    /// The grouping expressions. If there are none, all rows form one group, even if there are no rows.
+    /// </param>
     /// <param name="outputs">All expressions that are evaluated for a group.</param>
     public HashAggregation(
-        Relation input, IReadOnlyList<Expression> groups, IEnumerable<Expression> outputs, Query query, FunctionCatalog functions, Run run)
+        Relation input,
+        IReadOnlyList<Expression> groups,
+        IEnumerable<Expression> outputs,
+        Query query,
+        FunctionCatalog functions,
+        Run run)
     {
         _input = input;
         _window = query.Window;
@@ -122,10 +133,12 @@ internal sealed partial class HashAggregation
     /// <summary>GROUPING(…): a bit for each argument, which is set if the group's grouping set lacks it.</summary>
     private Computed PlanGroupingCall(Call call)
     {
-        var groups = call.Arguments.Select(argument => _groupTexts.IndexOf(_input.Scope.GetCanonicalText(argument))).ToList();
+        var groups = call.Arguments.Select(argument => _groupTexts.IndexOf(_input.Scope.GetCanonicalText(argument)))
+            .ToList();
         if (groups.Count is 0 or > 31 || groups.Contains(-1))
         {
-            throw SqlError.Of(SqlError.GroupingError, "GROUPING takes 1 to 31 expressions from the GROUP BY of its own query");
+            throw SqlError.Of(
+                SqlError.GroupingError, "GROUPING takes 1 to 31 expressions from the GROUP BY of its own query");
         }
 
         var masks = _groupingSets?.Select(ComputeMask).ToArray() ?? [0];
@@ -150,7 +163,8 @@ internal sealed partial class HashAggregation
         }
     }
 
-    private bool IsWindowBound(ColumnReference reference) => reference is { Source: null, Name: "WINDOWSTART" or "WINDOWEND" } && _window is not null;
+    private bool IsWindowBound(ColumnReference reference) =>
+        reference is { Source: null, Name: "WINDOWSTART" or "WINDOWEND" } && _window is not null;
 
     private Accumulator[] CreateAccumulators() => Array.ConvertAll(_calls, call => call.Begin());
 
@@ -230,7 +244,8 @@ internal sealed partial class HashAggregation
         return emptySets.Select(set => (object?[])[.. new object?[_groups.Length], (long)set]);
     }
 
-    private async Task<Groups> GroupRowsAsync(IAsyncEnumerable<object?[]> rows, Run.Holding reservation, Groups? existingGroups = null)
+    private async Task<Groups> GroupRowsAsync(
+        IAsyncEnumerable<object?[]> rows, Run.Holding reservation, Groups? existingGroups = null)
     {
         var timeOf = _window is null ? null : _input.CreateTimeExtractor("WINDOW");
         var groups = existingGroups ?? new Groups(RowEqualityComparer.Instance);
@@ -279,10 +294,12 @@ internal sealed partial class HashAggregation
         }
     }
 
-    private object?[] CreateGroupingSetKey(int set, object?[] values) => [.. _groupingSets![set].Select((isInSet, index) => isInSet ? values[index] : null), (long)set];
+    private object?[] CreateGroupingSetKey(int set, object?[] values) =>
+        [.. _groupingSets![set].Select((isInSet, index) => isInSet ? values[index] : null), (long)set];
 
     /// <summary>
-    /// Groups rows into session windows. A session continues as long as the next row is within the gap, so the rows are sorted by time first.
+    /// Groups rows into session windows. A session continues as long as the next row is within the gap, so the rows are
+    /// sorted by time first.
     /// </summary>
     private async IAsyncEnumerable<object?[]> ReadSessionsAsync()
     {
@@ -295,7 +312,8 @@ internal sealed partial class HashAggregation
             var session = default(Accumulator[]);
             var start = 0L;
             var end = 0L;
-            foreach (var (time, row) in group.Select(row => (Time: timeOf(row) ?? 0, Row: row)).OrderBy(entry => entry.Time))
+            foreach (var (time, row) in group.Select(row => (Time: timeOf(row) ?? 0, Row: row))
+                .OrderBy(entry => entry.Time))
             {
                 if (session is not null && time - end > _window!.Size.TotalMilliseconds)
                 {

@@ -16,10 +16,12 @@ internal sealed partial class HashJoin
     {
         var left = _functions.CreateCompiler(_left.Scope).Compile(key.Left).Type;
         var right = _functions.CreateCompiler(_right.Scope).Compile(key.Right).Type;
-        return left == right || Array.TrueForAll([left, right], type => type == SqlType.Integer || type == SqlType.Bigint);
+        return left == right
+            || Array.TrueForAll([left, right], type => type == SqlType.Integer || type == SqlType.Bigint);
     });
 
-    private async Task<IReadOnlyList<IAsyncEnumerable<Batch>>> SplitBatchesAsync(bool keepsPartitions, CancellationToken cancellation)
+    private async Task<IReadOnlyList<IAsyncEnumerable<Batch>>> SplitBatchesAsync(
+        bool keepsPartitions, CancellationToken cancellation)
     {
         var holdsLeft = await ShouldHoldLeftAsync();
         var buildSide = holdsLeft ? _left : _right;
@@ -40,7 +42,8 @@ internal sealed partial class HashJoin
         var owner = new HeldSide(holdsLeft, _run.Hold());
         var splitBuildSide = buildSide.Batches
             ?? (async (byPartition, token) => RowBatch.Of(await buildSide.SplitAsync(byPartition, token)));
-        var pieces = await Parts.ReduceAsync(splitBuildSide, part => JoinTable.CollectAsync(part, owner.Held, _run), _run);
+        var pieces =
+            await Parts.ReduceAsync(splitBuildSide, part => JoinTable.CollectAsync(part, owner.Held, _run), _run);
         var table = new JoinTable(
             [.. pieces.SelectMany(part => part)], buildSide.Scope.Columns.Count, buildKeys, owner.Held, _run);
         var buildRows = new Lazy<HeldSide>(() => ConvertToRows(table, owner));
@@ -54,7 +57,8 @@ internal sealed partial class HashJoin
         owner.Readers = parts.Count;
         return [.. parts.Select(part => JoinBatchesAsync(part, cancellation))];
 
-        async IAsyncEnumerable<Batch> JoinBatchesAsync(IAsyncEnumerable<Batch> part, [EnumeratorCancellation] CancellationToken partCancellation)
+        async IAsyncEnumerable<Batch> JoinBatchesAsync(
+            IAsyncEnumerable<Batch> part, [EnumeratorCancellation] CancellationToken partCancellation)
         {
             using var readerLease = owner;
             using var scratch = new Scratch(_run.Memory);
@@ -91,7 +95,9 @@ internal sealed partial class HashJoin
         return CanCompareKeysWithoutCasts();
     }
 
-    /// <remarks>Most records that take the row path are dropped, so the held side is converted only when a row arrives.</remarks>
+    /// <remarks>
+    /// Most records that take the row path are dropped, so the held side is converted only when a row arrives.
+    /// </remarks>
     private async IAsyncEnumerable<object?[]> JoinRowsAsync(
         IAsyncEnumerable<object?[]> rows, Lazy<HeldSide> table, [EnumeratorCancellation] CancellationToken cancellation)
     {

@@ -9,7 +9,10 @@ namespace Milena.Sql.PullQueries;
 /// <summary>
 /// A hash join. The build side is held in memory, indexed by the join keys, and the probe side is streamed.
 /// </summary>
-/// <remarks>ksqlDB's dialect holds the right side, so that the results have the order of the left. PostgreSQL's holds the smaller side.</remarks>
+/// <remarks>
+/// ksqlDB's dialect holds the right side, so that the results have the order of the left. PostgreSQL's holds the
+/// smaller side.
+/// </remarks>
 internal sealed partial class HashJoin
 {
     private readonly Relation _left;
@@ -22,7 +25,13 @@ internal sealed partial class HashJoin
     private readonly Func<object?[], object?[], bool> _isWithinWindow;
 
     /// <param name="on">The parts of the join condition, with their names resolved.</param>
-    public HashJoin(Relation left, Relation right, JoinClause clause, IEnumerable<Expression> on, FunctionCatalog functions, Run run)
+    public HashJoin(
+        Relation left,
+        Relation right,
+        JoinClause clause,
+        IEnumerable<Expression> on,
+        FunctionCatalog functions,
+        Run run)
     {
         _left = left;
         _right = right;
@@ -57,7 +66,9 @@ internal sealed partial class HashJoin
     /// <summary>The columns of both sides.</summary>
     public Relation Rows { get; }
 
-    /// <returns>Null unless the condition is an equality between a value of the left side and one of the right.</returns>
+    /// <returns>
+    /// Null unless the condition is an equality between a value of the left side and one of the right.
+    /// </returns>
     public static (Expression Left, Expression Right)? SplitEquality(Expression condition, Scope left, Scope right)
     {
         if (condition is not Binary { Operator: "=" } equality)
@@ -78,18 +89,28 @@ internal sealed partial class HashJoin
         return null;
 
         static bool UsesOnly(Expression expression, Scope side, Scope other) =>
-            Names.GetColumnReferences(expression) is { Count: > 0 } columns && columns.TrueForAll(column => side.HasColumn(column) && !other.HasColumn(column));
+            Names.GetColumnReferences(expression) is { Count: > 0 } columns
+            && columns.TrueForAll(column => side.HasColumn(column) && !other.HasColumn(column));
     }
 
     /// <summary>Joins each left row with the rows that a query or function gives for it.</summary>
     /// <param name="outer">The columns of the left side that the right one uses.</param>
     public static Relation JoinLateral(
-        Relation left, Relation right, OuterColumns outer, bool keepsLeft, IEnumerable<Expression> on, FunctionCatalog functions, Run run)
+        Relation left,
+        Relation right,
+        OuterColumns outer,
+        bool keepsLeft,
+        IEnumerable<Expression> on,
+        FunctionCatalog functions,
+        Run run)
     {
         var scope = new Scope([.. left.Scope.Columns, .. right.Scope.Columns]);
         var arguments = outer.Arguments.Select(functions.CreateCompiler(left.Scope).Compile).ToArray();
         var conditions = on.Select(functions.CreateCompiler(scope).Condition).ToList();
-        return new Relation(scope, [.. left.Selectable, .. right.Selectable], ReadAsync) { CountAsync = left.CountAsync };
+        return new Relation(scope, [.. left.Selectable, .. right.Selectable], ReadAsync)
+        {
+            CountAsync = left.CountAsync,
+        };
 
         async IAsyncEnumerable<object?[]> ReadAsync()
         {
@@ -147,7 +168,9 @@ internal sealed partial class HashJoin
         return true;
     }
 
-    /// <summary>Returns a test for whether the right row's time is within the WITHIN interval of the left row's.</summary>
+    /// <summary>
+    /// Returns a test for whether the right row's time is within the WITHIN interval of the left row's.
+    /// </summary>
     private Func<object?[], object?[], bool> CreateWindowTest()
     {
         if (_clause.Before is not { } before || _clause.After is not { } after)
@@ -177,9 +200,11 @@ internal sealed partial class HashJoin
         _ => false,
     };
 
-    private async Task<bool> ShouldHoldLeftAsync() => _functions.Dialect.Rules.ReordersJoins && await _left.CountAsync() < await _right.CountAsync();
+    private async Task<bool> ShouldHoldLeftAsync() =>
+        _functions.Dialect.Rules.ReordersJoins && await _left.CountAsync() < await _right.CountAsync();
 
-    private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(bool keepsPartitions, CancellationToken cancellation)
+    private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(
+        bool keepsPartitions, CancellationToken cancellation)
     {
         var holdsLeft = await ShouldHoldLeftAsync();
         var buildSide = holdsLeft ? _left : _right;
@@ -188,7 +213,9 @@ internal sealed partial class HashJoin
         table.BuildIndex(await Parts.LoadAllRowsAsync(buildSide, table.Held, _run), this);
 
         // The unmatched build rows are known only after the whole probe side was read, so they need a single reader.
-        var parts = KeepsUnmatchedRows(holdsLeft) ? [probeSide.Read()] : await probeSide.SplitAsync(keepsPartitions, cancellation);
+        var parts = KeepsUnmatchedRows(holdsLeft)
+            ? [probeSide.Read()]
+            : await probeSide.SplitAsync(keepsPartitions, cancellation);
         table.Readers = parts.Count;
         return [.. parts.Select(part => ProbeAsync(part, table, cancellation))];
     }
@@ -236,7 +263,9 @@ internal sealed partial class HashJoin
         {
             if (!isMatched[index])
             {
-                yield return table.IsLeft ? [.. table.Rows[index], .. rightNulls] : [.. leftNulls, .. table.Rows[index]];
+                yield return table.IsLeft
+                    ? [.. table.Rows[index], .. rightNulls]
+                    : [.. leftNulls, .. table.Rows[index]];
             }
         }
     }
@@ -263,7 +292,9 @@ internal sealed partial class HashJoin
         return true;
     }
 
-    /// <summary>The build side. Rows with equal keys form a chain, in input order. Each reader disposes it once.</summary>
+    /// <summary>
+    /// The build side. Rows with equal keys form a chain, in input order. Each reader disposes it once.
+    /// </summary>
     private sealed class HeldSide(bool isLeft, Run.Holding reservation) : IDisposable
     {
         private readonly Dictionary<object?[], int> _chainHeads = new(RowEqualityComparer.Instance);

@@ -15,12 +15,12 @@ internal interface ITopicReader
 
     /// <summary>Reads the records that a source's topic holds when the reading begins.</summary>
     /// <remarks>
-    /// For a stream, these are all records, in order within each partition. For a table, they are the latest record of each key that was not deleted,
-    /// ordered by key bytes; <see cref="TableRecords"/> computes them.
+    /// For a stream, these are all records, in order within each partition. For a table, they are the latest record of
+    /// each key that was not deleted, ordered by key bytes; <see cref="TableRecords"/> computes them.
     /// </remarks>
     /// <param name="key">
-    /// If given, the query needs only records with these key bytes, followed by a window if the source is windowed. Other records may be returned
-    /// too; the query filters them out.
+    /// If given, the query needs only records with these key bytes, followed by a window if the source is windowed.
+    /// Other records may be returned too; the query filters them out.
     /// </param>
     IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation);
 
@@ -35,17 +35,25 @@ internal interface ITopicReader
     /// <param name="key">A key that the query reads, so that only its partition has to respond.</param>
     Task<bool> HasKeyIndexAsync(string topic, byte[] key, CancellationToken cancellation) => Task.FromResult(false);
 
-    /// <summary>As <see cref="ReadAsync"/> for exactly these keys, through the topic's key index. A table's records have their order.</summary>
+    /// <summary>
+    /// As <see cref="ReadAsync"/> for exactly these keys, through the topic's key index. A table's records have their
+    /// order.
+    /// </summary>
     /// <param name="keys">At least one, and no two equal.</param>
     /// <param name="range">As in <see cref="SplitAsync"/>.</param>
     /// <returns>Null if the topic has no key index.</returns>
-    Task<IAsyncEnumerable<StoredRecord>?> LookUpAsync(Source source, IReadOnlyList<byte[]> keys, RecordRange range, CancellationToken cancellation) =>
+    Task<IAsyncEnumerable<StoredRecord>?> LookUpAsync(
+        Source source, IReadOnlyList<byte[]> keys, RecordRange range, CancellationToken cancellation) =>
         Task.FromResult<IAsyncEnumerable<StoredRecord>?>(null);
 
-    /// <summary>Estimates how many records <see cref="SplitAsync"/> returns, so that a join can keep its smaller side in memory.</summary>
+    /// <summary>
+    /// Estimates how many records <see cref="SplitAsync"/> returns, so that a join can keep its smaller side in memory.
+    /// </summary>
     Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation) => Task.FromResult(0L);
 
-    /// <summary>The records of a table's topic that the last read skipped because they have no key; null for none.</summary>
+    /// <summary>
+    /// The records of a table's topic that the last read skipped because they have no key; null for none.
+    /// </summary>
     KeylessRecords? FindKeyless(Source table) => null;
 }
 

@@ -4,9 +4,12 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>A join whose sides stay as they were written: an outer join, one with USING, or any join of ksqlDB's dialect.</summary>
+/// <summary>
+/// A join whose sides stay as they were written: an outer join, one with USING, or any join of ksqlDB's dialect.
+/// </summary>
 /// <param name="on">The parts of the join condition, with their names resolved.</param>
-internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause clause, IReadOnlyList<Expression> on, FunctionCatalog functions, Run run)
+internal sealed class JoinedPair(
+    FromNode left, FromNode right, JoinClause clause, IReadOnlyList<Expression> on, FunctionCatalog functions, Run run)
     : FromNode(new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), [.. left.Selectable, .. right.Selectable])
 {
     public override Relation Filter(IReadOnlyList<Expression> conditions)
@@ -61,7 +64,8 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
         if (right.Lateral is not null && keepsRight)
         {
             throw SqlError.Of(
-                SqlError.InvalidColumnReference, "a LATERAL query that reads the left side cannot be in a RIGHT or FULL join; use JOIN or LEFT JOIN");
+                SqlError.InvalidColumnReference,
+                "a LATERAL query that reads the left side cannot be in a RIGHT or FULL join; use JOIN or LEFT JOIN");
         }
 
         var leftRows = left.Filter(leftFilters);

@@ -5,12 +5,13 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// Inner and cross joins of PostgreSQL's dialect. The conditions of ON and WHERE count alike, and the members are joined in an order in which
-/// each has an equality with those before it, where there is such an order.
+/// Inner and cross joins of PostgreSQL's dialect. The conditions of ON and WHERE count alike, and the members are
+/// joined in an order in which each has an equality with those before it, where there is such an order.
 /// </summary>
 internal sealed class JoinedSet : FromNode
 {
-    private static readonly JoinClause InnerJoin = new("INNER", new SourceReference("", null), null, null, null, new Literal(true));
+    private static readonly JoinClause InnerJoin =
+        new("INNER", new SourceReference("", null), null, null, null, new Literal(true));
 
     private readonly List<FromNode> _members;
     private readonly List<Expression> _joinConditions;
@@ -18,7 +19,9 @@ internal sealed class JoinedSet : FromNode
     private readonly Run _run;
 
     private JoinedSet(List<FromNode> members, List<Expression> on, FunctionCatalog functions, Run run)
-        : base(new Scope([.. members.SelectMany(member => member.Scope.Columns)]), [.. members.SelectMany(member => member.Selectable)])
+        : base(
+            new Scope([.. members.SelectMany(member => member.Scope.Columns)]),
+            [.. members.SelectMany(member => member.Selectable)])
     {
         _members = members;
         _joinConditions = on;
@@ -27,7 +30,8 @@ internal sealed class JoinedSet : FromNode
     }
 
     /// <param name="on">The parts of the join condition, with their names resolved.</param>
-    public static FromNode Of(IReadOnlyList<FromNode> nodes, IEnumerable<Expression> on, FunctionCatalog functions, Run run)
+    public static FromNode Of(
+        IReadOnlyList<FromNode> nodes, IEnumerable<Expression> on, FunctionCatalog functions, Run run)
     {
         if (nodes.Count == 1)
         {
@@ -64,7 +68,9 @@ internal sealed class JoinedSet : FromNode
             var next = ChooseNextMember(remaining, joinedScope, pendingConditions);
             remaining.Remove(next);
             var right = next.Filter(TakeConditions(next.CanEvaluate));
-            var on = TakeConditions(condition => Names.GetColumnReferences(condition).TrueForAll(column => joinedScope.HasColumn(column) || next.Scope.HasColumn(column)));
+            var on = TakeConditions(
+                condition => Names.GetColumnReferences(condition)
+                    .TrueForAll(column => joinedScope.HasColumn(column) || next.Scope.HasColumn(column)));
             if (next.Lateral is { } outer)
             {
                 rows = HashJoin.JoinLateral(rows, right, outer, keepsLeft: false, on, _functions, _run);
@@ -92,7 +98,8 @@ internal sealed class JoinedSet : FromNode
         return candidates.Find(HasJoinKey) ?? candidates[0];
 
         bool HasLateralInputs(FromNode member) =>
-            member.Lateral is null || member.Lateral.Arguments.SelectMany(Names.GetColumnReferences).All(joinedScope.HasColumn);
+            member.Lateral is null
+            || member.Lateral.Arguments.SelectMany(Names.GetColumnReferences).All(joinedScope.HasColumn);
 
         bool HasJoinKey(FromNode member) =>
             conditions.Exists(condition => HashJoin.SplitEquality(condition, joinedScope, member.Scope) is not null);

@@ -11,7 +11,8 @@ namespace Milena.Sql.PullQueries;
 /// <summary>Finds the keys that a query's conditions allow, so that the other keys need not be read.</summary>
 /// <param name="name">The name by which the query refers to the source.</param>
 /// <param name="conditions">The conditions, all of which a row must satisfy.</param>
-internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expression> conditions, FunctionCatalog functions)
+internal sealed class KeyFinder(
+    Source source, string name, IReadOnlyList<Expression> conditions, FunctionCatalog functions)
 {
     /// <summary>The limit for key lookups. With more keys, one scan is cheaper.</summary>
     private const int MaxKeys = 100;
@@ -33,10 +34,14 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
         return isKeyedTable && hasOneEncoding ? EncodeKeys() : null;
     }
 
-    /// <summary>As <see cref="Find"/>, for the key index of a stream or table: only where any producer writes equal values as equal bytes.</summary>
+    /// <summary>
+    /// As <see cref="Find"/>, for the key index of a stream or table: only where any producer writes equal values as
+    /// equal bytes.
+    /// </summary>
     public IReadOnlyList<byte[]>? FindForIndex()
     {
-        if (source is not { KeyFormat: "KAFKA", Window: null, Exact: null, Keys: [var column] } || column.Type == SqlType.Double)
+        if (source is not { KeyFormat: "KAFKA", Window: null, Exact: null, Keys: [var column] }
+            || column.Type == SqlType.Double)
         {
             return null;
         }
@@ -49,14 +54,15 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
         }
         catch (SqlException)
         {
-            // A value is not of the key's type, or cannot be computed. The scan decides whether that is an error of the query.
+            // A value is not of the key's type, or cannot be computed. The scan decides whether that is an error of the
+            // query.
             return null;
         }
     }
 
     /// <summary>
-    /// Whether the conditions name the keys of a table, or one end of a range of string keys. If table scans are disabled, only
-    /// such queries are allowed.
+    /// Whether the conditions name the keys of a table, or one end of a range of string keys. If table scans are
+    /// disabled, only such queries are allowed.
     /// </summary>
     public bool HasKeyConditions()
     {
@@ -94,7 +100,8 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
         List<object?[]> keys = [[]];
         foreach (var column in source.Keys)
         {
-            var values = conditions.Select(condition => FindPossibleValues(condition, column)).FirstOrDefault(values => values is not null);
+            var values = conditions.Select(condition => FindPossibleValues(condition, column))
+                .FirstOrDefault(values => values is not null);
             if (values is null || keys.Count * values.Count > MaxKeys)
             {
                 return null;
@@ -118,17 +125,23 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
         });
     }
 
-    private static List<object> RemoveDuplicates(IEnumerable<object> values) => [.. values.DistinctBy(value => new SqlKey([value]))];
+    private static List<object> RemoveDuplicates(IEnumerable<object> values) =>
+        [.. values.DistinctBy(value => new SqlKey([value]))];
 
-    private static bool DependsOnRow(Expression expression) => expression.All.Any(part => part is ColumnReference or Computed or Lambda or SubQuery);
+    private static bool DependsOnRow(Expression expression) =>
+        expression.All.Any(part => part is ColumnReference or Computed or Lambda or SubQuery);
 
-    /// <summary>The value as a key column has it; null unless the type is one whose equal values have equal bytes.</summary>
-    private object? ToKeyValue(object? value, SqlType valueType, SqlType keyType) => ToRecordKeyValue(value, functions.Dialect.RecordTypeOf(valueType), keyType);
+    /// <summary>
+    /// The value as a key column has it; null unless the type is one whose equal values have equal bytes.
+    /// </summary>
+    private object? ToKeyValue(object? value, SqlType valueType, SqlType keyType) =>
+        ToRecordKeyValue(value, functions.Dialect.RecordTypeOf(valueType), keyType);
 
     private static object? ToRecordKeyValue(object? value, SqlType valueType, SqlType keyType) => value switch
     {
         string when keyType == SqlType.String && valueType == keyType => value,
-        int or long when valueType != SqlType.Integer && valueType != SqlType.Bigint => valueType == keyType ? value : null,
+        int or long when valueType != SqlType.Integer && valueType != SqlType.Bigint =>
+            valueType == keyType ? value : null,
         int or long when keyType == SqlType.Bigint => Convert.ToInt64(value, null),
         int when keyType == SqlType.Integer => value,
         long number when keyType == SqlType.Integer && number is >= int.MinValue and <= int.MaxValue => (int)number,
@@ -147,7 +160,8 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
         {
             case Binary { Operator: "=" } equality when FindComparedValue(equality, column) is { } value:
                 return [value];
-            case Binary { Operator: "OR" } either when FindPossibleValues(either.Left, column) is { } left && FindPossibleValues(either.Right, column) is { } right:
+            case Binary { Operator: "OR" } either when FindPossibleValues(either.Left, column) is { } left
+                && FindPossibleValues(either.Right, column) is { } right:
                 return RemoveDuplicates(left.Concat(right));
             case In list when IsColumn(list.Value, column):
                 var values = list.Values.Select(expression => EvaluateKeyValue(expression, column.Type)).ToList();

@@ -6,7 +6,9 @@ namespace Milena.Sql.PullQueries;
 /// <summary>Finds and replaces the columns that expressions name.</summary>
 internal static class Names
 {
-    /// <summary>As <see cref="ExpressionRewriter.Replace"/>, but skips references to lambda parameters, which look like columns.</summary>
+    /// <summary>
+    /// As <see cref="ExpressionRewriter.Replace"/>, but skips references to lambda parameters, which look like columns.
+    /// </summary>
     public static Expression ReplaceColumns(this Expression expression, Func<Expression, Expression?> replace) =>
         expression.Replace(part =>
         {
@@ -39,22 +41,25 @@ internal static class Names
         scope.Columns.Any(column => column.IsNamedBy(reference));
 
     /// <summary>A text that is the same for equivalent expressions, however they qualify their columns.</summary>
-    public static string GetCanonicalText(this Scope scope, Expression expression) => ExpressionText.Of(scope.QualifyColumns(expression));
+    public static string GetCanonicalText(this Scope scope, Expression expression) =>
+        ExpressionText.Of(scope.QualifyColumns(expression));
 
     /// <summary>The same expression, with the source of each column in its name.</summary>
-    public static Expression QualifyColumns(this Scope scope, Expression expression) => expression.ReplaceColumns(part =>
-    {
-        if (part is not ColumnReference reference || scope.TryFind(reference) is not { } column)
+    public static Expression QualifyColumns(this Scope scope, Expression expression) =>
+        expression.ReplaceColumns(part =>
         {
-            return null;
-        }
+            if (part is not ColumnReference reference || scope.TryFind(reference) is not { } column)
+            {
+                return null;
+            }
 
-        return reference with { Source = column.Source };
-    });
+            return reference with { Source = column.Source };
+        });
 
     /// <summary>Replaces certain calls with references to columns. Equivalent calls get the same column.</summary>
     /// <param name="calls">Gets the calls. The column of each is named by the prefix and its index.</param>
-    public static void ExtractCalls(List<Expression> values, Scope scope, Func<Call, bool> isWanted, List<Call> calls, string prefix)
+    public static void ExtractCalls(
+        List<Expression> values, Scope scope, Func<Call, bool> isWanted, List<Call> calls, string prefix)
     {
         var texts = new List<string>();
         for (var i = 0; i < values.Count; i++)

@@ -6,7 +6,10 @@ internal readonly record struct OffsetSpan(int Partition, long FromOffset, long 
 {
     public long Length => EndOffset - FromOffset;
 
-    /// <summary>Divides spans among readers, which get about as many offsets each. Empty spans are left out, and the order stays.</summary>
+    /// <summary>
+    /// Divides spans among readers, which get about as many offsets each. Empty spans are left out, and the order
+    /// stays.
+    /// </summary>
     /// <param name="keepsPartitions">Whether the spans of a partition must stay whole and together.</param>
     public static List<List<OffsetSpan>> Divide(IEnumerable<OffsetSpan> spans, int readers, bool keepsPartitions)
     {

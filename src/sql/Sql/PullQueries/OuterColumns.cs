@@ -3,7 +3,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The columns of the outer query that a correlated subquery uses. Their values change with each evaluation.</summary>
+/// <summary>
+/// The columns of the outer query that a correlated subquery uses. Their values change with each evaluation.
+/// </summary>
 /// <param name="parent">The columns of the next query further out.</param>
 internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
 {
@@ -15,11 +17,14 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
     /// <summary>Whether the subquery has to run more than once.</summary>
     public bool IsUsed => _parameters.Count > 0 || ReadsChangingRows;
 
-    /// <summary>Whether the subquery reads a named query whose rows change, so that equal arguments may give other results.</summary>
+    /// <summary>
+    /// Whether the subquery reads a named query whose rows change, so that equal arguments may give other results.
+    /// </summary>
     public bool ReadsChangingRows { get; private set; }
 
     /// <summary>
-    /// The number of references to outer columns so far. A part that is planned without increasing it does not depend on the outer query.
+    /// The number of references to outer columns so far. A part that is planned without increasing it does not depend
+    /// on the outer query.
     /// </summary>
     public int Uses { get; private set; }
 

@@ -6,18 +6,28 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Divides rows into parts that can be read at the same time. One after the other, the parts have the order of the rows.</summary>
-/// <param name="keepsPartitions">Whether each partition must be in one part, because the rows of the parts are mixed.</param>
+/// <summary>
+/// Divides rows into parts that can be read at the same time. One after the other, the parts have the order of the
+/// rows.
+/// </summary>
+/// <param name="keepsPartitions">
+/// Whether each partition must be in one part, because the rows of the parts are mixed.
+/// </param>
 /// <param name="cancellation">Ends the reading of all parts.</param>
-internal delegate Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> Split(bool keepsPartitions, CancellationToken cancellation);
+internal delegate Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> Split(
+    bool keepsPartitions, CancellationToken cancellation);
 
-/// <summary>Reads the parts of a relation at the same time. When one part fails, the others end. No reader outlives its caller.</summary>
+/// <summary>
+/// Reads the parts of a relation at the same time. When one part fails, the others end. No reader outlives its caller.
+/// </summary>
 internal static class Parts
 {
     /// <summary>How many rows the readers may be ahead.</summary>
     private const int MaxRowsAhead = 256;
 
-    /// <summary>A larger row is followed by empty slots, so that the readers are ahead by a limited number of bytes too.</summary>
+    /// <summary>
+    /// A larger row is followed by empty slots, so that the readers are ahead by a limited number of bytes too.
+    /// </summary>
     private const int SlotBytes = 4 << 10;
 
     /// <summary>The rows of all parts as they come. Those of one partition keep their order.</summary>
@@ -63,7 +73,8 @@ internal static class Parts
 
     /// <summary>Computes a result for each part of some batches.</summary>
     /// <returns>At least one result, in the order of the parts.</returns>
-    public static Task<T[]> ReduceAsync<T>(BatchSplit batches, Func<IAsyncEnumerable<Batch>, Task<T>> reduce, Run run) =>
+    public static Task<T[]> ReduceAsync<T>(
+        BatchSplit batches, Func<IAsyncEnumerable<Batch>, Task<T>> reduce, Run run) =>
         ReducePartsAsync(cancellation => batches(keepsPartitions: false, cancellation), reduce, run);
 
     /// <summary>Reads all rows into memory.</summary>
@@ -101,7 +112,9 @@ internal static class Parts
     }
 
     private static async Task<T[]> ReducePartsAsync<TItem, T>(
-        Func<CancellationToken, Task<IReadOnlyList<IAsyncEnumerable<TItem>>>> split, Func<IAsyncEnumerable<TItem>, Task<T>> reduce, Run run)
+        Func<CancellationToken, Task<IReadOnlyList<IAsyncEnumerable<TItem>>>> split,
+        Func<IAsyncEnumerable<TItem>, Task<T>> reduce,
+        Run run)
     {
         using var stopSource = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
         var parts = await split(stopSource.Token);
@@ -115,7 +128,10 @@ internal static class Parts
     }
 
     private static async Task FillChannelAsync(
-        IReadOnlyList<IAsyncEnumerable<object?[]>> parts, ChannelWriter<object?[]?> rows, Run run, CancellationTokenSource stopSource)
+        IReadOnlyList<IAsyncEnumerable<object?[]>> parts,
+        ChannelWriter<object?[]?> rows,
+        Run run,
+        CancellationTokenSource stopSource)
     {
         try
         {
@@ -151,9 +167,13 @@ internal static class Parts
         }
     }
 
-    /// <remarks>Throws the error of a part that failed. The parts that it has ended count as cancelled, and not as failed.</remarks>
+    /// <remarks>
+    /// Throws the error of a part that failed. The parts that it has ended count as cancelled, and not as failed.
+    /// </remarks>
     private static Task<T[]> ReadInParallelAsync<TItem, T>(
-        IReadOnlyList<IAsyncEnumerable<TItem>> parts, Func<IAsyncEnumerable<TItem>, Task<T>> read, CancellationTokenSource stopSource) =>
+        IReadOnlyList<IAsyncEnumerable<TItem>> parts,
+        Func<IAsyncEnumerable<TItem>, Task<T>> read,
+        CancellationTokenSource stopSource) =>
         Task.WhenAll(parts.Select(part => ServiceThreads.Inherited.Run(async () =>
         {
             try

@@ -10,10 +10,12 @@ internal sealed record PullQueryColumn(string Name, SqlType Type, bool IsKey = f
 
 /// <summary>The result of a pull query. Its columns are known before any record is read.</summary>
 /// <param name="Rows">
-/// One value per column in each row. The rows are read and computed during enumeration, which throws an <see cref="SqlException"/> if that fails.
+/// One value per column in each row. The rows are read and computed during enumeration, which throws an
+/// <see cref="SqlException"/> if that fails.
 /// </param>
 /// <param name="Dropped">The records that were left out because of an error, as far as the rows were read.</param>
-internal sealed record PullQueryResult(IReadOnlyList<PullQueryColumn> Columns, IAsyncEnumerable<object?[]> Rows, DropCounter Dropped)
+internal sealed record PullQueryResult(
+    IReadOnlyList<PullQueryColumn> Columns, IAsyncEnumerable<object?[]> Rows, DropCounter Dropped)
 {
     /// <summary>Its columns, as clients know them.</summary>
     public string Schema => string.Join(", ", Columns);

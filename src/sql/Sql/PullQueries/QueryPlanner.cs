@@ -6,7 +6,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The names in a query's scope besides streams and tables: named queries, and the columns of outer queries.</summary>
+/// <summary>
+/// The names in a query's scope besides streams and tables: named queries, and the columns of outer queries.
+/// </summary>
 /// <param name="Queries">The named queries of WITH.</param>
 /// <param name="Outer">The columns of the outer query; null if this is not a subquery.</param>
 internal sealed record PlannerScope(ImmutableDictionary<string, SharedRows> Queries, OuterColumns? Outer);
@@ -14,9 +16,11 @@ internal sealed record PlannerScope(ImmutableDictionary<string, SharedRows> Quer
 /// <summary>Plans pull queries.</summary>
 /// <param name="sourceOf">Finds a stream or table.</param>
 /// <param name="isFilledHere">
-/// Whether a query writes a table. As in ksqlDB, a plain pull query works only on such tables and on those created by <c>CREATE SOURCE TABLE</c>.
+/// Whether a query writes a table. As in ksqlDB, a plain pull query works only on such tables and on those created by
+/// <c>CREATE SOURCE TABLE</c>.
 /// </param>
-internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<Source, bool> isFilledHere, FunctionCatalog functions, Run run)
+internal sealed class QueryPlanner(
+    Func<SourceReference, Source> sourceOf, Func<Source, bool> isFilledHere, FunctionCatalog functions, Run run)
 {
     private const string LimitEnabledSetting = "ksql.query.pull.limit.clause.enabled";
 
@@ -24,7 +28,8 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
 
     /// <summary>SELECT * without other clauses.</summary>
     public static Query Everything { get; } = new(
-        [new SelectItem(null, null, IsAll: true, null)], new SourceReference("", null), [], null, null, [], [], null, null, null);
+        [new SelectItem(null, null, IsAll: true, null)], new SourceReference("", null), [], null, null, [], [], null,
+        null, null);
 
     /// <exception cref="SqlException">The query is invalid, or its source cannot be queried.</exception>
     public PullQueryResult Plan(QueryExpression query)
@@ -36,7 +41,8 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
 
         if (query.Limit is not null && Run.IsSettingDisabled(functions.Settings, LimitEnabledSetting))
         {
-            throw new SqlException($"{LimitEnabledSetting} is false, so a pull query takes no LIMIT. Remove LIMIT, or set it to true.");
+            throw new SqlException(
+                $"{LimitEnabledSetting} is false, so a pull query takes no LIMIT. Remove LIMIT, or set it to true.");
         }
 
         var result = Plan(query, new PlannerScope(ImmutableDictionary<string, SharedRows>.Empty, null));
@@ -138,7 +144,8 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
         return hasSubQueryOrAggregate ? null : select;
     }
 
-    private async IAsyncEnumerable<object?[]> ExecuteAsync(Relation result, [EnumeratorCancellation] CancellationToken cancellation = default)
+    private async IAsyncEnumerable<object?[]> ExecuteAsync(
+        Relation result, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         try
         {

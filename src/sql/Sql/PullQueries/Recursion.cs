@@ -4,12 +4,23 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>A query of WITH RECURSIVE. The part after its last UNION runs on the rows of the previous round, until a round gives none.</summary>
+/// <summary>
+/// A query of WITH RECURSIVE. The part after its last UNION runs on the rows of the previous round, until a round gives
+/// none.
+/// </summary>
 internal static class Recursion
 {
     /// <returns>Null if the query has no UNION at its end, and so cannot name itself.</returns>
-    /// <exception cref="SqlException">The columns of both parts do not fit, or the query has ORDER BY or LIMIT.</exception>
-    public static Relation? Plan(string name, QueryExpression query, QueryPlanner queries, PlannerScope scope, FunctionCatalog functions, Run run)
+    /// <exception cref="SqlException">
+    /// The columns of both parts do not fit, or the query has ORDER BY or LIMIT.
+    /// </exception>
+    public static Relation? Plan(
+        string name,
+        QueryExpression query,
+        QueryPlanner queries,
+        PlannerScope scope,
+        FunctionCatalog functions,
+        Run run)
     {
         // The parser turns name(columns) AS (query) into SELECT * FROM (query) name(columns).
         IReadOnlyList<string> columnNames = [];
@@ -20,26 +31,38 @@ internal static class Recursion
             columnNames = from.ColumnAliases;
         }
 
-        if (query is not { Branches: [_, .., { Operator: SetOperator.Union or SetOperator.UnionAll } recursiveTerm], OrderBy: [] }
+        if (query is not
+            {
+                Branches: [_, ..,
+                {
+                    Operator: SetOperator.Union
+            or SetOperator.UnionAll
+                } recursiveTerm], OrderBy: []
+            }
             || query is not { Limit: null, Offset: null, LimitValue: null, OffsetValue: null })
         {
             return null;
         }
 
         scope = queries.PlanWithClause(query, scope);
-        var anchor = queries.Plan(query with { With = [], Branches = [.. query.Branches.SkipLast(1)] }, scope).WithColumnNames(columnNames);
+        var anchor = queries.Plan(query with { With = [], Branches = [.. query.Branches.SkipLast(1)] }, scope)
+            .WithColumnNames(columnNames);
         var previousRound = new List<object?[]>();
-        var workingTable = new SharedRows(Relation.Of(anchor.Selectable, () => previousRound.ToAsyncEnumerable()), run, isFixed: false, scope.Outer);
+        var workingTable = new SharedRows(
+            Relation.Of(anchor.Selectable, () => previousRound.ToAsyncEnumerable()), run, isFixed: false, scope.Outer);
         var outer = new OuterColumns(new Scope([]), scope.Outer);
         var step = queries.Plan(recursiveTerm, new PlannerScope(scope.Queries.SetItem(name, workingTable), outer));
         var arguments = outer.Arguments.Select(functions.CreateCompiler(new Scope([])).Compile).ToArray();
         var isSelfReferencing = workingTable.Uses > 0;
         var typedAnchor = isSelfReferencing ? anchor with { Untyped = null } : anchor;
         var (first, next) = SetOperation.CastToCommonTypes(typedAnchor, step, recursiveTerm.Operator, functions);
-        var keepsAnchorTypes = first.Selectable.Zip(anchor.Selectable).All(pair => HaveCompatibleTypes(pair.First, pair.Second));
+        var keepsAnchorTypes = first.Selectable.Zip(anchor.Selectable)
+            .All(pair => HaveCompatibleTypes(pair.First, pair.Second));
         if (isSelfReferencing && !keepsAnchorTypes)
         {
-            throw SqlError.Of(SqlError.DatatypeMismatch, $"recursive query \"{name}\" has other column types in its non-recursive term than overall");
+            throw SqlError.Of(
+                SqlError.DatatypeMismatch,
+                $"recursive query \"{name}\" has other column types in its non-recursive term than overall");
         }
 
         return Relation.Of(first.Selectable, ReadAsync);
@@ -61,7 +84,9 @@ internal static class Recursion
             // Only the previous round and the current one are kept, so two reservations take turns.
             using var evenRoundMemory = run.Hold();
             using var oddRoundMemory = run.Hold();
-            var seen = recursiveTerm.Operator == SetOperator.Union ? new HashSet<object?[]>(RowEqualityComparer.Instance) : null;
+            var seen = recursiveTerm.Operator == SetOperator.Union
+                ? new HashSet<object?[]>(RowEqualityComparer.Instance)
+                : null;
             outer.Values = Parts.EvaluateAll(arguments, []);
             for (var round = 0L; ShouldRunRound(round); round++)
             {

@@ -8,7 +8,8 @@ namespace Milena.Sql.PullQueries;
 /// <param name="Scope">The columns that expressions can name, in the order of a row's values.</param>
 /// <param name="Selectable">The columns that a star stands for.</param>
 /// <param name="Read">Reads the rows from the beginning.</param>
-internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectable, Func<IAsyncEnumerable<object?[]>> Read)
+internal sealed record Relation(
+    Scope Scope, IReadOnlyList<ScopeColumn> Selectable, Func<IAsyncEnumerable<object?[]>> Read)
 {
     /// <summary>The estimate that is used if the number of rows is unknown.</summary>
     private const long DefaultRowEstimate = 100_000;
@@ -21,10 +22,15 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
     /// <summary>Estimates how many rows there are at most.</summary>
     public Func<Task<long>> CountAsync { get; init; } = () => Task.FromResult(DefaultRowEstimate);
 
-    /// <summary>Is notified that only rows with a certain value in a column are needed. The value is known once the rows are read.</summary>
+    /// <summary>
+    /// Is notified that only rows with a certain value in a column are needed. The value is known once the rows are
+    /// read.
+    /// </summary>
     public Action<string, Func<object?>>? Narrow { get; init; }
 
-    /// <summary>The result columns that are untyped literals or parameters, by position. A set operation gives them a type.</summary>
+    /// <summary>
+    /// The result columns that are untyped literals or parameters, by position. A set operation gives them a type.
+    /// </summary>
     public IReadOnlyDictionary<int, Compiled>? Untyped { get; init; }
 
     /// <summary>Reads the same rows in batches; null if they have none.</summary>
@@ -36,30 +42,43 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
     private Run? Run { get; init; }
 
     /// <summary>A relation in which a star stands for all columns.</summary>
-    public static Relation Of(IReadOnlyList<ScopeColumn> columns, Func<IAsyncEnumerable<object?[]>> read) => new(new Scope(columns), columns, read);
+    public static Relation Of(IReadOnlyList<ScopeColumn> columns, Func<IAsyncEnumerable<object?[]>> read) =>
+        new(new Scope(columns), columns, read);
 
     /// <summary>A relation whose rows can be read in parts.</summary>
     public static Relation Of(Scope scope, IReadOnlyList<ScopeColumn> selectable, Split split, Run run) =>
         new(scope, selectable, () => Parts.GatherAsync(split, run)) { Split = split, Run = run };
 
     /// <inheritdoc cref="PullQueries.Split"/>
-    public Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(bool keepsPartitions, CancellationToken cancellation) =>
-        Split?.Invoke(keepsPartitions, cancellation) ?? Task.FromResult<IReadOnlyList<IAsyncEnumerable<object?[]>>>([Read()]);
+    public Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(
+        bool keepsPartitions, CancellationToken cancellation) =>
+        Split?.Invoke(keepsPartitions, cancellation)
+        ?? Task.FromResult<IReadOnlyList<IAsyncEnumerable<object?[]>>>([Read()]);
 
     /// <param name="name">The name by which expressions qualify the columns; null for none.</param>
     public Relation WithAlias(string? name)
     {
         ScopeColumn ApplyAlias(ScopeColumn column) => column with { Source = name };
-        return this with { Scope = new Scope([.. Scope.Columns.Select(ApplyAlias)]), Selectable = [.. Selectable.Select(ApplyAlias)], Keys = [] };
+        return this with
+        {
+            Scope = new Scope([.. Scope.Columns.Select(ApplyAlias)]),
+            Selectable = [.. Selectable.Select(ApplyAlias)],
+            Keys = [],
+        };
     }
 
-    /// <summary>Renames the first columns of a star. Columns that would have the same name get a made-up one, and keep theirs as a label.</summary>
+    /// <summary>
+    /// Renames the first columns of a star. Columns that would have the same name get a made-up one, and keep theirs as
+    /// a label.
+    /// </summary>
     /// <exception cref="SqlException">There are more names than columns.</exception>
     public Relation WithColumnNames(IReadOnlyList<string> names)
     {
         if (names.Count > Selectable.Count)
         {
-            throw SqlError.Of(SqlError.InvalidColumnReference, $"the alias names {names.Count} columns, and its table has only {Selectable.Count}");
+            throw SqlError.Of(
+                SqlError.InvalidColumnReference,
+                $"the alias names {names.Count} columns, and its table has only {Selectable.Count}");
         }
 
         var remainingLabels = Selectable.Skip(names.Count).Select(column => column.Label ?? column.Name);
@@ -69,7 +88,8 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
         var isTaken = new bool[columns.Count];
         foreach (var (column, label) in Selectable.Zip(labels))
         {
-            var index = Enumerable.Range(0, columns.Count).First(position => !isTaken[position] && columns[position] == column);
+            var index = Enumerable.Range(0, columns.Count)
+                .First(position => !isTaken[position] && columns[position] == column);
             isTaken[index] = true;
             var isDuplicate = labels.Count(label.Equals) > 1;
             var uniqueName = isDuplicate ? $"$D{index}" : label;
@@ -77,10 +97,16 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
             selectable.Add(columns[index]);
         }
 
-        return this with { Scope = new Scope(columns), Selectable = selectable, Narrow = names.Count > 0 ? null : Narrow };
+        return this with
+        {
+            Scope = new Scope(columns),
+            Selectable = selectable,
+            Narrow = names.Count > 0 ? null : Narrow,
+        };
     }
 
-    public Relation Where(Compiled condition, Run run) => Map(rows => rows.Where(row => Planner.IsSatisfied(condition, row, run.Report)));
+    public Relation Where(Compiled condition, Run run) =>
+        Map(rows => rows.Where(row => Planner.IsSatisfied(condition, row, run.Report)));
 
     /// <summary>Applies a step that looks at each row by itself. Each reader applies it to its part.</summary>
     public Relation Map(Func<IAsyncEnumerable<object?[]>, IAsyncEnumerable<object?[]>> step)
@@ -100,11 +126,13 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
     }
 
     /// <summary>As <see cref="Map"/>, for a step whose rows have other columns.</summary>
-    public Relation Map(IReadOnlyList<ScopeColumn> columns, Func<IAsyncEnumerable<object?[]>, IAsyncEnumerable<object?[]>> step) =>
+    public Relation Map(
+        IReadOnlyList<ScopeColumn> columns, Func<IAsyncEnumerable<object?[]>, IAsyncEnumerable<object?[]>> step) =>
         Map(step) with { Scope = new Scope(columns), Selectable = columns, Keys = [], Narrow = null, Untyped = null };
 
     /// <summary>The same columns with other rows.</summary>
-    public Relation WithRows(Func<IAsyncEnumerable<object?[]>> read) => this with { Read = read, Split = null, Batches = null };
+    public Relation WithRows(Func<IAsyncEnumerable<object?[]>> read) =>
+        this with { Read = read, Split = null, Batches = null };
 
     /// <summary>The same columns with the rows of batches.</summary>
     public Relation WithBatches(BatchSplit batches, Run run)

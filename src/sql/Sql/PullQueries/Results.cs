@@ -4,7 +4,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The result columns of a SELECT, and its GROUP BY, HAVING and ORDER BY expressions, which may refer to these columns.</summary>
+/// <summary>
+/// The result columns of a SELECT, and its GROUP BY, HAVING and ORDER BY expressions, which may refer to these columns.
+/// </summary>
 internal sealed class Results
 {
     private readonly Scope _scope;
@@ -21,7 +23,8 @@ internal sealed class Results
         _isDistinct = query.IsDistinct;
         _resolve = resolve;
         _functions = functions;
-        Items = functions.Dialect.Project([.. query.Items.Select(ResolveItem)], input.Scope, input.Selectable, functions);
+        Items = functions.Dialect.Project(
+            [.. query.Items.Select(ResolveItem)], input.Scope, input.Selectable, functions);
         foreach (var alias in query.Items.Select(item => item.Alias).OfType<string>())
         {
             _valuesByAlias[alias] = Items.Find(item => item.Name == alias)!.Value;
@@ -92,7 +95,8 @@ internal sealed class Results
     }
 
     /// <summary>
-    /// Resolves an ORDER BY item to a result column by position, name or expression. Any other expression is added as an extra column.
+    /// Resolves an ORDER BY item to a result column by position, name or expression. Any other expression is added as
+    /// an extra column.
     /// </summary>
     public SortColumn ResolveOrdering(Ordering ordering)
     {
@@ -111,7 +115,8 @@ internal sealed class Results
     }
 
     /// <summary>
-    /// The columns that are used outside of aggregate functions, and whose table is grouped by its whole key. Each has one value in a group.
+    /// The columns that are used outside of aggregate functions, and whose table is grouped by its whole key. Each has
+    /// one value in a group.
     /// </summary>
     public List<Expression> FindColumnsDeterminedByKeys()
     {
@@ -139,7 +144,10 @@ internal sealed class Results
 
     /// <summary>The names of the results that are keys of the table.</summary>
     public IReadOnlyCollection<string> GetKeyNames(IReadOnlyCollection<string> keys) =>
-        [.. Items.Where(item => item.Value is ColumnReference column && keys.Contains(column.Name)).Select(item => item.Name)];
+        [
+            .. Items.Where(item => item.Value is ColumnReference column && keys.Contains(column.Name))
+                .Select(item => item.Name),
+        ];
 
     private int ToItemIndex(int position, string clause)
     {
@@ -176,7 +184,9 @@ internal sealed class Results
         return column;
     }
 
-    /// <summary>A position in GROUP BY can stand for an expression of any length. The aggregation keeps the text too.</summary>
+    /// <summary>
+    /// A position in GROUP BY can stand for an expression of any length. The aggregation keeps the text too.
+    /// </summary>
     private string ReserveGroupText(Expression group)
     {
         var text = _scope.GetCanonicalText(group);
@@ -202,7 +212,8 @@ internal sealed class Results
     private Expression ResolveGroup(Expression group) => group switch
     {
         Literal { Value: int position } => Items[ToItemIndex(position, "GROUP BY")].Value,
-        ColumnReference { Source: null } column when !_scope.HasColumn(column) && _valuesByAlias.TryGetValue(column.Name, out var value) => value,
+        ColumnReference { Source: null } column
+            when !_scope.HasColumn(column) && _valuesByAlias.TryGetValue(column.Name, out var value) => value,
         _ => _resolve(group),
     };
 
@@ -210,16 +221,18 @@ internal sealed class Results
     /// Unlike PostgreSQL itself, the PostgreSQL dialect accepts an alias in HAVING, if no column of any query has that
     /// name.
     /// </summary>
-    private Expression ResolveUnknownColumnsAsAliases(Expression resolved) => resolved.ReplaceColumns(part => part switch
-    {
-        _ when !_functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part) => part,
-        ColumnReference { Source: null } column when !_scope.HasColumn(column) => _valuesByAlias.GetValueOrDefault(column.Name),
-        _ => null,
-    });
+    private Expression ResolveUnknownColumnsAsAliases(Expression resolved) =>
+        resolved.ReplaceColumns(part => part switch
+        {
+            _ when !_functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part) => part,
+            ColumnReference { Source: null } column when !_scope.HasColumn(column) =>
+                _valuesByAlias.GetValueOrDefault(column.Name),
+            _ => null,
+        });
 
     /// <summary>
-    /// Replaces aliases with the expressions that they stand for. Input columns, or grouping columns in a grouped query, take
-    /// precedence over aliases. PostgreSQL's dialect has no aliases within expressions.
+    /// Replaces aliases with the expressions that they stand for. Input columns, or grouping columns in a grouped
+    /// query, take precedence over aliases. PostgreSQL's dialect has no aliases within expressions.
     /// </summary>
     private Expression ReplaceAliases(Expression expression, bool isGrouped) => expression.ReplaceColumns(part =>
     {
@@ -242,5 +255,6 @@ internal sealed class Results
         return hidesAlias ? null : _valuesByAlias.GetValueOrDefault(column.Name);
     });
 
-    private bool IsGroupingExpression(Expression expression) => _groupTexts.Contains(_scope.GetCanonicalText(expression));
+    private bool IsGroupingExpression(Expression expression) =>
+        _groupTexts.Contains(_scope.GetCanonicalText(expression));
 }

@@ -35,7 +35,9 @@ internal sealed class RowOrder(IEnumerable<SortColumn> columns, Comparison<objec
 /// <summary>Sorts rows, and removes duplicates.</summary>
 internal static class RowSorter
 {
-    /// <summary>With a limit, extra rows may accumulate before the surplus is dropped, so that the rows are sorted less often.</summary>
+    /// <summary>
+    /// With a limit, extra rows may accumulate before the surplus is dropped, so that the rows are sorted less often.
+    /// </summary>
     private const int SpareRows = 1000;
 
     /// <exception cref="SqlException">Values of the type have no order.</exception>
@@ -99,7 +101,8 @@ internal static class RowSorter
     }
 
     /// <summary>Of the rows that are equal in some columns, keeps the first in an order.</summary>
-    public static async IAsyncEnumerable<object?[]> FirstOfEachAsync(Relation rows, int[] columns, RowOrder order, Run run)
+    public static async IAsyncEnumerable<object?[]> FirstOfEachAsync(
+        Relation rows, int[] columns, RowOrder order, Run run)
     {
         using var reservation = run.Hold();
         var parts = await Parts.ReduceAsync(rows, SelectFirstRowsAsync, run);

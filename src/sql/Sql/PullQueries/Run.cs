@@ -7,7 +7,8 @@ using Milena.Sql.Functions;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// The state that the parts of one running pull query share: the topics, the work to do before the first row, and the limits on memory.
+/// The state that the parts of one running pull query share: the topics, the work to do before the first row, and the
+/// limits on memory.
 /// </summary>
 internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, ServiceMemory memory)
 {
@@ -23,13 +24,17 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
 
     public ITopicReader Topics => topics;
 
-    /// <summary>Counts the kept rows. Buffers and caches add to it directly, because the limits for rows do not apply to them.</summary>
+    /// <summary>
+    /// Counts the kept rows. Buffers and caches add to it directly, because the limits for rows do not apply to them.
+    /// </summary>
     public MemoryAccount Memory { get; } = StatementBudget.OpenAccount(memory, "The query");
 
     /// <summary>The records that the query has left out because of an error.</summary>
     public DropCounter Dropped { get; } = new(TimeProvider.System);
 
-    /// <summary>Counts a row that is left out; null counts nothing. The cause may quote the row, because the client may read it.</summary>
+    /// <summary>
+    /// Counts a row that is left out; null counts nothing. The cause may quote the row, because the client may read it.
+    /// </summary>
     public Action<RowProblem?> Report => field ??= CountDroppedRow;
 
     public CancellationToken Cancellation { get; private set; }
@@ -45,7 +50,9 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     public static bool IsSettingDisabled(IReadOnlyDictionary<string, string> settings, string name) =>
         "false".Equals(settings.GetValueOrDefault(name), StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Schedules work to run before the first row is computed, after the work that was scheduled earlier.</summary>
+    /// <summary>
+    /// Schedules work to run before the first row is computed, after the work that was scheduled earlier.
+    /// </summary>
     public void ScheduleAtStart(Func<Task> load) => _startupTasks.Add(load);
 
     public async Task BeginAsync(CancellationToken cancellation)
@@ -133,7 +140,8 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
         /// <summary>Counts rows that are kept as columns.</summary>
         public void AddRows(long rows, long bytes) => AdjustUsage(rows, bytes);
 
-        public void Remove(object?[] row, long moreBytes = 0) => AdjustUsage(-1, -(Sizes.Entry + Sizes.Of(row) + moreBytes));
+        public void Remove(object?[] row, long moreBytes = 0) =>
+            AdjustUsage(-1, -(Sizes.Entry + Sizes.Of(row) + moreBytes));
 
         /// <summary>Counts bytes without counting a row.</summary>
         public void Grow(long bytes)

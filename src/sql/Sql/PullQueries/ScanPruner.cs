@@ -4,7 +4,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The positions in a row of the columns that a record has without its value; -1 for those that the row lacks.</summary>
+/// <summary>
+/// The positions in a row of the columns that a record has without its value; -1 for those that the row lacks.
+/// </summary>
 /// <param name="Keys">How many of the first columns come from the key.</param>
 internal sealed record RecordColumns(int Keys, int Time, int Partition, int Offset)
 {
@@ -29,10 +31,13 @@ internal sealed record RecordColumns(int Keys, int Time, int Partition, int Offs
     }
 }
 
-/// <summary>Finds the records that cannot satisfy a query's conditions, so that they need not be fetched or decoded.</summary>
+/// <summary>
+/// Finds the records that cannot satisfy a query's conditions, so that they need not be fetched or decoded.
+/// </summary>
 /// <remarks>
-/// Every decision is made by the compiled conditions themselves, and the query applies them to the remaining rows again. A condition that fails
-/// excludes nothing. So pruning needs no knowledge of types and casts, and cannot disagree with the query about them.
+/// Every decision is made by the compiled conditions themselves, and the query applies them to the remaining rows
+/// again. A condition that fails excludes nothing. So pruning needs no knowledge of types and casts, and cannot
+/// disagree with the query about them.
 /// </remarks>
 internal sealed class ScanPruner
 {
@@ -50,21 +55,28 @@ internal sealed class ScanPruner
     private readonly Compiled[] _compiledRecordConditions;
 
     /// <param name="conditions">Valid conditions, all of which a row must satisfy.</param>
-    public ScanPruner(Scope scope, RecordColumns columns, IReadOnlyList<Expression> conditions, FunctionCatalog functions)
+    public ScanPruner(
+        Scope scope, RecordColumns columns, IReadOnlyList<Expression> conditions, FunctionCatalog functions)
     {
         _scope = scope;
         _columns = columns;
         _functions = functions;
         _compiler = functions.CreateCompiler(scope);
         _allConditions = conditions;
-        _recordConditions = [.. conditions.Where(condition => Names.GetColumnReferences(condition).Count > 0 && CanEvaluateWithoutValue(condition))];
+        _recordConditions =
+        [
+            .. conditions.Where(
+                condition => Names.GetColumnReferences(condition).Count > 0 && CanEvaluateWithoutValue(condition)),
+        ];
         _compiledRecordConditions = [.. _recordConditions.Select(_compiler.Condition)];
     }
 
     /// <summary>Whether <see cref="Admits"/> tests anything.</summary>
     public bool HasConditions => _compiledRecordConditions.Length > 0;
 
-    /// <summary>Whether a part of a condition of <see cref="Admits"/> can fail and count as null, which drops the record.</summary>
+    /// <summary>
+    /// Whether a part of a condition of <see cref="Admits"/> can fail and count as null, which drops the record.
+    /// </summary>
     public bool MayDrop => !_functions.Dialect.Rules.HasThreeValuedLogic
         && _recordConditions.SelectMany(condition => condition.All).Any(CanFail);
 
@@ -84,10 +96,13 @@ internal sealed class ScanPruner
     }
 
     /// <summary>The partitions, offsets and times that have to be fetched.</summary>
-    /// <remarks>Time has no upper bound here: producers choose timestamps, so an old one may stand at any offset.</remarks>
+    /// <remarks>
+    /// Time has no upper bound here: producers choose timestamps, so an old one may stand at any offset.
+    /// </remarks>
     public RecordRange ComputeRange()
     {
-        var partitionConditions = _compiledRecordConditions.Where((_, index) => UsesOnlyPartition(_recordConditions[index])).ToList();
+        var partitionConditions = _compiledRecordConditions.Where(
+            (_, index) => UsesOnlyPartition(_recordConditions[index])).ToList();
         return new RecordRange(
             HasPartition: partition => MaySatisfy(partitionConditions, _columns.Partition, partition),
             FromOffset: FindBounds(_columns.Offset, isLower: true, long.MaxValue).Append(0).Max(),
@@ -98,8 +113,11 @@ internal sealed class ScanPruner
             Names.GetColumnReferences(condition).TrueForAll(column => IsColumn(column, _columns.Partition));
     }
 
-    /// <summary>The columns whose smallest and largest values can show that a block of records has no matching row.</summary>
-    public List<BoundedColumn> FindBoundedColumns() => [.. Enumerable.Range(0, _scope.Columns.Count).Select(FindBoundedColumn).OfType<BoundedColumn>()];
+    /// <summary>
+    /// The columns whose smallest and largest values can show that a block of records has no matching row.
+    /// </summary>
+    public List<BoundedColumn> FindBoundedColumns() =>
+        [.. Enumerable.Range(0, _scope.Columns.Count).Select(FindBoundedColumn).OfType<BoundedColumn>()];
 
     private static bool CanFail(Expression expression) => expression switch
     {
@@ -118,15 +136,22 @@ internal sealed class ScanPruner
         {
             return condition.Evaluate(row) is true;
         }
-        catch (Exception e) when (e is SqlException or ArithmeticException or FormatException or ArgumentException or InvalidCastException)
+        catch (Exception e)
+            when (e is SqlException or ArithmeticException or FormatException or ArgumentException
+                or InvalidCastException)
         {
             return null;
         }
     }
 
-    /// <summary>For each comparison of a column with a constant: the first value that satisfies a lower bound, or exceeds an upper bound.</summary>
+    /// <summary>
+    /// For each comparison of a column with a constant: the first value that satisfies a lower bound, or exceeds an
+    /// upper bound.
+    /// </summary>
     private IEnumerable<long> FindBounds(int column, bool isLower, long max) =>
-        CompileBoundConditions(column, isLower).Select(comparison => FindFirstValue(comparison, column, isLower, max)).OfType<long>();
+        CompileBoundConditions(column, isLower)
+            .Select(comparison => FindFirstValue(comparison, column, isLower, max))
+            .OfType<long>();
 
     /// <summary>The comparisons with constants that bound a column from below, or from above.</summary>
     private List<Compiled> CompileBoundConditions(int column, bool isLower)
@@ -242,9 +267,11 @@ internal sealed class ScanPruner
         _ => "=",
     };
 
-    private bool IsConstant(Expression expression) => Names.GetColumnReferences(expression).Count == 0 && CanEvaluateWithoutValue(expression);
+    private bool IsConstant(Expression expression) =>
+        Names.GetColumnReferences(expression).Count == 0 && CanEvaluateWithoutValue(expression);
 
-    private bool IsColumn(Expression expression, int column) => expression is ColumnReference reference && _scope.Find(reference) == column;
+    private bool IsColumn(Expression expression, int column) =>
+        expression is ColumnReference reference && _scope.Find(reference) == column;
 
     private object?[] CreateProbeRow(int column, object value)
     {
@@ -253,12 +280,15 @@ internal sealed class ScanPruner
         return row;
     }
 
-    /// <summary>Whether an expression needs no column of the record's value, and gives the same result each time.</summary>
+    /// <summary>
+    /// Whether an expression needs no column of the record's value, and gives the same result each time.
+    /// </summary>
     private bool CanEvaluateWithoutValue(Expression expression) => expression switch
     {
         Literal or Parameter => true,
         ColumnReference reference => _columns.Has(_scope.Find(reference)),
-        Binary or Unary or Between or In or Like or IsNull or Cast or Quantified or ArrayOf => expression.Parts.All(CanEvaluateWithoutValue),
+        Binary or Unary or Between or In or Like or IsNull or Cast or Quantified or ArrayOf =>
+            expression.Parts.All(CanEvaluateWithoutValue),
         _ => _functions.Dialect.Rules.MarksConstants && !expression.All.Any(part => part is ColumnReference or Computed)
             && _compiler.Compile(expression).IsConstant,
     };

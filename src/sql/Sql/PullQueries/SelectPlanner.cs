@@ -26,7 +26,8 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
     public Relation Plan(Relation input, Query query, IReadOnlyList<Ordering> orderBy, int? limit, int? offset)
     {
         StatementBudget.Step(Sizes.PlanStep);
-        var results = new Results(query, input, expression => _from.Resolve(expression, input.Scope, "SELECT"), functions);
+        var results =
+            new Results(query, input, expression => _from.Resolve(expression, input.Scope, "SELECT"), functions);
         var sorts = orderBy.Select(results.ResolveOrdering).ToList();
         var distinctOn = ResolveDistinctOn(query, results, sorts);
         _from.MarkColumnsUsed(results.All.Concat(results.Groups));
@@ -34,7 +35,8 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
         var values = expressions.Select(functions.CreateCompiler(rows.Scope).Compile).ToArray();
         sorts.ForEach(sort => RowSorter.CheckIsSortable(values[sort.Column].Type ?? SqlType.String, functions.Dialect));
         var resultCount = results.Items.Count;
-        var columns = results.Items.Select((item, index) => new ScopeColumn(null, item.Name, values[index].Type ?? SqlType.String)).ToList();
+        var columns = results.Items.Select(
+            (item, index) => new ScopeColumn(null, item.Name, values[index].Type ?? SqlType.String)).ToList();
         columns.ForEach(column => Nesting.CheckComputedType(column.Type));
         rows = rows.Select(columns, expressions, values, functions, run);
 
@@ -90,12 +92,16 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
     /// <summary>The columns of DISTINCT ON. Those that ORDER BY lacks are added to it.</summary>
     private static int[] ResolveDistinctOn(Query query, Results results, List<SortColumn> sorts)
     {
-        var distinctColumns = query.DistinctOn.Select(value => results.ResolveOrdering(new Ordering(value, IsDescending: false, NullsFirst: false))).Distinct().ToList();
+        var distinctColumns = query.DistinctOn.Select(
+            value => results.ResolveOrdering(new Ordering(value, IsDescending: false, NullsFirst: false)))
+            .Distinct()
+            .ToList();
         var leading = sorts.TakeWhile(sort => distinctColumns.Exists(column => column.Column == sort.Column)).ToList();
         var missing = distinctColumns.FindAll(column => !leading.Exists(sort => sort.Column == column.Column));
         if (missing.Count > 0 && leading.Count < sorts.Count)
         {
-            throw SqlError.Of(SqlError.InvalidColumnReference, "ORDER BY has to begin with the expressions of DISTINCT ON");
+            throw SqlError.Of(
+                SqlError.InvalidColumnReference, "ORDER BY has to begin with the expressions of DISTINCT ON");
         }
 
         sorts.AddRange(missing);
@@ -104,7 +110,8 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
 
     /// <summary>Applies groups, HAVING, window functions and table functions.</summary>
     /// <returns>The rows, and the results and extra sort values as expressions over them.</returns>
-    private (Relation Rows, List<Expression> Values) PlanGroupsAndFunctions(Relation input, Query query, Results results)
+    private (Relation Rows, List<Expression> Values) PlanGroupsAndFunctions(
+        Relation input, Query query, Results results)
     {
         var rows = input;
         var rewrite = new Func<Expression, Expression>(expression => expression);

@@ -15,14 +15,16 @@ internal static class SetOperation
         {
             SetOperator.UnionAll => rows.Read().Concat(others.Read()),
             SetOperator.Union => RowSorter.DistinctAsync(rows.Read().Concat(others.Read()), run),
-            SetOperator.Intersect or SetOperator.Except => IntersectOrExceptAsync(RowSorter.DistinctAsync(rows.Read(), run), others.Read(), operation, run),
+            SetOperator.Intersect or SetOperator.Except =>
+                IntersectOrExceptAsync(RowSorter.DistinctAsync(rows.Read(), run), others.Read(), operation, run),
             _ => IntersectOrExceptAsync(rows.Read(), others.Read(), operation, run),
         });
     }
 
     /// <summary>Casts the columns of both queries to their common types.</summary>
     /// <exception cref="SqlException">Their columns do not fit.</exception>
-    public static (Relation First, Relation Next) CastToCommonTypes(Relation first, Relation next, SetOperator operation, FunctionCatalog functions)
+    public static (Relation First, Relation Next) CastToCommonTypes(
+        Relation first, Relation next, SetOperator operation, FunctionCatalog functions)
     {
         var name = operation.ToString().ToUpperInvariant().Replace("ALL", "", StringComparison.Ordinal);
         if (first.Selectable.Count != next.Selectable.Count)
@@ -32,12 +34,16 @@ internal static class SetOperation
                 $"{name} needs as many columns on both sides, and there are {first.Selectable.Count} and {next.Selectable.Count}.");
         }
 
-        var pairs = first.Selectable.Select((column, index) => UnifyColumn(column.Name, CompileColumn(first, index), CompileColumn(next, index))).ToList();
+        var pairs = first.Selectable.Select(
+            (column, index) =>
+                UnifyColumn(column.Name, CompileColumn(first, index), CompileColumn(next, index))).ToList();
         var columns = first.Selectable.Zip(pairs, (column, pair) => column with { Type = pair.Type }).ToList();
         return (CastSide(first, 0), CastSide(next, 1));
 
-        (SqlType Type, Compiled[] Values) UnifyColumn(string column, Compiled left, Compiled right) => functions.Dialect.Unify(left, right, name)
-            ?? throw new SqlException($"{name} needs one type for each column, and {column} is {left.Type} and {right.Type}.");
+        (SqlType Type, Compiled[] Values) UnifyColumn(string column, Compiled left, Compiled right) =>
+            functions.Dialect.Unify(left, right, name)
+                ?? throw new SqlException(
+                    $"{name} needs one type for each column, and {column} is {left.Type} and {right.Type}.");
 
         Relation CastSide(Relation rows, int side)
         {
@@ -54,7 +60,9 @@ internal static class SetOperation
     private static Compiled CompileColumn(Relation rows, int index) =>
         rows.Untyped?.GetValueOrDefault(index) ?? new Compiled(rows.Selectable[index].Type, row => row[index]);
 
-    /// <summary>The rows that have a match among the others (INTERSECT), or that have none (EXCEPT). No row is matched twice.</summary>
+    /// <summary>
+    /// The rows that have a match among the others (INTERSECT), or that have none (EXCEPT). No row is matched twice.
+    /// </summary>
     private static async IAsyncEnumerable<object?[]> IntersectOrExceptAsync(
         IAsyncEnumerable<object?[]> rows, IAsyncEnumerable<object?[]> others, SetOperator operation, Run run)
     {

@@ -3,7 +3,10 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Caches rows that are read several times: those of a named query, and those that a correlated subquery reads for each outer row.</summary>
+/// <summary>
+/// Caches rows that are read several times: those of a named query, and those that a correlated subquery reads for each
+/// outer row.
+/// </summary>
 internal sealed class SharedRows
 {
     private readonly Relation _rows;
@@ -29,7 +32,9 @@ internal sealed class SharedRows
     /// <summary>Whether the rows are cached. Valid only after the whole query is planned.</summary>
     private bool IsCached => _isFixed && (Uses > 1 || _readerScopes.Exists(outer => outer.IsUsed));
 
-    /// <param name="outer">The outer columns of the subquery that reads the rows; null if the reader runs only once.</param>
+    /// <param name="outer">
+    /// The outer columns of the subquery that reads the rows; null if the reader runs only once.
+    /// </param>
     public Relation AddReader(OuterColumns? outer)
     {
         Uses++;
@@ -46,7 +51,9 @@ internal sealed class SharedRows
         return rows with { Keys = _rows.Keys, CountAsync = async () => _cachedRows?.Count ?? await _rows.CountAsync() };
     }
 
-    /// <summary>Only the rows in which an expression has the wanted value. Cached rows are found through a hash index.</summary>
+    /// <summary>
+    /// Only the rows in which an expression has the wanted value. Cached rows are found through a hash index.
+    /// </summary>
     /// <param name="wanted">May change with each read, but does not depend on the rows' columns.</param>
     public Relation CreateLookup(Relation use, Compiled value, Compiled wanted)
     {

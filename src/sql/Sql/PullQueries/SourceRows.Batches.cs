@@ -5,7 +5,9 @@ namespace Milena.Sql.PullQueries;
 /// <summary>Reads a stream as batches of columns.</summary>
 internal sealed partial class SourceRows
 {
-    /// <summary>A reader's column buffers may take the budget divided by this. A query that needs more reads rows.</summary>
+    /// <summary>
+    /// A reader's column buffers may take the budget divided by this. A query that needs more reads rows.
+    /// </summary>
     private const int BufferBudgetDivisor = 64;
 
     /// <summary>
@@ -25,7 +27,8 @@ internal sealed partial class SourceRows
         }
     }
 
-    private async Task<IReadOnlyList<IAsyncEnumerable<Batch>>> SplitBatchesAsync(bool keepsPartitions, CancellationToken cancellation)
+    private async Task<IReadOnlyList<IAsyncEnumerable<Batch>>> SplitBatchesAsync(
+        bool keepsPartitions, CancellationToken cancellation)
     {
         if (await LookUpAsync(cancellation) is { } found)
         {
@@ -46,10 +49,17 @@ internal sealed partial class SourceRows
 
         var plan = await logs.PlanAsync(_source, range, keepsPartitions, cancellation);
         var scan = new ChunkScan(_source, needed, plan, logs, _functions.Dialect, _run);
-        return [.. plan.Parts.Select(part => ReadBatchesAsync(scan.ReadAsync(part, cancellation), slots, pruner, range.Summaries))];
+        return
+        [
+            .. plan.Parts.Select(
+                part => ReadBatchesAsync(scan.ReadAsync(part, cancellation), slots, pruner, range.Summaries)),
+        ];
     }
 
-    /// <summary>For each column of a row, the column of a <see cref="Chunk"/> that has its values; -1 if the query does not need it.</summary>
+    /// <summary>
+    /// For each column of a row, the column of a <see cref="Chunk"/> that has its values; -1 if the query does not need
+    /// it.
+    /// </summary>
     private int[] MapColumnsToSlots()
     {
         // Rows and chunks both have the keys, the values, and then the record's time, partition and offset.
@@ -71,7 +81,8 @@ internal sealed partial class SourceRows
         return slots;
     }
 
-    private async IAsyncEnumerable<Batch> ReadBatchesAsync(IAsyncEnumerable<Chunk> chunks, int[] slots, ScanPruner pruner, BlockSummaries? summaries)
+    private async IAsyncEnumerable<Batch> ReadBatchesAsync(
+        IAsyncEnumerable<Chunk> chunks, int[] slots, ScanPruner pruner, BlockSummaries? summaries)
     {
         using var scratch = new Scratch(_run.Memory);
         var learner = summaries?.CreateLearner();
@@ -85,8 +96,12 @@ internal sealed partial class SourceRows
                 if (row > from)
                 {
                     scratch.Reset();
-                    var columns = Array.ConvertAll(slots, slot => slot < 0 ? null : chunk.Columns[slot]!.Unpack(from, row - from, scratch));
-                    yield return new ColumnBatch(columns, row - from, scratch) { Admits = pruner.HasConditions ? pruner.Admits : null };
+                    var columns = Array.ConvertAll(
+                        slots, slot => slot < 0 ? null : chunk.Columns[slot]!.Unpack(from, row - from, scratch));
+                    yield return new ColumnBatch(columns, row - from, scratch)
+                    {
+                        Admits = pruner.HasConditions ? pruner.Admits : null,
+                    };
                 }
 
                 if (records.Count > 0)

@@ -9,7 +9,8 @@ internal sealed partial class SourceRows
     /// <returns>The line for EXPLAIN; null if the source is not read through a key index.</returns>
     public async Task<string?> ExplainLookupAsync(CancellationToken cancellation)
     {
-        if (_indexKeys.Value is not { } keys || !await _run.Topics.HasKeyIndexAsync(_source.Topic, keys[0], cancellation))
+        if (_indexKeys.Value is not { } keys
+            || !await _run.Topics.HasKeyIndexAsync(_source.Topic, keys[0], cancellation))
         {
             return null;
         }

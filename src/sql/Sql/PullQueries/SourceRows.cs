@@ -8,7 +8,9 @@ using Milena.Streams;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The rows of a stream or table. Unreadable records are skipped and counted, as in persistent queries.</summary>
+/// <summary>
+/// The rows of a stream or table. Unreadable records are skipped and counted, as in persistent queries.
+/// </summary>
 internal sealed partial class SourceRows
 {
     private const string TableScanSetting = "ksql.query.pull.table.scan.enabled";
@@ -50,7 +52,12 @@ internal sealed partial class SourceRows
         }
 
         keys = keys.ConvertAll(key => key with { IsKey = source.IsTable });
-        List<ScopeColumn> selectable = [.. keys, .. source.Values.Select(ToScopeColumn), .. source.Headers.Select(header => ToScopeColumn(header.Column))];
+        List<ScopeColumn> selectable =
+        [
+            .. keys,
+            .. source.Values.Select(ToScopeColumn),
+            .. source.Headers.Select(header => ToScopeColumn(header.Column)),
+        ];
         List<ScopeColumn> allColumns = [.. selectable];
         _firstValueIndex = keys.Count;
         if (source.Decoder is null)
@@ -101,8 +108,13 @@ internal sealed partial class SourceRows
 
     public Relation Rows { get; }
 
-    /// <summary>Restricts the read to the records that can satisfy the conditions. The caller still has to apply them to the rows.</summary>
-    /// <exception cref="SqlException">The settings forbid to read whole tables, and the conditions name no key.</exception>
+    /// <summary>
+    /// Restricts the read to the records that can satisfy the conditions. The caller still has to apply them to the
+    /// rows.
+    /// </summary>
+    /// <exception cref="SqlException">
+    /// The settings forbid to read whole tables, and the conditions name no key.
+    /// </exception>
     public void PushDownConditions(IReadOnlyList<Expression> conditions)
     {
         _conditions = conditions;
@@ -127,7 +139,8 @@ internal sealed partial class SourceRows
     private static List<object?> ToHeaderStructs(StoredRecord record) =>
         [.. (record.Headers ?? []).Select(header => (object?)new object?[] { header.Key, header.Value })];
 
-    private static long GetRecordLength(in StoredRecord record) => (record.Key?.LongLength ?? 0) + (record.Value?.LongLength ?? 0);
+    private static long GetRecordLength(in StoredRecord record) =>
+        (record.Key?.LongLength ?? 0) + (record.Value?.LongLength ?? 0);
 
     private string ToDialectName(string column) => _source.Decoder is null ? _functions.Dialect.NameOf(column) : column;
 
@@ -138,7 +151,9 @@ internal sealed partial class SourceRows
         var finder = new KeyFinder(_source, _name, _conditions, _functions);
         var keys = finder.Find(_isWrittenByQuery);
         var needsTableScan = keys is null && _source.IsTable;
-        if (needsTableScan && Run.IsSettingDisabled(_functions.Settings, TableScanSetting) && !finder.HasKeyConditions())
+        if (needsTableScan
+            && Run.IsSettingDisabled(_functions.Settings, TableScanSetting)
+            && !finder.HasKeyConditions())
         {
             throw new SqlException(
                 $"This query would read the whole table, and {TableScanSetting} is false. Name the keys in WHERE, or set it to true.");
@@ -178,7 +193,8 @@ internal sealed partial class SourceRows
         return await ScanAsync(keepsPartitions, cancellation);
     }
 
-    private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> ScanAsync(bool keepsPartitions, CancellationToken cancellation)
+    private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> ScanAsync(
+        bool keepsPartitions, CancellationToken cancellation)
     {
         var pruner = CreatePruner();
         var range = GetRecordRange(pruner);
@@ -225,7 +241,8 @@ internal sealed partial class SourceRows
         return key.Length == wanted.Length + windowLength;
     }
 
-    private async IAsyncEnumerable<object?[]> ReadWithDecoderAsync(IAsyncEnumerable<StoredRecord> records, ScanPruner pruner)
+    private async IAsyncEnumerable<object?[]> ReadWithDecoderAsync(
+        IAsyncEnumerable<StoredRecord> records, ScanPruner pruner)
     {
         var decode = _source.Decoder!([.. _source.Values.Select(column => _isColumnUsed(column.Name))]);
         using var decodingMemory = new PeakMemory(_run.Memory);
@@ -241,15 +258,22 @@ internal sealed partial class SourceRows
         }
     }
 
-    private async IAsyncEnumerable<object?[]> ReadWithFormatsAsync(IAsyncEnumerable<StoredRecord> records, ScanPruner pruner, BlockSummaries.Learner? learner)
+    private async IAsyncEnumerable<object?[]> ReadWithFormatsAsync(
+        IAsyncEnumerable<StoredRecord> records, ScanPruner pruner, BlockSummaries.Learner? learner)
     {
         var keyFormat = _source.CreateKeyFormat();
-        var valueFormat = _source.CreateValueFormat().Only(column => column == _source.TimeColumn || _isColumnUsed(ToDialectName(column)));
+        var valueFormat = _source.CreateValueFormat()
+            .Only(column => column == _source.TimeColumn || _isColumnUsed(ToDialectName(column)));
         using var decodingMemory = new PeakMemory(_run.Memory);
         var hasCollections = Rows.Selectable.Any(column => column.Type is ArrayType or MapType or StructType);
         var growth = hasCollections ? NestedGrowth : FlatGrowth;
         var width = Rows.Scope.Columns.Count;
-        var usedRecordColumns = _recordColumns with { Time = KeepIfUsed(_recordColumns.Time), Partition = KeepIfUsed(_recordColumns.Partition), Offset = KeepIfUsed(_recordColumns.Offset) };
+        var usedRecordColumns = _recordColumns with
+        {
+            Time = KeepIfUsed(_recordColumns.Time),
+            Partition = KeepIfUsed(_recordColumns.Partition),
+            Offset = KeepIfUsed(_recordColumns.Offset),
+        };
         var row = new object?[width];
         await foreach (var record in records)
         {
@@ -262,7 +286,8 @@ internal sealed partial class SourceRows
             usedRecordColumns.Fill(row, record);
             var isNeeded = TryReadRow(record, row, keyFormat, valueFormat, pruner);
 
-            // A block with a dropped record gets no summary of its values, so that the next query reports the record too.
+            // A block with a dropped record gets no summary of its values, so that the next query reports the record
+            // too.
             learner?.ObserveRow(record, row, isDecoded: isNeeded);
             if (isNeeded)
             {
@@ -286,7 +311,8 @@ internal sealed partial class SourceRows
 
     /// <param name="row">May have the values of a record that was left out.</param>
     /// <returns>False where the record is not needed, cannot be read or has no time.</returns>
-    private bool TryReadRow(in StoredRecord record, object?[] row, RowFormat keyFormat, RowFormat valueFormat, ScanPruner pruner)
+    private bool TryReadRow(
+        in StoredRecord record, object?[] row, RowFormat keyFormat, RowFormat valueFormat, ScanPruner pruner)
     {
         object?[]? key = null;
         RowProblem? problem;
@@ -313,7 +339,8 @@ internal sealed partial class SourceRows
 
         if (problem is not null)
         {
-            var drop = problem.Drop! with { Topic = _source.Topic, Partition = record.Partition, Offset = record.Offset };
+            var drop =
+                problem.Drop! with { Topic = _source.Topic, Partition = record.Partition, Offset = record.Offset };
             _run.Report(problem with { Drop = drop });
         }
 
@@ -349,7 +376,8 @@ internal sealed partial class SourceRows
         if (_timeColumn is not null)
         {
             var recordTime = DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs);
-            var time = _timeColumn.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, recordTime), default).ToUnixTimeMilliseconds();
+            var time = _timeColumn.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, recordTime), default)
+                .ToUnixTimeMilliseconds();
             if (time < 0)
             {
                 return false;

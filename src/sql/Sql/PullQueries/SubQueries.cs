@@ -5,7 +5,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>A subquery in an expression. It runs once, or once for each combination of the values that it takes from the outer rows.</summary>
+/// <summary>
+/// A subquery in an expression. It runs once, or once for each combination of the values that it takes from the outer
+/// rows.
+/// </summary>
 /// <remarks>Several readers may evaluate it at the same time.</remarks>
 internal sealed class SubQueries
 {
@@ -44,12 +47,14 @@ internal sealed class SubQueries
     /// <param name="value">The left operand of IN.</param>
     /// <param name="rows">The planned query.</param>
     /// <exception cref="SqlException">The subquery has several columns.</exception>
-    public static Computed Plan(SubQuery query, Expression? value, Relation rows, OuterColumns outer, FunctionCatalog functions, Run run)
+    public static Computed Plan(
+        SubQuery query, Expression? value, Relation rows, OuterColumns outer, FunctionCatalog functions, Run run)
     {
         if (query.Kind != SubQueryKind.Exists && rows.Selectable.Count != 1)
         {
             throw SqlError.Of(
-                SqlError.SyntaxError, $"A query in the place of a value needs one column, and this has {rows.Selectable.Count}: {query.Text}");
+                SqlError.SyntaxError,
+                $"A query in the place of a value needs one column, and this has {rows.Selectable.Count}: {query.Text}");
         }
 
         var results = new SubQueries(query.Kind, rows, outer, functions, run);
@@ -63,7 +68,8 @@ internal sealed class SubQueries
 
     private Compiled Compile(Compiled[] arguments, Compiled? value)
     {
-        SubQueryResult GetResult(object?[] row) => _uncorrelatedResult ?? GetOrComputeResult(Parts.EvaluateAll(arguments, row));
+        SubQueryResult GetResult(object?[] row) =>
+            _uncorrelatedResult ?? GetOrComputeResult(Parts.EvaluateAll(arguments, row));
         if (_kind == SubQueryKind.Exists)
         {
             return new Compiled(SqlType.Boolean, row => GetResult(row).Values.Count > 0);
@@ -88,7 +94,8 @@ internal sealed class SubQueries
         }
 
         return new Compiled(
-            SqlType.Boolean, row => operand.Evaluate(row) is { } wanted && GetResult(row).Contains(wanted, item) == true);
+            SqlType.Boolean,
+            row => operand.Evaluate(row) is { } wanted && GetResult(row).Contains(wanted, item) == true);
     }
 
     private SubQueryResult GetOrComputeResult(object?[] arguments)
@@ -131,7 +138,10 @@ internal sealed class SubQueries
         _cachedBytes += bytes;
     }
 
-    /// <summary>Each query of a WITH can have the one before as its subquery, so the parser's limits do not bound the stack that they need.</summary>
+    /// <summary>
+    /// Each query of a WITH can have the one before as its subquery, so the parser's limits do not bound the stack that
+    /// they need.
+    /// </summary>
     private SubQueryResult ExecuteWithStackCheck(Run.Holding reservation)
     {
         // Two levels always fit. With what the runtime keeps free, these blocks hold the longest expression.
@@ -152,7 +162,9 @@ internal sealed class SubQueries
         }
     }
 
-    /// <summary>The runtime tells only whether 128 KiB are free, so this asks again behind each block of 64 KiB.</summary>
+    /// <summary>
+    /// The runtime tells only whether 128 KiB are free, so this asks again behind each block of 64 KiB.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoOptimization | MethodImplOptions.NoInlining)]
     private static bool HasFreeStack(int blocks)
     {
@@ -179,7 +191,8 @@ internal sealed class SubQueries
 
             if (values.Count > 0 && _kind == SubQueryKind.Value)
             {
-                throw SqlError.Of(SqlError.CardinalityViolation, "A query in the place of a value has more than one row.");
+                throw SqlError.Of(
+                    SqlError.CardinalityViolation, "A query in the place of a value has more than one row.");
             }
 
             reservation.Add(row);
@@ -214,7 +227,8 @@ internal sealed class SubQueries
             {
                 lock (values)
                 {
-                    _set ??= new HashSet<object?[]>(values.Select(value => new[] { cast.Evaluate([value]) }), RowEqualityComparer.Instance);
+                    _set ??= new HashSet<object?[]>(
+                        values.Select(value => new[] { cast.Evaluate([value]) }), RowEqualityComparer.Instance);
                 }
             }
 

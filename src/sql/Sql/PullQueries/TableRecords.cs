@@ -12,7 +12,8 @@ internal sealed class TableRecords
     public IEnumerable<StoredRecord> All => _entries.Values;
 
     /// <summary>The entries whose keys begin with these bytes: that of a key, or all of its windows.</summary>
-    public IEnumerable<StoredRecord> Find(byte[] key) => _entries.Where(entry => entry.Key.AsSpan().StartsWith(key)).Select(entry => entry.Value);
+    public IEnumerable<StoredRecord> Find(byte[] key) =>
+        _entries.Where(entry => entry.Key.AsSpan().StartsWith(key)).Select(entry => entry.Value);
 
     /// <summary>Applies the next record. A record without a key is ignored.</summary>
     public void Add(in StoredRecord record)

@@ -21,7 +21,10 @@ internal static class Casts
         }
 
         var cast = FindConversion(from, to, isExact);
-        var canChangeValue = to == SqlType.Integer || to == SqlType.Bigint || to == SqlType.Boolean || to is DecimalType;
+        var canChangeValue = to == SqlType.Integer
+            || to == SqlType.Bigint
+            || to == SqlType.Boolean
+            || to is DecimalType;
         if (cast is null || !isExact || !canChangeValue)
         {
             return cast;
@@ -52,7 +55,8 @@ internal static class Casts
     {
         return (from, to) switch
         {
-            (_, DecimalType type) when from == SqlType.Double => value => Decimals.Fit(Decimals.Of((double)value, type.Precision), type),
+            (_, DecimalType type) when from == SqlType.Double =>
+                value => Decimals.Fit(Decimals.Of((double)value, type.Precision), type),
             (_, DecimalType type) when from == SqlType.String => value => ParseDecimal((string)value, type),
             (_, DecimalType type) when from.IsNumber => value => Decimals.Fit(value, type),
             (ArrayType or MapType or StructType, _) when to == SqlType.String => value => FormatCollection(value, from),
@@ -78,14 +82,17 @@ internal static class Casts
     private static Func<object, object?> CreateArrayCast(Func<object, object?> castItem) =>
         value => ((IList)value).Cast<object?>().Select(item => item is null ? null : castItem(item)).ToList();
 
-    private static Func<object, object?> CreateMapCast(Func<object, object?> castKey, Func<object, object?> castValue) =>
+    private static Func<object, object?> CreateMapCast(
+        Func<object, object?> castKey, Func<object, object?> castValue) =>
         value => ((IDictionary<object, object?>)value).ToDictionary(
             entry => castKey(entry.Key)!,
             entry => entry.Value is null ? null : castValue(entry.Value));
 
     /// <summary>Whether a string is TRUE, YES, FALSE or NO, or a prefix of one of them.</summary>
     public static bool IsBoolean(string text) =>
-        text.Length > 0 && new[] { "TRUE", "YES", "FALSE", "NO" }.Any(word => word.StartsWith(text, StringComparison.OrdinalIgnoreCase));
+        text.Length > 0
+        && new[] { "TRUE", "YES", "FALSE", "NO" }.Any(
+            word => word.StartsWith(text, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Whether a value of one type can be used as another type without a CAST.</summary>
     public static bool IsImplicit(SqlType? from, SqlType to)
@@ -205,8 +212,10 @@ internal static class Casts
     private static Func<object, object?>? FindTextParser(SqlType to) => to switch
     {
         _ when to == SqlType.Boolean => value => ParseBoolean((string)value),
-        _ when to == SqlType.Integer => value => int.Parse(((string)value).Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
-        _ when to == SqlType.Bigint => value => long.Parse(((string)value).Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
+        _ when to == SqlType.Integer =>
+            value => int.Parse(((string)value).Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
+        _ when to == SqlType.Bigint =>
+            value => long.Parse(((string)value).Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
         _ when to == SqlType.Double => value => ParseFiniteDouble((string)value),
         _ when to == SqlType.Bytes => value => Values.DecodeBase64(((string)value).Trim()),
         _ when to == SqlType.Date => value => TimeTexts.ParseDate(((string)value).Trim()),
@@ -223,7 +232,8 @@ internal static class Casts
             return false;
         }
 
-        return "TRUE".StartsWith(prefix, StringComparison.Ordinal) || "YES".StartsWith(prefix, StringComparison.Ordinal);
+        return "TRUE".StartsWith(prefix, StringComparison.Ordinal)
+            || "YES".StartsWith(prefix, StringComparison.Ordinal);
     }
 
     private static double ParseFiniteDouble(string text)

@@ -1,6 +1,8 @@
 namespace Milena.Sql.Types;
 
-/// <summary>Counts and slices strings by Unicode code points, so that a surrogate pair counts as one character.</summary>
+/// <summary>
+/// Counts and slices strings by Unicode code points, so that a surrogate pair counts as one character.
+/// </summary>
 internal static class CodePoints
 {
     public static int Count(ReadOnlySpan<char> text)
@@ -18,9 +20,12 @@ internal static class CodePoints
     }
 
     /// <summary>The characters from one index up to another, as far as the text has them.</summary>
-    public static string Substring(string text, long from, long to) => to > from ? text[ToUtf16Index(text, from)..ToUtf16Index(text, to)] : "";
+    public static string Substring(string text, long from, long to) =>
+        to > from ? text[ToUtf16Index(text, from)..ToUtf16Index(text, to)] : "";
 
-    /// <summary>Converts a zero-based index of code points to a UTF-16 index, which is at most the string's length.</summary>
+    /// <summary>
+    /// Converts a zero-based index of code points to a UTF-16 index, which is at most the string's length.
+    /// </summary>
     public static int ToUtf16Index(string text, long characters)
     {
         var index = (int)Math.Clamp(characters, 0, text.Length);

@@ -3,7 +3,9 @@ using System.Numerics;
 
 namespace Milena.Sql.Types;
 
-/// <summary>A DECIMAL with more significant digits than a <see cref="decimal"/> holds. Its fraction does not end with a zero.</summary>
+/// <summary>
+/// A DECIMAL with more significant digits than a <see cref="decimal"/> holds. Its fraction does not end with a zero.
+/// </summary>
 internal sealed record WideDecimal(BigInteger Unscaled, int Scale)
 {
     public override string ToString() => Decimals.Format(this, Scale);
@@ -11,8 +13,9 @@ internal sealed record WideDecimal(BigInteger Unscaled, int Scale)
 
 /// <summary>Calculates with the values of DECIMAL, which have as many digits as their types say.</summary>
 /// <remarks>
-/// A value is a <see cref="decimal"/> whenever that holds it exactly, and otherwise a <see cref="WideDecimal"/>. So common numbers are fast, and each
-/// number has one form, in which it is compared and stored. Methods also take ints and longs.
+/// A value is a <see cref="decimal"/> whenever that holds it exactly, and otherwise a <see cref="WideDecimal"/>. So
+/// common numbers are fast, and each number has one form, in which it is compared and stored. Methods also take ints
+/// and longs.
 /// </remarks>
 internal static class Decimals
 {
@@ -23,10 +26,14 @@ internal static class Decimals
     private const int NarrowDigits = 28;
 
     private static readonly BigInteger MaxNarrow = (BigInteger)decimal.MaxValue;
-    private static readonly decimal[] NarrowPowers = [.. Enumerable.Range(0, NarrowDigits + 1).Select(digits => (decimal)BigInteger.Pow(10, digits))];
-    private static readonly BigInteger[] Powers = [.. Enumerable.Range(0, 80).Select(digits => BigInteger.Pow(10, digits))];
+    private static readonly decimal[] NarrowPowers =
+        [.. Enumerable.Range(0, NarrowDigits + 1).Select(digits => (decimal)BigInteger.Pow(10, digits))];
+    private static readonly BigInteger[] Powers =
+        [.. Enumerable.Range(0, 80).Select(digits => BigInteger.Pow(10, digits))];
 
-    /// <summary>The number <paramref name="unscaled"/> divided by ten to the power of <paramref name="scale"/>.</summary>
+    /// <summary>
+    /// The number <paramref name="unscaled"/> divided by ten to the power of <paramref name="scale"/>.
+    /// </summary>
     /// <exception cref="OverflowException">The scale is beyond <see cref="MaxDigits"/>.</exception>
     public static object Of(BigInteger unscaled, int scale)
     {
@@ -86,8 +93,10 @@ internal static class Decimals
         var exponentText = exponentMark < 0 ? "0" : text.AsSpan(exponentMark + 1).TrimEnd();
         var hasMisplacedSign = digits.AsSpan().LastIndexOfAny('+', '-') > 0;
         if (hasMisplacedSign
-            || !BigInteger.TryParse(withoutPoint, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled)
-            || !int.TryParse(exponentText, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var exponent))
+            || !BigInteger.TryParse(
+                withoutPoint, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled)
+            || !int.TryParse(
+                exponentText, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var exponent))
         {
             throw new FormatException($"'{text}' is no number.");
         }
@@ -103,7 +112,9 @@ internal static class Decimals
     }
 
     /// <summary>Converts a DOUBLE. .NET's own conversion would keep only 15 digits.</summary>
-    /// <param name="count">How many significant digits of the exact value to keep, up to 29; null for the shortest form that round-trips.</param>
+    /// <param name="count">
+    /// How many significant digits of the exact value to keep, up to 29; null for the shortest form that round-trips.
+    /// </param>
     /// <exception cref="FormatException">The value is infinite, or is not a number.</exception>
     public static object Of(double value, int? count = null)
     {
@@ -118,12 +129,15 @@ internal static class Decimals
         return Parse(text);
     }
 
-    public static double ToDouble(object value) => Convert.ToDouble(value is WideDecimal ? value.ToString() : value, CultureInfo.InvariantCulture);
+    public static double ToDouble(object value) =>
+        Convert.ToDouble(value is WideDecimal ? value.ToString() : value, CultureInfo.InvariantCulture);
 
     /// <summary>The digits of a number at a scale. Halves are rounded away from zero.</summary>
     public static BigInteger Unscaled(object value, int scale) => Unscaled(value, scale, Rounding.HalfAway);
 
-    /// <summary>The digits without an exponent, and at least <paramref name="scale"/> of them behind the point.</summary>
+    /// <summary>
+    /// The digits without an exponent, and at least <paramref name="scale"/> of them behind the point.
+    /// </summary>
     public static string Format(object value, int scale)
     {
         if (value is decimal narrow && narrow.Scale >= scale)
@@ -145,7 +159,8 @@ internal static class Decimals
     public static DecimalType InferLiteralType(object value)
     {
         var (unscaled, scale) = Decompose(value);
-        return new DecimalType(Math.Max(scale + 1, BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).Length), scale);
+        return new DecimalType(
+            Math.Max(scale + 1, BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).Length), scale);
     }
 
     /// <summary>Rounds a number to the scale of a type.</summary>
@@ -188,7 +203,8 @@ internal static class Decimals
         return Of(Unscaled(value, scale, rounding), scale);
     }
 
-    public static object Negate(object value) => value is WideDecimal wide ? wide with { Unscaled = -wide.Unscaled } : -(decimal)value;
+    public static object Negate(object value) =>
+        value is WideDecimal wide ? wide with { Unscaled = -wide.Unscaled } : -(decimal)value;
 
     public static int Compare(object left, object right)
     {
@@ -203,7 +219,9 @@ internal static class Decimals
 
     /// <param name="sign">+, -, *, / or %.</param>
     /// <param name="type">The type of the result. A quotient is rounded to its scale.</param>
-    /// <param name="isRounded">Whether two <see cref="decimal"/> operands give a result that is rounded to 28 digits.</param>
+    /// <param name="isRounded">
+    /// Whether two <see cref="decimal"/> operands give a result that is rounded to 28 digits.
+    /// </param>
     /// <exception cref="ArithmeticException">The result does not fit the type, or the divisor is zero.</exception>
     public static object Calculate(string sign, object left, object right, DecimalType type, bool isRounded = false)
     {
@@ -248,7 +266,9 @@ internal static class Decimals
         }
     }
 
-    /// <summary>Whether a <see cref="decimal"/> has space for the result. Otherwise its operators round silently.</summary>
+    /// <summary>
+    /// Whether a <see cref="decimal"/> has space for the result. Otherwise its operators round silently.
+    /// </summary>
     private static bool CanCalculateAsDecimal(string sign, decimal left, decimal right, DecimalType type)
     {
         if (type.Precision <= NarrowDigits)
@@ -310,9 +330,11 @@ internal static class Decimals
         return roundsAwayFromZero ? quotient + remainder.Sign : quotient;
     }
 
-    public static BigInteger PowerOfTen(int digits) => digits < Powers.Length ? Powers[Math.Max(digits, 0)] : BigInteger.Pow(10, digits);
+    public static BigInteger PowerOfTen(int digits) =>
+        digits < Powers.Length ? Powers[Math.Max(digits, 0)] : BigInteger.Pow(10, digits);
 
-    private static ArithmeticException CreateOverflowError(object value, DecimalType type) => new($"{Format(value, 0)} does not fit into {type}.");
+    private static ArithmeticException CreateOverflowError(object value, DecimalType type) =>
+        new($"{Format(value, 0)} does not fit into {type}.");
 }
 
 internal enum Rounding

@@ -1,7 +1,8 @@
 namespace Milena.Sql.Types;
 
 /// <summary>
-/// Limits the nesting of types. Results describe types in JSON, which clients read up to 64 levels deep. The result itself needs 7 of these levels.
+/// Limits the nesting of types. Results describe types in JSON, which clients read up to 64 levels deep. The result
+/// itself needs 7 of these levels.
 /// </summary>
 internal static class Nesting
 {
@@ -37,8 +38,8 @@ internal static class Nesting
     }
 
     /// <summary>
-    /// Limits a type that a query computes. Each query of a WITH can wrap or double the values of the one before, so the parser's limits do not
-    /// bound it, and values are compared and written recursively.
+    /// Limits a type that a query computes. Each query of a WITH can wrap or double the values of the one before, so
+    /// the parser's limits do not bound it, and values are compared and written recursively.
     /// </summary>
     /// <exception cref="SqlException">The type is too deep or too large.</exception>
     public static SqlType CheckComputedType(SqlType type)
@@ -47,7 +48,8 @@ internal static class Nesting
         if (!IsWithinLimits(type, MaxComputedDepth))
         {
             throw SqlError.Of(
-                SqlError.StatementTooComplex, $"a computed value may have {MaxComputedDepth} levels of arrays and rows, and {MaxComputedParts} fields");
+                SqlError.StatementTooComplex,
+                $"a computed value may have {MaxComputedDepth} levels of arrays and rows, and {MaxComputedParts} fields");
         }
 
         return type;
@@ -63,7 +65,8 @@ internal static class Nesting
             return part switch
             {
                 ArrayType array => IsWithinLimits(array.Item, remainingDepth - 1),
-                MapType map => IsWithinLimits(map.Key, remainingDepth - 1) && IsWithinLimits(map.Value, remainingDepth - 1),
+                MapType map =>
+                    IsWithinLimits(map.Key, remainingDepth - 1) && IsWithinLimits(map.Value, remainingDepth - 1),
                 StructType row => row.Fields.All(field => IsWithinLimits(field.Type, remainingDepth - 1)),
                 _ => true,
             };

@@ -2,8 +2,9 @@ namespace Milena.Sql.Types;
 
 /// <summary>The type of a column or value. Its text is its SQL notation.</summary>
 /// <remarks>
-/// Values are bool, int, long, double, string, byte[], or those of <see cref="Decimals"/>. A DATE is an int of days, a TIME an int of milliseconds,
-/// and a TIMESTAMP a long of milliseconds. An ARRAY is a list, a MAP a dictionary, and a STRUCT an array of its fields.
+/// Values are bool, int, long, double, string, byte[], or those of <see cref="Decimals"/>. A DATE is an int of days, a
+/// TIME an int of milliseconds, and a TIMESTAMP a long of milliseconds. An ARRAY is a list, a MAP a dictionary, and a
+/// STRUCT an array of its fields.
 /// </remarks>
 internal abstract record SqlType
 {
@@ -46,7 +47,9 @@ internal abstract record SqlType
         _ => null,
     };
 
-    /// <summary>Each simple type has one instance. Formats compare types for each value, so equality does not compare the names.</summary>
+    /// <summary>
+    /// Each simple type has one instance. Formats compare types for each value, so equality does not compare the names.
+    /// </summary>
     private sealed record Simple(string Name) : SqlType
     {
         protected override string Text => Name;
@@ -74,9 +77,11 @@ internal sealed record MapType(SqlType Key, SqlType Value) : SqlType
 
 internal sealed record StructType(IReadOnlyList<(string Name, SqlType Type)> Fields) : SqlType
 {
-    protected override string Text => $"STRUCT<{string.Join(", ", Fields.Select(entry => $"`{entry.Name}` {entry.Type}"))}>";
+    protected override string Text =>
+        $"STRUCT<{string.Join(", ", Fields.Select(entry => $"`{entry.Name}` {entry.Type}"))}>";
 
     public bool Equals(StructType? other) => other is not null && Fields.SequenceEqual(other.Fields);
 
-    public override int GetHashCode() => Fields.Aggregate(17, (hash, field) => HashCode.Combine(hash, field.Name, field.Type));
+    public override int GetHashCode() =>
+        Fields.Aggregate(17, (hash, field) => HashCode.Combine(hash, field.Name, field.Type));
 }

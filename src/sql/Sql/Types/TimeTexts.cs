@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Types;
 
-/// <summary>Dates and times as statements write them, whole or in part: 2026, 2026-05, 2026-05-01T12:30, with a zone or without.</summary>
+/// <summary>
+/// Dates and times as statements write them, whole or in part: 2026, 2026-05, 2026-05-01T12:30, with a zone or without.
+/// </summary>
 internal static partial class TimeTexts
 {
     /// <summary>The calendar repeats after 400 years, so a year that .NET lacks is moved by whole eras.</summary>
@@ -92,7 +94,8 @@ internal static partial class TimeTexts
             dateText = string.Create(CultureInfo.InvariantCulture, $"{equivalentYear}{dateText[farYear.Length..]}");
         }
 
-        if (!DateOnly.TryParseExact(dateText, DateFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date))
+        if (!DateOnly.TryParseExact(
+            dateText, DateFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date))
         {
             throw new FormatException($"'{text}' is no timestamp such as 2026-05-01T12:30:15.");
         }

@@ -18,7 +18,8 @@ internal static class Values
         _ when type == SqlType.Timestamp => TimeTexts.FormatTimestamp((long)value),
         _ when type == SqlType.Bytes => Convert.ToBase64String((byte[])value),
         DecimalType decimalType when value is WideDecimal => Decimals.Format(value, decimalType.Scale),
-        // A decimal is not padded beyond the zeros that it has space for: this text may be a key that earlier versions have stored.
+        // A decimal is not padded beyond the zeros that it has space for: this text may be a key that earlier versions
+        // have stored.
         DecimalType => Decimals.Format(value, 0),
         ArrayType array => $"[{string.Join(", ", FormatItems((IList)value, array))}]",
         MapType map => $"{{{string.Join(", ", FormatEntries((IDictionary<object, object?>)value, map))}}}",
@@ -46,7 +47,8 @@ internal static class Values
         {
             // Java prints at least two digits and picks the closest pair, which matters for the smallest numbers.
             var twoDigits = magnitude.ToString("E1", CultureInfo.InvariantCulture);
-            var isCloser = double.Parse(twoDigits, CultureInfo.InvariantCulture).Equals(magnitude) && twoDigits[2] != '0';
+            var isCloser = double.Parse(twoDigits, CultureInfo.InvariantCulture).Equals(magnitude)
+                && twoDigits[2] != '0';
             digits = isCloser ? $"{twoDigits[0]}{twoDigits[2]}" : digits + "0";
         }
 
@@ -56,7 +58,8 @@ internal static class Values
 
     /// <summary>Decodes base64, with or without padding.</summary>
     /// <exception cref="FormatException">The string is not valid base64.</exception>
-    public static byte[] DecodeBase64(string text) => Convert.FromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='));
+    public static byte[] DecodeBase64(string text) =>
+        Convert.FromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='));
 
     public static DateTime FromEpochDays(int days) => DateTime.UnixEpoch.AddDays(days);
 
@@ -75,7 +78,9 @@ internal static class Values
 
     public static long DaysToMs(int days) => days * MsPerDay;
 
-    /// <summary>Whether two values of one type are the same. Arrays, maps and structs are compared by what is in them.</summary>
+    /// <summary>
+    /// Whether two values of one type are the same. Arrays, maps and structs are compared by what is in them.
+    /// </summary>
     public static bool AreEqual(object? left, object? right) => (left, right) switch
     {
         (null, null) => true,
@@ -85,9 +90,11 @@ internal static class Values
         (byte[] first, byte[] second) => first.AsSpan().SequenceEqual(second),
         (decimal first, decimal second) => first == second,
         (IDictionary<object, object?> first, IDictionary<object, object?> second) =>
-            first.Count == second.Count && first.All(entry => second.TryGetValue(entry.Key, out var value) && AreEqual(entry.Value, value)),
+            first.Count == second.Count
+                && first.All(entry => second.TryGetValue(entry.Key, out var value) && AreEqual(entry.Value, value)),
         (IList first, IList second) =>
-            first.Count == second.Count && first.Cast<object?>().Zip(second.Cast<object?>()).All(pair => AreEqual(pair.First, pair.Second)),
+            first.Count == second.Count
+                && first.Cast<object?>().Zip(second.Cast<object?>()).All(pair => AreEqual(pair.First, pair.Second)),
         _ => left.Equals(right),
     };
 

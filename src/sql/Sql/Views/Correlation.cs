@@ -17,7 +17,8 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     public Scope Outer => outer;
 
     /// <summary>The outer columns that the subquery uses.</summary>
-    public IReadOnlyList<Expression> Arguments => _parameters.ConvertAll(parameter => RowSteps.ToReference(parameter.Outer));
+    public IReadOnlyList<Expression> Arguments =>
+        _parameters.ConvertAll(parameter => RowSteps.ToReference(parameter.Outer));
 
     /// <summary>Inner values, and the hidden columns that they become.</summary>
     public List<(Expression Value, ScopeColumn Column)> Carried { get; } = [];
@@ -25,10 +26,15 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     /// <summary>The join conditions, over the hidden columns and the placeholders of <see cref="Arguments"/>.</summary>
     private List<Expression> Conditions { get; } = [];
 
-    /// <summary>Whether each outer row matches one value of <see cref="Carried"/>, so that the subquery may group by them.</summary>
+    /// <summary>
+    /// Whether each outer row matches one value of <see cref="Carried"/>, so that the subquery may group by them.
+    /// </summary>
     public bool IsByEquality { get; private set; } = true;
 
-    /// <summary>The results for an outer row that no inner row matches, such as 0 for COUNT(*); null if the subquery then has no row.</summary>
+    /// <summary>
+    /// The results for an outer row that no inner row matches, such as 0 for COUNT(*); null if the subquery then has no
+    /// row.
+    /// </summary>
     public object?[]? Default { get; set; }
 
     /// <summary>Takes a condition over if it names an outer column.</summary>
@@ -41,7 +47,8 @@ internal sealed class Correlation(Scope outer, ViewContext context)
 
         if (condition is Binary { Operator: "=" } equality)
         {
-            if (TryAddJoinKey(equality.Left, equality.Right, inner) || TryAddJoinKey(equality.Right, equality.Left, inner))
+            if (TryAddJoinKey(equality.Left, equality.Right, inner)
+                || TryAddJoinKey(equality.Right, equality.Left, inner))
             {
                 return true;
             }
@@ -71,7 +78,8 @@ internal sealed class Correlation(Scope outer, ViewContext context)
         }
     }
 
-    private bool IsOuterColumn(ColumnReference column, Scope inner) => !inner.HasColumn(column) && outer.HasColumn(column);
+    private bool IsOuterColumn(ColumnReference column, Scope inner) =>
+        !inner.HasColumn(column) && outer.HasColumn(column);
 
     private bool UsesOneSide(Expression value, Scope inner, bool isOuter)
     {

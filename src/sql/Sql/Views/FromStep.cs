@@ -6,7 +6,8 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Views;
 
 /// <summary>Plans FROM and WHERE of one SELECT, and resolves the subqueries in its expressions.</summary>
-internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, NamedView> namedQueries, ViewContext context)
+internal sealed class FromStep(
+    ViewPlanner planner, ImmutableDictionary<string, NamedView> namedQueries, ViewContext context)
 {
     private static readonly PlannerScope EmptyPlannerScope = new(ImmutableDictionary<string, SharedRows>.Empty, null);
 
@@ -49,7 +50,8 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         return resolved;
     });
 
-    private static Scope CombineScopes(IEnumerable<FromPart> parts) => new([.. parts.SelectMany(part => part.Scope.Columns)]);
+    private static Scope CombineScopes(IEnumerable<FromPart> parts) =>
+        new([.. parts.SelectMany(part => part.Scope.Columns)]);
 
     private ViewNode PlanSubquery(QueryExpression query, Correlation? correlation)
     {
@@ -127,7 +129,8 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         var on = ResolveConditions(parts, CombineScopes([left, right]), isInner ? correlation : null);
         if (!isInner && on.Exists(condition => JoinedSubquery.OccursIn(condition, context)))
         {
-            throw ViewContext.CreateUnsupportedError("a subquery in the ON of an outer join", "Compute it in a subquery in FROM.");
+            throw ViewContext.CreateUnsupportedError(
+                "a subquery in the ON of an outer join", "Compute it in a subquery in FROM.");
         }
 
         if (join.IsNatural || join.Using.Count > 0)
@@ -150,7 +153,8 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         {
             if (side.Scope.Columns.Where(column => column.Name == "ROWTIME").ToList() is not [var only])
             {
-                throw ViewContext.CreateUnsupportedError("WITHIN unless each side has one ROWTIME", "Compare the times in ON.");
+                throw ViewContext.CreateUnsupportedError(
+                    "WITHIN unless each side has one ROWTIME", "Compare the times in ON.");
             }
 
             return RowSteps.ToReference(only);
@@ -178,7 +182,8 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
 
             // A join in parentheses with an alias counts as a subquery.
             var select = QueryPlanner.Everything with { From = joined.From, Joins = joined.Joins };
-            var subquery = new QueryExpression([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
+            var subquery =
+                new QueryExpression([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
             return PlanItem(reference with { Joined = null, Query = subquery }, new Scope([]));
         }
 
@@ -193,13 +198,16 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         {
             var correlation = reference.IsLateral ? new Correlation(before, context) : null;
             var rows = ApplyAliases(PlanSubquery(query, correlation), name, reference);
-            var lateral = correlation is { Arguments.Count: > 0 } ? Lateral.ForSubquery(rows, correlation, context) : null;
+            var lateral = correlation is { Arguments.Count: > 0 }
+                ? Lateral.ForSubquery(rows, correlation, context)
+                : null;
             return FromPart.Of(rows, context) with { Lateral = lateral };
         }
 
         if (reference.Function is not null || reference.Values is not null)
         {
-            throw ViewContext.CreateUnsupportedError("a subquery in VALUES or in the arguments of a function in FROM", "Select from the subquery itself.");
+            throw ViewContext.CreateUnsupportedError(
+                "a subquery in VALUES or in the arguments of a function in FROM", "Select from the subquery itself.");
         }
 
         if (reference.Schema is null && namedQueries.TryGetValue(reference.Name, out var view))
@@ -233,7 +241,9 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     private Relation ApplyAliases(Relation rows, string name, SourceReference reference)
     {
         var aliased = rows.WithAlias(name);
-        return context.Functions.Dialect.Rules.HasStandardNames ? aliased.WithColumnNames(reference.ColumnAliases) : aliased;
+        return context.Functions.Dialect.Rules.HasStandardNames
+            ? aliased.WithColumnNames(reference.ColumnAliases)
+            : aliased;
     }
 
     private ViewNode ApplyAliases(ViewNode node, string name, SourceReference reference)
@@ -241,7 +251,11 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         var names = ApplyAliases(ViewPlanner.ToEmptyRelation(node), name, reference);
         // A star shows the columns that have a label.
         return node.WithColumnNames(
-            [.. names.Scope.Columns.Select(column => names.Selectable.Contains(column) ? column : column with { Label = null })], names.Selectable);
+            [
+                .. names.Scope.Columns.Select(
+                    column => names.Selectable.Contains(column) ? column : column with { Label = null }),
+            ],
+            names.Selectable);
     }
 
     /// <summary>A part that reads no source, such as VALUES or UNNEST. It is evaluated as in a pull query.</summary>
@@ -258,7 +272,8 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         {
             var select = QueryPlanner.Everything with { From = reference with { IsLateral = false } };
             var branch = new QueryBranch(SetOperator.UnionAll, select, null);
-            rows = ApplyAliases(context.PullQueries.Plan(branch, EmptyPlannerScope with { Outer = outer }), name, reference);
+            rows = ApplyAliases(
+                context.PullQueries.Plan(branch, EmptyPlannerScope with { Outer = outer }), name, reference);
         }
 
         var gate = new Lock();
@@ -281,7 +296,8 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         return FromPart.Of(node, context) with
         {
             IsConstant = !outer.IsUsed,
-            Lateral = Lateral.ForComputedRows(rows.Scope, outer.Arguments, outer.IsUsed ? ComputeRows : _ => constants.Value, context),
+            Lateral = Lateral.ForComputedRows(
+                rows.Scope, outer.Arguments, outer.IsUsed ? ComputeRows : _ => constants.Value, context),
         };
     }
 }

@@ -12,15 +12,25 @@ internal sealed class GroupStep
     private readonly RowValue[] _results;
 
     /// <param name="outputs">All expressions that are evaluated for a group.</param>
-    public GroupStep(ViewNode input, IReadOnlyList<Expression> groups, IReadOnlyList<Expression> outputs, Query query, ViewContext context)
+    public GroupStep(
+        ViewNode input,
+        IReadOnlyList<Expression> groups,
+        IReadOnlyList<Expression> outputs,
+        Query query,
+        ViewContext context)
     {
         _context = context;
         // The aggregation of pull queries names the result's columns, and rewrites expressions over them.
-        var pullAggregation = new HashAggregation(ViewPlanner.ToEmptyRelation(input), groups, outputs, query, context.Functions, context.Run);
+        var pullAggregation = new HashAggregation(
+            ViewPlanner.ToEmptyRelation(input), groups, outputs, query, context.Functions, context.Run);
         Rewrite = pullAggregation.Rewrite;
-        var calls = outputs.SelectMany(expression => expression.All).Where(context.Functions.IsAggregate).DistinctBy(input.Scope.GetCanonicalText).ToList();
+        var calls = outputs.SelectMany(expression => expression.All)
+            .Where(context.Functions.IsAggregate)
+            .DistinctBy(input.Scope.GetCanonicalText)
+            .ToList();
         List<string> labels = [.. groups.Concat(calls).Select(expression => PlanText.Of(expression, input))];
-        var title = $"Aggregate {string.Join(", ", labels.Skip(groups.Count))}".TrimEnd() + PlanText.FormatClause("by", groups, input);
+        var title = $"Aggregate {string.Join(", ", labels.Skip(groups.Count))}".TrimEnd()
+            + PlanText.FormatClause("by", groups, input);
 
         var (rows, key) = JoinedSubquery.JoinSubqueries(input, calls, context).WithColumns(groups, context);
         if (query.GroupingSets is { } sets)
@@ -40,12 +50,14 @@ internal sealed class GroupStep
         _aggregator = new RowAggregator(key, running, marker, context.Codec);
         rows.MarkNeeded(marker < 0 ? key : [.. key, marker]);
         var columns = pullAggregation.Rows.Scope.Columns;
-        var aggregated = Aggregate(title, rows, key, running, _aggregator, context, [.. columns.Skip(groups.Count).Take(calls.Count)]);
+        var aggregated = Aggregate(
+            title, rows, key, running, _aggregator, context, [.. columns.Skip(groups.Count).Take(calls.Count)]);
 
         var groupValues = Enumerable.Range(0, groups.Count).Select(aggregated.GetColumnValue);
         var callValues = Enumerable.Range(key.Length, calls.Count).Select(aggregated.GetColumnValue);
         _results = [.. groupValues, .. callValues, .. CreateSetAndWindowValues(aggregated, query, groups.Count)];
-        var labeledColumns = columns.Select((column, index) => column with { Label = labels.ElementAtOrDefault(index) });
+        var labeledColumns = columns.Select(
+            (column, index) => column with { Label = labels.ElementAtOrDefault(index) });
         Node = aggregated.Select([.. labeledColumns.Zip(_results)], null);
     }
 
@@ -65,7 +77,10 @@ internal sealed class GroupStep
         }
     }
 
-    /// <summary>Aggregates with functions that the planner has chosen. Rows have the key's columns, and then those of the results.</summary>
+    /// <summary>
+    /// Aggregates with functions that the planner has chosen. Rows have the key's columns, and then those of the
+    /// results.
+    /// </summary>
     public static ViewNode Aggregate(
         string title, ViewNode input, int[] key, RunningCall[] calls, RowAggregator aggregator, ViewContext context,
         IReadOnlyList<ScopeColumn> results)
@@ -89,15 +104,21 @@ internal sealed class GroupStep
             warning ??= $"An aggregate function keeps the values of a stream, {ViewContext.Unbounded}. Group by a window too, and set grace_period.";
         }
 
-        return new ViewNode(title, [.. key.Select(column => context.NewColumn(input.Scope.Columns[column].Type)), .. results], input)
+        return new ViewNode(
+            title, [.. key.Select(column => context.NewColumn(input.Scope.Columns[column].Type)), .. results], input)
         {
-            Facts = [.. key.Select(column => new ColumnFact(input.Facts[column].SlackMs)), .. new ColumnFact[calls.Length]],
+            Facts =
+            [
+                .. key.Select(column => new ColumnFact(input.Facts[column].SlackMs)),
+                .. new ColumnFact[calls.Length],
+            ],
             Keys = [new UniqueKey([.. Enumerable.Range(0, key.Length)], IsEnforced: true)],
             IsAppendOnly = false,
             Grows = Array.Exists(key, column => input.Facts[column].SlackMs is not null),
             State = state,
             Warning = warning,
-            Build = (topology, node) => topology.GroupByKey(input, key, closing).Aggregate(aggregator, new RowCodec(context.Codec, node.Width)),
+            Build = (topology, node) =>
+                topology.GroupByKey(input, key, closing).Aggregate(aggregator, new RowCodec(context.Codec, node.Width)),
         };
     }
 
@@ -115,7 +136,9 @@ internal sealed class GroupStep
         return key.Length == 0 ? [null] : [];
     }
 
-    /// <summary>The last two result columns: the grouping set's number or the window's start, and the window's end.</summary>
+    /// <summary>
+    /// The last two result columns: the grouping set's number or the window's start, and the window's end.
+    /// </summary>
     private static RowValue[] CreateSetAndWindowValues(ViewNode aggregated, Query query, int groupCount)
     {
         var alwaysNull = new RowValue(new Compiled(SqlType.Bigint, _ => null), []);
@@ -163,7 +186,8 @@ internal sealed class GroupStep
             return new RunningCall(running, aggregation.Arguments, filter);
         }
 
-        // A removal may name another of several equal values, such as 1.0 for 1.00, which a multiset of them would not find.
+        // A removal may name another of several equal values, such as 1.0 for 1.00, which a multiset of them would not
+        // find.
         if (running is not (RunningCount or RunningIntegerSum))
         {
             return null;
@@ -190,7 +214,8 @@ internal sealed class GroupStep
         {
             "COUNT" => new RunningCount(),
             _ when slot.IsAppendOnly => new RunningFunction(function, slot.Codec),
-            "MIN" or "MAX" when function.Result != SqlType.Double => new RunningExtreme(call.Name == "MAX" ? 1 : -1, slot),
+            "MIN" or "MAX" when function.Result != SqlType.Double =>
+                new RunningExtreme(call.Name == "MAX" ? 1 : -1, slot),
             // Taking a floating-point number out of a sum would leave its rounding error behind.
             "SUM" or "AVG" when function.Remove is not null && aggregation.Arguments[0].Type != SqlType.Double =>
                 new RunningFunction(function, slot.Codec),
@@ -200,8 +225,11 @@ internal sealed class GroupStep
         };
     }
 
-    /// <summary>Repeats each row for each set, with nulls for the expressions that the set lacks, and the set's number.</summary>
-    private (ViewNode, int[]) ExpandGroupingSets(ViewNode input, int[] key, IReadOnlyList<IReadOnlyList<int>> sets, List<string> texts)
+    /// <summary>
+    /// Repeats each row for each set, with nulls for the expressions that the set lacks, and the set's number.
+    /// </summary>
+    private (ViewNode, int[]) ExpandGroupingSets(
+        ViewNode input, int[] key, IReadOnlyList<IReadOnlyList<int>> sets, List<string> texts)
     {
         var masks = sets.Select(set => texts.ConvertAll(text => set.Any(index => texts[index] == text))).ToList();
         var added = key.Select(CreateKeyColumn);
@@ -228,11 +256,13 @@ internal sealed class GroupStep
     {
         if (window.IsSession)
         {
-            throw ViewContext.CreateUnsupportedError("a SESSION window inside a larger query", "Create a table with that window first, and read it.");
+            throw ViewContext.CreateUnsupportedError(
+                "a SESSION window inside a larger query", "Create a table with that window first, and read it.");
         }
 
         var timeOf = ViewPlanner.ToEmptyRelation(input).CreateTimeExtractor("WINDOW");
-        int[] timeColumns = [.. Enumerable.Range(0, input.Width).Where(column => input.Scope.Columns[column].Name == "ROWTIME")];
+        int[] timeColumns =
+            [.. Enumerable.Range(0, input.Width).Where(column => input.Scope.Columns[column].Name == "ROWTIME")];
         var sizeMs = (long)window.Size.TotalMilliseconds;
         var advanceMs = (long)window.Advance.TotalMilliseconds;
         var fact = new ColumnFact(_context.ShiftSlack(timeColumns.Min(column => input.Facts[column].SlackMs), sizeMs));
@@ -253,7 +283,10 @@ internal sealed class GroupStep
         }
     }
 
-    /// <summary>A group without grouping expressions has a result even without rows. A constant row, which no function sees, keeps it.</summary>
+    /// <summary>
+    /// A group without grouping expressions has a result even without rows. A constant row, which no function sees,
+    /// keeps it.
+    /// </summary>
     /// <returns>The rows, and the column that is null in the constant ones; -1 if there are none.</returns>
     private (ViewNode, int) AddRowsForEmptyGroups(ViewNode input, List<long?> sets, int[] key)
     {
@@ -263,7 +296,8 @@ internal sealed class GroupStep
         }
 
         object isRow = true;
-        var (marked, marker) = input.WithColumns([new RowValue(new Compiled(SqlType.Boolean, _ => isRow), [])], _context);
+        var (marked, marker) = input.WithColumns(
+            [new RowValue(new Compiled(SqlType.Boolean, _ => isRow), [])], _context);
         var constants = sets.ConvertAll(set =>
         {
             var row = new object?[marked.Width];

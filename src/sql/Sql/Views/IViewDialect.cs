@@ -7,14 +7,18 @@ using Milena.Streams;
 
 namespace Milena.Sql.Views;
 
-/// <summary>What a dialect adds to the planning of views. The defaults suit a dialect without types and functions of its own.</summary>
+/// <summary>
+/// What a dialect adds to the planning of views. The defaults suit a dialect without types and functions of its own.
+/// </summary>
 internal interface IViewDialect
 {
     /// <summary>Writes a value of one of the dialect's own .NET types.</summary>
     /// <param name="isKey">Whether equal values must get equal bytes, even if they are shown differently.</param>
-    void Write(object value, IBufferWriter<byte> to, bool isKey) => throw new InvalidOperationException($"{value.GetType()} is no SQL value.");
+    void Write(object value, IBufferWriter<byte> to, bool isKey) =>
+        throw new InvalidOperationException($"{value.GetType()} is no SQL value.");
 
-    object Read(ref ReadOnlySpan<byte> from) => throw new InvalidDataException("The state has a value of another dialect.");
+    object Read(ref ReadOnlySpan<byte> from) =>
+        throw new InvalidDataException("The state has a value of another dialect.");
 
     /// <summary>A point in time in milliseconds since 1970, rounded up.</summary>
     long MillisecondsOf(object time) => (long)time;
@@ -26,21 +30,28 @@ internal interface IViewDialect
     bool IsRelativeTime(string text) => false;
 
     /// <summary>Finds the time that an expression rounds or shifts.</summary>
-    /// <returns>That operand, and by how many milliseconds the result can be earlier; null for any other expression.</returns>
+    /// <returns>
+    /// That operand, and by how many milliseconds the result can be earlier; null for any other expression.
+    /// </returns>
     (Expression Time, long EarlierMs)? FindShift(Expression expression, Scope scope) => null;
 
     /// <summary>Whether one of the dialect's own functions returns rows.</summary>
     bool IsSet(Call call) => false;
 
     /// <returns>The type is that of one row's value, and the value a sequence of them.</returns>
-    Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) => throw new InvalidOperationException($"{call.Name} returns no rows.");
+    Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) =>
+        throw new InvalidOperationException($"{call.Name} returns no rows.");
 
-    /// <summary>The incremental form of one of the dialect's own aggregate functions; null to compute it from all rows of a group.</summary>
+    /// <summary>
+    /// The incremental form of one of the dialect's own aggregate functions; null to compute it from all rows of a
+    /// group.
+    /// </summary>
     RunningAggregate? FindRunning(Call call, Aggregation aggregation, AggregateSlot slot) => null;
 
     /// <summary>Plans window functions that share their partitions and their order.</summary>
     /// <param name="calls">Their arguments are columns or constants.</param>
-    IEnumerable<WindowStep> PlanWindows(IReadOnlyList<Call> calls, IComparer<object?[]> order, Scope scope, FunctionCatalog functions, Run run) =>
+    IEnumerable<WindowStep> PlanWindows(
+        IReadOnlyList<Call> calls, IComparer<object?[]> order, Scope scope, FunctionCatalog functions, Run run) =>
         throw new SqlException("Only PostgreSQL's dialect has functions with OVER.");
 }
 
@@ -49,4 +60,7 @@ internal interface IViewDialect
 /// <param name="ResultsOf">Makes their results of a value of the window.</param>
 /// <param name="ReadsAll">Whether a change computes its whole partition again.</param>
 internal sealed record WindowStep(
-    IReadOnlyList<(int Index, SqlType Type)> Calls, RowWindow<object?[], object?[]> Window, Func<object?[], object?[]> ResultsOf, bool ReadsAll);
+    IReadOnlyList<(int Index, SqlType Type)> Calls,
+    RowWindow<object?[], object?[]> Window,
+    Func<object?[], object?[]> ResultsOf,
+    bool ReadsAll);

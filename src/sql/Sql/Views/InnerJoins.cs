@@ -4,7 +4,10 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Views;
 
-/// <summary>Inner and cross joins. Each member is joined where an equality connects it with those before, if there is such an order.</summary>
+/// <summary>
+/// Inner and cross joins. Each member is joined where an equality connects it with those before, if there is such an
+/// order.
+/// </summary>
 internal static class InnerJoins
 {
     public static FromPart Of(IReadOnlyList<FromPart> parts, List<Expression> on, ViewContext context)
@@ -18,13 +21,17 @@ internal static class InnerJoins
         List<Expression> joinConditions = [.. parts.SelectMany(part => part.Inner?.On ?? []), .. on];
         List<ScopeColumn> selectable = [.. members.SelectMany(member => member.Selectable)];
         var scope = new Scope([.. members.SelectMany(member => member.Scope.Columns)]);
-        return new FromPart(scope, selectable, conditions => PlanJoinOrder([.. members], [.. joinConditions, .. conditions], selectable, context))
+        return new FromPart(
+            scope,
+            selectable,
+            conditions => PlanJoinOrder([.. members], [.. joinConditions, .. conditions], selectable, context))
         {
             Inner = (members, joinConditions),
         };
     }
 
-    private static ViewNode PlanJoinOrder(List<FromPart> remaining, List<Expression> conditions, List<ScopeColumn> selectable, ViewContext context)
+    private static ViewNode PlanJoinOrder(
+        List<FromPart> remaining, List<Expression> conditions, List<ScopeColumn> selectable, ViewContext context)
     {
         var pendingConditions = conditions.FindAll(condition => !JoinedSubquery.OccursIn(condition, context));
         var first = remaining.Find(member => member.Lateral is null) ?? remaining[0];
@@ -50,7 +57,8 @@ internal static class InnerJoins
         return rows.WithColumnNames(rows.Scope.Columns, selectable).Where(subqueryConditions, context);
 
         List<Expression> TakeJoinConditions(Scope left, Scope right) => TakeConditions(
-            condition => Names.GetColumnReferences(condition).TrueForAll(column => left.HasColumn(column) || right.HasColumn(column)));
+            condition => Names.GetColumnReferences(condition)
+                .TrueForAll(column => left.HasColumn(column) || right.HasColumn(column)));
 
         List<Expression> TakeConditions(Predicate<Expression> isWanted)
         {
@@ -67,7 +75,8 @@ internal static class InnerJoins
         return candidates.Find(HasJoinKey) ?? candidates[0];
 
         bool HasLateralInputs(FromPart member) =>
-            member.Lateral is null || member.Lateral.Arguments.SelectMany(Names.GetColumnReferences).All(joinedScope.HasColumn);
+            member.Lateral is null
+            || member.Lateral.Arguments.SelectMany(Names.GetColumnReferences).All(joinedScope.HasColumn);
 
         bool HasJoinKey(FromPart member) =>
             conditions.Exists(condition => HashJoin.SplitEquality(condition, joinedScope, member.Scope) is not null);

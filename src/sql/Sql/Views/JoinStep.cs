@@ -22,7 +22,13 @@ internal sealed class JoinStep
 
     /// <param name="on">The parts of the condition. Their columns are unambiguous among those of both sides.</param>
     /// <param name="keepsLeft">Whether unmatched left rows are in the result.</param>
-    public JoinStep(ViewNode left, ViewNode right, IReadOnlyList<Expression> on, bool keepsLeft, bool keepsRight, ViewContext context)
+    public JoinStep(
+        ViewNode left,
+        ViewNode right,
+        IReadOnlyList<Expression> on,
+        bool keepsLeft,
+        bool keepsRight,
+        ViewContext context)
     {
         _context = context;
         var joinedColumns = new ViewNode(null, [.. left.Scope.Columns, .. right.Scope.Columns])
@@ -46,7 +52,10 @@ internal sealed class JoinStep
 
         _left = new Side(left.WithColumns(joinKeys.Select(pair => pair.Left), context), left.Width, keepsLeft);
         _right = new Side(right.WithColumns(joinKeys.Select(pair => pair.Right), context), right.Width, keepsRight);
-        _slacksMs = [.. joinKeys.Select(pair => RowSteps.MaxIfBothKnown(pair.Left.Fact.SlackMs, pair.Right.Fact.SlackMs))];
+        _slacksMs =
+        [
+            .. joinKeys.Select(pair => RowSteps.MaxIfBothKnown(pair.Left.Fact.SlackMs, pair.Right.Fact.SlackMs)),
+        ];
         _closing = context.FindClosing(_slacksMs);
         if (_closing is null && context.Options.Grace is not null)
         {
@@ -126,7 +135,8 @@ internal sealed class JoinStep
             {
                 Func<object?[], object?[]>? padLeftRow = left.IsKept ? row => ConcatRows(row, noRight) : null;
                 Func<object?[], object?[]>? padRightRow = right.IsKept ? row => ConcatRows(noLeft, row) : null;
-                var joined = GroupByJoinKey(topology, left).Join(GroupByJoinKey(topology, right), ConcatRows, CreateResidualTest(), padLeftRow, padRightRow);
+                var joined = GroupByJoinKey(topology, left)
+                    .Join(GroupByJoinKey(topology, right), ConcatRows, CreateResidualTest(), padLeftRow, padRightRow);
                 joined = AddRowsWithNullKey(topology, joined, left, padLeftRow);
                 return AddRowsWithNullKey(topology, joined, right, padRightRow);
             },
@@ -138,8 +148,10 @@ internal sealed class JoinStep
     {
         // Boxed once for all rows.
         object matched = true, unmatched = false;
-        object?[] AppendMatchFlag(object?[] row, bool isMatched) => [.. row.AsSpan(0, _left.Width), isMatched ? matched : unmatched];
-        return new ViewNode($"Semi join{_detail}", [.. _left.Columns, _context.NewColumn(SqlType.Boolean)], _left.Node, _right.Node)
+        object?[] AppendMatchFlag(object?[] row, bool isMatched) =>
+            [.. row.AsSpan(0, _left.Width), isMatched ? matched : unmatched];
+        return new ViewNode(
+            $"Semi join{_detail}", [.. _left.Columns, _context.NewColumn(SqlType.Boolean)], _left.Node, _right.Node)
         {
             Selectable = selectable,
             Facts = [.. GetColumnFacts(_left, isPadded: false), default],
@@ -151,7 +163,8 @@ internal sealed class JoinStep
             OnNeed = column => _left.Node.MarkNeeded(column < _left.Width ? [column] : []),
             Build = (topology, _) =>
             {
-                var marked = GroupByJoinKey(topology, _left).Match(GroupByJoinKey(topology, _right), AppendMatchFlag, CreateResidualTest());
+                var marked = GroupByJoinKey(topology, _left)
+                    .Match(GroupByJoinKey(topology, _right), AppendMatchFlag, CreateResidualTest());
                 return AddRowsWithNullKey(topology, marked, _left, row => AppendMatchFlag(row, isMatched: false));
             },
         };
@@ -214,10 +227,11 @@ internal sealed class JoinStep
         return (leftValue.As(leftKey), rightValue.As(rightKey));
     }
 
-    private KGroupedRelation<RowKey, object?[]> GroupByJoinKey(ViewTopology topology, Side side) => topology.GetOrBuild(side.Node)
-        .Filter(row => HasKey(row, side.Key))
-        .Map(row => row, topology.CreateRowCodec(side.Node))
-        .GroupBy(row => new RowKey(row, side.Key), topology.Keys, _closing?.At);
+    private KGroupedRelation<RowKey, object?[]> GroupByJoinKey(ViewTopology topology, Side side) =>
+        topology.GetOrBuild(side.Node)
+            .Filter(row => HasKey(row, side.Key))
+            .Map(row => row, topology.CreateRowCodec(side.Node))
+            .GroupBy(row => new RowKey(row, side.Key), topology.Keys, _closing?.At);
 
     private void RequireColumn(int column)
     {
@@ -231,7 +245,8 @@ internal sealed class JoinStep
         }
     }
 
-    private object?[] ConcatRows(object?[] left, object?[] right) => [.. left.AsSpan(0, _left.Width), .. right.AsSpan(0, _right.Width)];
+    private object?[] ConcatRows(object?[] left, object?[] right) =>
+        [.. left.AsSpan(0, _left.Width), .. right.AsSpan(0, _right.Width)];
 
     private Func<object?[], object?[], bool>? CreateResidualTest()
     {
@@ -297,10 +312,11 @@ internal sealed class JoinStep
     }
 
     /// <summary>
-    /// If a time of one side must lie between two of the other, adds a bucket of time to the key, so that past buckets can close. A row of the
-    /// other side goes to each bucket that its range touches.
+    /// If a time of one side must lie between two of the other, adds a bucket of time to the key, so that past buckets
+    /// can close. A row of the other side goes to each bucket that its range touches.
     /// </summary>
-    private (Side Point, Side Range, Closing Closing)? TryAddTimeBuckets(Side point, Side range, List<Expression> conditions)
+    private (Side Point, Side Range, Closing Closing)? TryAddTimeBuckets(
+        Side point, Side range, List<Expression> conditions)
     {
         if (FindTimeRange(point, range, conditions) is not { } timeRange || range.IsKept)
         {
@@ -317,7 +333,10 @@ internal sealed class JoinStep
         var pointBucket = new RowValue(new Compiled(SqlType.Bigint, row => GetBucket(time, row)), time.Uses);
         var (points, bucket) = point.Node.WithColumns([pointBucket], _context);
         var ranges = range.Node.Expand(
-            "Assign time buckets", [(_context.NewColumn(SqlType.Bigint), default)], [.. low.Uses, .. high.Uses], GetBucketsInRange);
+            "Assign time buckets",
+            [(_context.NewColumn(SqlType.Bigint), default)],
+            [.. low.Uses, .. high.Uses],
+            GetBucketsInRange);
         return (
             point with { Node = points, Key = [.. point.Key, bucket[0]], Time = (time.Column, slackMs + MinBucketMs) },
             range with { Node = ranges, Key = [.. range.Key, range.Node.Width] },
@@ -351,7 +370,8 @@ internal sealed class JoinStep
     }
 
     /// <summary>Finds two bounds that put an event time of one side between two event times of the other.</summary>
-    private (RowValue Time, RowValue Low, RowValue High)? FindTimeRange(Side point, Side range, List<Expression> conditions)
+    private (RowValue Time, RowValue Low, RowValue High)? FindTimeRange(
+        Side point, Side range, List<Expression> conditions)
     {
         var bounds = conditions.SelectMany(GetBounds).ToList();
         foreach (var lower in bounds)

@@ -4,18 +4,22 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Views;
 
-/// <summary>A subquery in an expression. It stands there as a placeholder, until a join adds its value to the rows.</summary>
+/// <summary>
+/// A subquery in an expression. It stands there as a placeholder, until a join adds its value to the rows.
+/// </summary>
 /// <param name="rows">Its result column, and the hidden ones of its correlation.</param>
 internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlation correlation, ViewContext context)
 {
     /// <param name="value">The left operand of IN.</param>
-    public static Computed CreatePlaceholder(SubQuery query, Expression? value, ViewNode rows, Correlation correlation, ViewContext context)
+    public static Computed CreatePlaceholder(
+        SubQuery query, Expression? value, ViewNode rows, Correlation correlation, ViewContext context)
     {
         if (query.Kind == SubQueryKind.Array)
         {
             // The parser makes an array of the subqueries of these comparisons too.
             throw ViewContext.CreateUnsupportedError(
-                "ARRAY(SELECT …), or a subquery behind ANY, ALL or the IN of several columns", "Use EXISTS, or select array_agg, min or max.");
+                "ARRAY(SELECT …), or a subquery behind ANY, ALL or the IN of several columns",
+                "Use EXISTS, or select array_agg, min or max.");
         }
 
         var text = $"$S{context.Subqueries.Count}";
@@ -25,15 +29,20 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         return new Computed(
             text,
             [.. correlation.Arguments, .. operand],
-            _ => new Compiled(type, _ => throw ViewContext.CreateUnsupportedError("a subquery in this place", "Compute it in the select list of a subquery.")));
+            _ => new Compiled(
+                type,
+                _ => throw ViewContext.CreateUnsupportedError(
+                    "a subquery in this place", "Compute it in the select list of a subquery.")));
     }
 
     public static bool OccursIn(Expression expression, ViewContext context) =>
-        context.Subqueries.Count > 0 && expression.All.Any(part => part is Computed computed && context.Subqueries.ContainsKey(computed.Text));
+        context.Subqueries.Count > 0
+        && expression.All.Any(part => part is Computed computed && context.Subqueries.ContainsKey(computed.Text));
 
     /// <summary>Joins the subqueries of some expressions, and replaces their placeholders.</summary>
     /// <param name="isCondition">Whether null and false mean the same for a whole expression.</param>
-    public static ViewNode JoinSubqueries(ViewNode input, List<Expression> expressions, ViewContext context, bool isCondition = false)
+    public static ViewNode JoinSubqueries(
+        ViewNode input, List<Expression> expressions, ViewContext context, bool isCondition = false)
     {
         if (context.Subqueries.Count == 0)
         {
@@ -93,7 +102,8 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
             var defaults = new object?[single.Width];
             defaults[column] = correlation.Default?[0];
             var result = RowSteps.ToReference(single.Scope.Columns[column]);
-            var node = new JoinStep(input, single, on, keepsLeft: true, keepsRight: false, context).CreateJoinNode(input.Selectable, defaults);
+            var node = new JoinStep(input, single, on, keepsLeft: true, keepsRight: false, context)
+                .CreateJoinNode(input.Selectable, defaults);
             if (kind == SubQueryKind.Value)
             {
                 return (node, result);
@@ -120,7 +130,8 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         // Without a match, the result is null if either operand of any comparison was null.
         var nullCandidates = correlation.IsByEquality ? ReduceToNullFlags(inner) : inner;
         (input, var isUnknown) = AddSemiJoin(input, nullCandidates, [.. on, CreateUnknownTest(operand, item)]);
-        return (input, new Case(null, [(found, new Literal(true)), (isUnknown, new Literal(null))], new Literal(false)));
+        return (input,
+            new Case(null, [(found, new Literal(true)), (isUnknown, new Literal(null))], new Literal(false)));
     }
 
     private ViewNode RemoveDuplicateRows(ViewNode node) =>
@@ -160,10 +171,13 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         // With one row for each key, only the first and the last inner row of a key touch the outer rows.
         if (kind == SubQueryKind.Exists && correlation.IsByEquality)
         {
-            inner = new OrderSteps(context).PlanDistinct(inner, [.. Enumerable.Range(rows.Selectable.Count, correlation.Carried.Count)], "Distinct");
+            inner = new OrderSteps(context)
+                .PlanDistinct(
+                    inner, [.. Enumerable.Range(rows.Selectable.Count, correlation.Carried.Count)], "Distinct");
         }
 
-        var node = new JoinStep(input, inner, on, keepsLeft: true, keepsRight: false, context).CreateSemiJoinNode(input.Selectable);
+        var node = new JoinStep(input, inner, on, keepsLeft: true, keepsRight: false, context)
+            .CreateSemiJoinNode(input.Selectable);
         return (node, RowSteps.ToReference(node.Scope.Columns[^1]));
     }
 
@@ -173,7 +187,8 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         int[] key = [.. Enumerable.Range(1, inner.Width - 1)];
         if (!correlation.IsByEquality)
         {
-            throw ViewContext.CreateUnsupportedError("a subquery for a value that compares with the outer row by other than =", "Write it as a join.");
+            throw ViewContext.CreateUnsupportedError(
+                "a subquery for a value that compares with the outer row by other than =", "Write it as a join.");
         }
 
         if (inner.Keys.Any(unique => unique.Columns.All(key.Contains)))
@@ -185,7 +200,8 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         var function = new RunningSingle(GroupStep.CreateSlot(0, inner, context));
         RunningCall[] calls = [new RunningCall(function, [inner.GetColumnValue(0).Compiled], Filter: null)];
         var aggregator = new RowAggregator(key, calls, marker: -1, context.Codec);
-        var single = GroupStep.Aggregate("Single row", inner, key, calls, aggregator, context, [inner.Scope.Columns[0]]);
+        var single = GroupStep.Aggregate(
+            "Single row", inner, key, calls, aggregator, context, [inner.Scope.Columns[0]]);
         return (single.WithColumnNames([.. inner.Scope.Columns.Skip(1), inner.Scope.Columns[0]], []), key.Length);
     }
 }

@@ -5,7 +5,9 @@ using Milena.Streams;
 
 namespace Milena.Sql.Views;
 
-/// <summary>Plans the steps that pick or number rows within partitions: DISTINCT, LIMIT, top-N and window functions.</summary>
+/// <summary>
+/// Plans the steps that pick or number rows within partitions: DISTINCT, LIMIT, top-N and window functions.
+/// </summary>
 internal sealed class OrderSteps(ViewContext context)
 {
     /// <summary>One row of those that agree in some columns.</summary>
@@ -34,7 +36,8 @@ internal sealed class OrderSteps(ViewContext context)
     }
 
     /// <summary>The first rows of each partition. A last column has their rank.</summary>
-    public ViewNode PlanTopN(ViewNode source, int[] key, IReadOnlyList<SortColumn> sorts, long limit, Ranking ranking, string detail)
+    public ViewNode PlanTopN(
+        ViewNode source, int[] key, IReadOnlyList<SortColumn> sorts, long limit, Ranking ranking, string detail)
     {
         var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
         input.MarkNeeded(key.Concat(sorts.Select(sort => sort.Column)));
@@ -102,7 +105,8 @@ internal sealed class OrderSteps(ViewContext context)
             if (callIndexes[0] == topIndex)
             {
                 var limit = context.Ranks.FindLimit(ranks[topIndex]!)!.Value;
-                input = PlanTopN(input, layout.Key, layout.Sorts, limit, FindRanking(calls[topIndex])!.Value, layout.Detail);
+                input = PlanTopN(
+                    input, layout.Key, layout.Sorts, limit, FindRanking(calls[topIndex])!.Value, layout.Detail);
                 resultColumns[topIndex] = input.Width - 1;
                 continue;
             }
@@ -125,18 +129,21 @@ internal sealed class OrderSteps(ViewContext context)
             .GroupBy(index => index == topIndex ? "" : FormatWindow(calls[index].Over!))
             .Select(indexes => indexes.ToList());
 
-        string FormatWindow(Over over) => scope.GetCanonicalText(new Call("", []) { Over = over with { Frame = null } });
+        string FormatWindow(Over over) =>
+            scope.GetCanonicalText(new Call("", []) { Over = over with { Frame = null } });
     }
 
     private (ViewNode Node, WindowLayout Layout) AddPartitionAndSortColumns(
         ViewNode input, Over over, IReadOnlyList<Expression> correlated)
     {
         var sortValues = over.OrderBy.Select(ordering => ordering.Value);
-        var detail = PlanText.FormatClause("per", over.PartitionBy, input) + PlanText.FormatClause("by", sortValues, input);
+        var detail = PlanText.FormatClause("per", over.PartitionBy, input)
+            + PlanText.FormatClause("by", sortValues, input);
         var (keyed, key) = input.WithColumns([.. correlated, .. over.PartitionBy], context);
         var (sortable, sortColumns) = keyed.WithColumns(sortValues, context);
         var sorts = over.OrderBy.Select(
-            (ordering, index) => new SortColumn(sortColumns[index], ordering.IsDescending, ordering.NullsFirst == true));
+            (ordering, index) =>
+                new SortColumn(sortColumns[index], ordering.IsDescending, ordering.NullsFirst == true));
         return (sortable, new WindowLayout(key, [.. sorts], detail));
     }
 
@@ -144,7 +151,8 @@ internal sealed class OrderSteps(ViewContext context)
     private (ViewNode Node, int[] Columns) PlanCallsOfWindow(ViewNode input, List<Call> calls, WindowLayout layout)
     {
         var sortReferences = layout.Sorts.ConvertAll(sort => RowSteps.ToReference(input.Scope.Columns[sort.Column]));
-        var orderBy = calls[0].Over!.OrderBy.Zip(sortReferences, (ordering, column) => ordering with { Value = column }).ToList();
+        var orderBy = calls[0].Over!.OrderBy.Zip(sortReferences, (ordering, column) => ordering with { Value = column })
+            .ToList();
         var callsOnColumns = new List<Call>();
         foreach (var call in calls)
         {
@@ -153,7 +161,8 @@ internal sealed class OrderSteps(ViewContext context)
         }
 
         var order = new RowOrder(layout.Sorts, context.Functions.Dialect.Compare);
-        var steps = context.Dialect.PlanWindows(callsOnColumns, order, input.Scope, context.Functions, context.Run).ToList();
+        var steps = context.Dialect.PlanWindows(callsOnColumns, order, input.Scope, context.Functions, context.Run)
+            .ToList();
         var resultColumns = new int[calls.Count];
         foreach (var step in steps)
         {
@@ -206,7 +215,9 @@ internal sealed class OrderSteps(ViewContext context)
     private static ColumnFact[] KeepFactsOfKey(ViewNode input, int[] key) =>
         [.. input.Facts.Select((fact, column) => new ColumnFact(key.Contains(column) ? fact.SlackMs : null))];
 
-    /// <summary>Computes the arguments in an earlier step, so that a failing argument is null, as everywhere else.</summary>
+    /// <summary>
+    /// Computes the arguments in an earlier step, so that a failing argument is null, as everywhere else.
+    /// </summary>
     private (ViewNode, Call) PrecomputeArguments(ViewNode input, Call call)
     {
         Expression PrecomputeValue(Expression value)
@@ -225,7 +236,8 @@ internal sealed class OrderSteps(ViewContext context)
         return (input, call with { Arguments = arguments, Filter = filter });
     }
 
-    private ViewNode CreateWindowNode(ViewNode source, string title, int[] key, List<SortColumn> sorts, IEnumerable<int> uses, WindowStep step)
+    private ViewNode CreateWindowNode(
+        ViewNode source, string title, int[] key, List<SortColumn> sorts, IEnumerable<int> uses, WindowStep step)
     {
         var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
         input.MarkNeeded(key.Concat(sorts.Select(sort => sort.Column)).Concat(uses));
@@ -264,7 +276,8 @@ internal sealed class OrderSteps(ViewContext context)
                 + $"{advice} grace_period to limit it.";
         }
 
-        return new ViewNode(title, [.. input.Scope.Columns, .. step.Calls.Select(call => context.NewColumn(call.Type))], input)
+        return new ViewNode(
+            title, [.. input.Scope.Columns, .. step.Calls.Select(call => context.NewColumn(call.Type))], input)
         {
             Selectable = input.Selectable,
             Facts = [.. facts, .. new ColumnFact[step.Calls.Count]],
@@ -273,7 +286,8 @@ internal sealed class OrderSteps(ViewContext context)
             State = state,
             Warning = warning,
             OnNeed = input.MarkNeededIfPresent,
-            Build = (topology, _) => topology.GroupByKey(input, key, closing).Over(window, (row, value) => (object?[])[.. row, .. step.ResultsOf(value)]),
+            Build = (topology, _) => topology.GroupByKey(input, key, closing)
+                .Over(window, (row, value) => (object?[])[.. row, .. step.ResultsOf(value)]),
         };
     }
 

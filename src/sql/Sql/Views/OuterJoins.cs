@@ -18,7 +18,9 @@ internal static class OuterJoins
         ViewNode PlanJoin(List<Expression> where)
         {
             var leftFilters = FindFilters(left, where, isKept: keepsLeft, isPadded: keepsRight);
-            var rightFilters = lateral is null ? FindFilters(right, where, isKept: keepsRight, isPadded: keepsLeft) : [];
+            var rightFilters = lateral is null
+                ? FindFilters(right, where, isKept: keepsRight, isPadded: keepsLeft)
+                : [];
             bool IsNotPushedDown(Expression condition) =>
                 !leftFilters.Concat(rightFilters).Contains(condition, ReferenceEqualityComparer.Instance);
 
@@ -27,7 +29,8 @@ internal static class OuterJoins
             if (lateral is null)
             {
                 var rightRows = right.Plan(rightFilters);
-                var join = new JoinStep(leftRows, rightRows, on.FindAll(IsNotPushedDown), keepsLeft, keepsRight, context);
+                var join =
+                    new JoinStep(leftRows, rightRows, on.FindAll(IsNotPushedDown), keepsLeft, keepsRight, context);
                 rows = join.CreateJoinNode(selectable);
             }
             else
@@ -38,7 +41,8 @@ internal static class OuterJoins
             return rows.WithColumnNames(rows.Scope.Columns, selectable).Where(where.FindAll(IsNotPushedDown), context);
         }
 
-        // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all kept.
+        // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all
+        // kept.
         List<Expression> FindFilters(FromPart side, List<Expression> where, bool isKept, bool isPadded)
         {
             var filters = new List<Expression>();
@@ -56,7 +60,9 @@ internal static class OuterJoins
         }
     }
 
-    /// <summary>A join with USING or NATURAL. Each pair of equal columns becomes one, which a star shows first.</summary>
+    /// <summary>
+    /// A join with USING or NATURAL. Each pair of equal columns becomes one, which a star shows first.
+    /// </summary>
     public static FromPart PlanUsingJoin(FromPart left, FromPart right, JoinClause clause, ViewContext context)
     {
         var source = context.NewColumn(SqlType.Boolean).Name;
@@ -64,16 +70,19 @@ internal static class OuterJoins
         var pairs = names.Select(name => (Left: FindColumn(left, name), Right: FindColumn(right, name))).ToList();
         var merged = pairs.ConvertAll(
             pair => new ScopeColumn(source, pair.Left.Name, GetCommonType(pair.Left, pair.Right, context)));
-        var on = pairs.ConvertAll<Expression>(pair => new Binary("=", RowSteps.ToReference(pair.Left), RowSteps.ToReference(pair.Right)));
+        var on = pairs.ConvertAll<Expression>(
+            pair => new Binary("=", RowSteps.ToReference(pair.Left), RowSteps.ToReference(pair.Right)));
         var join = Of(left, right, clause.Kind, on, context);
         List<ScopeColumn> selectable = [.. merged, .. join.Selectable.Where(column => !IsPaired(column))];
-        return new FromPart(new Scope([.. join.Scope.Columns.Select(RequireQualifier), .. merged]), selectable, PlanJoin);
+        return new FromPart(
+            new Scope([.. join.Scope.Columns.Select(RequireQualifier), .. merged]), selectable, PlanJoin);
 
         ViewNode PlanJoin(List<Expression> conditions)
         {
             var rows = join.Plan(conditions.FindAll(join.CanEvaluate));
             var mergedValues = pairs.Select(pair => MergeValues(pair.Left, pair.Right, rows, clause.Kind, context));
-            var originals = rows.Scope.Columns.Select((column, index) => (RequireQualifier(column), rows.GetColumnValue(index)));
+            var originals = rows.Scope.Columns.Select(
+                (column, index) => (RequireQualifier(column), rows.GetColumnValue(index)));
             return rows.Select([.. merged.Zip(mergedValues), .. originals], selectable)
                 .Where(conditions.Where(condition => !join.CanEvaluate(condition)), context);
         }
@@ -81,12 +90,14 @@ internal static class OuterJoins
         bool IsPaired(ScopeColumn column) => pairs.Exists(pair => pair.Left == column || pair.Right == column);
 
         // An unqualified name now means the merged column.
-        ScopeColumn RequireQualifier(ScopeColumn column) => IsPaired(column) ? column with { NeedsSource = true } : column;
+        ScopeColumn RequireQualifier(ScopeColumn column) =>
+            IsPaired(column) ? column with { NeedsSource = true } : column;
     }
 
     private static IEnumerable<string> GetColumnNames(FromPart side) => side.Selectable.Select(column => column.Name);
 
-    private static ScopeColumn FindColumn(FromPart side, string name) => side.Selectable.Single(column => column.Name == name);
+    private static ScopeColumn FindColumn(FromPart side, string name) =>
+        side.Selectable.Single(column => column.Name == name);
 
     private static (SqlType Type, Compiled[] Values) UnifyTypes(Compiled left, Compiled right, ViewContext context) =>
         context.Functions.Dialect.Unify(left, right, "JOIN/USING")!.Value;
@@ -94,7 +105,8 @@ internal static class OuterJoins
     private static SqlType GetCommonType(ScopeColumn left, ScopeColumn right, ViewContext context) =>
         UnifyTypes(new Compiled(left.Type, _ => null), new Compiled(right.Type, _ => null), context).Type;
 
-    private static RowValue MergeValues(ScopeColumn left, ScopeColumn right, ViewNode rows, string kind, ViewContext context)
+    private static RowValue MergeValues(
+        ScopeColumn left, ScopeColumn right, ViewNode rows, string kind, ViewContext context)
     {
         var leftValue = context.Compile(RowSteps.ToReference(left), rows);
         var rightValue = context.Compile(RowSteps.ToReference(right), rows);

@@ -14,7 +14,8 @@ internal static class PlanText
     {
         var text = ExpressionText.Of(expression.ReplaceColumns(part => part switch
         {
-            ColumnReference { Name: ['$', ..] } column => new ColumnReference(null, node.Scope.TryFind(column)?.Label ?? "value"),
+            ColumnReference { Name: ['$', ..] } column =>
+                new ColumnReference(null, node.Scope.TryFind(column)?.Label ?? "value"),
             ColumnReference { Source: ['$', ..] } column => column with { Source = null },
             Computed { Text: ['$', ..] } => new ColumnReference(null, "subquery"),
             _ => null,

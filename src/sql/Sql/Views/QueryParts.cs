@@ -20,9 +20,13 @@ internal static class QueryParts
         }
     }
 
-    /// <summary>Whether a query or a part of FROM reads anything by name. If not, its rows depend only on the outer row.</summary>
+    /// <summary>
+    /// Whether a query or a part of FROM reads anything by name. If not, its rows depend only on the outer row.
+    /// </summary>
     public static bool ReadsSources(object root) =>
-        Of(root).Any(part => part is SourceReference { Query: null, Function: null, Values: null, Joined: null, IsNone: false });
+        Of(root)
+            .Any(part =>
+                part is SourceReference { Query: null, Function: null, Values: null, Joined: null, IsNone: false });
 
     private static IEnumerable<object?> GetChildren(object part) => part switch
     {
@@ -43,8 +47,10 @@ internal static class QueryParts
             select.Having,
             .. select.DistinctOn,
         ],
-        JoinedSources joined => [joined.From, .. joined.Joins.SelectMany(join => new object[] { join.Source, join.On })],
-        SourceReference source => [source.Query, source.Function, source.Joined, .. source.Values?.SelectMany(row => row) ?? []],
+        JoinedSources joined =>
+            [joined.From, .. joined.Joins.SelectMany(join => new object[] { join.Source, join.On })],
+        SourceReference source =>
+            [source.Query, source.Function, source.Joined, .. source.Values?.SelectMany(row => row) ?? []],
         SubQuery inner => [inner.Value, inner.Query],
         _ => ((Expression)part).Parts,
     };

@@ -16,7 +16,10 @@ internal sealed class NamedView(Func<ViewNode> plan)
 }
 
 /// <summary>Finds the rankings of which an outer WHERE wants only the first rows.</summary>
-/// <remarks>A query is planned twice: the first pass collects the conditions, and the second plans these rankings as top-N steps.</remarks>
+/// <remarks>
+/// A query is planned twice: the first pass collects the conditions, and the second plans these rankings as top-N
+/// steps.
+/// </remarks>
 internal sealed class RankLimits
 {
     private readonly List<(RankColumn Column, long Limit)> _candidateLimits = [];
@@ -31,7 +34,8 @@ internal sealed class RankLimits
     /// <returns>Whether the ranking's limit makes the condition true for all rows.</returns>
     public bool TryAbsorbCondition(Expression condition, ViewNode node)
     {
-        if (FindRankRange(condition) is not { } range || node.Facts[node.Scope.Find(range.Column)].Rank is not { } column)
+        if (FindRankRange(condition) is not { } range
+            || node.Facts[node.Scope.Find(range.Column)].Rank is not { } column)
         {
             return false;
         }
@@ -44,26 +48,34 @@ internal sealed class RankLimits
     /// <returns>Whether there are limits.</returns>
     public bool CompleteFirstPass()
     {
-        var withSingleReader = _candidateLimits.Where(candidate => candidate.Column.Through.All(view => view.Uses == 1));
+        var withSingleReader = _candidateLimits.Where(
+            candidate => candidate.Column.Through.All(view => view.Uses == 1));
         _limits = withSingleReader.GroupBy(candidate => candidate.Column.Number)
             .ToDictionary(ranking => ranking.Key, ranking => ranking.Min(candidate => candidate.Limit));
         _rankingCount = 0;
         return _limits.Count > 0;
     }
 
-    /// <returns>The inclusive bounds. Low is the largest long if the condition has to be evaluated despite the limit.</returns>
-    private static (ColumnReference Column, long Low, long High)? FindRankRange(Expression condition) => condition switch
-    {
-        Binary { Operator: "<=", Left: ColumnReference column } test when AsInteger(test.Right) is { } high => (column, 1, high),
-        Binary { Operator: "<", Left: ColumnReference column } test when AsInteger(test.Right) is { } above => (column, 1, above - 1),
-        Binary { Operator: "=", Left: ColumnReference column } test when AsInteger(test.Right) is { } only => (column, only, only),
-        Binary { Operator: ">=" or ">" or "=", Left: Literal, Right: ColumnReference } test =>
-            FindRankRange(new Binary(test.Operator.Replace('>', '<'), test.Right, test.Left)),
-        Between { Value: ColumnReference column } test when AsInteger(test.High) is { } high => (column, AsInteger(test.Low) ?? long.MaxValue, high),
-        In { Value: ColumnReference column } test when test.Values.All(value => AsInteger(value) is not null) =>
-            (column, long.MaxValue, test.Values.Max(AsInteger)!.Value),
-        _ => null,
-    };
+    /// <returns>
+    /// The inclusive bounds. Low is the largest long if the condition has to be evaluated despite the limit.
+    /// </returns>
+    private static (ColumnReference Column, long Low, long High)? FindRankRange(Expression condition) =>
+        condition switch
+        {
+            Binary { Operator: "<=", Left: ColumnReference column } test when AsInteger(test.Right) is { } high =>
+                (column, 1, high),
+            Binary { Operator: "<", Left: ColumnReference column } test when AsInteger(test.Right) is { } above =>
+                (column, 1, above - 1),
+            Binary { Operator: "=", Left: ColumnReference column } test when AsInteger(test.Right) is { } only =>
+                (column, only, only),
+            Binary { Operator: ">=" or ">" or "=", Left: Literal, Right: ColumnReference } test =>
+                FindRankRange(new Binary(test.Operator.Replace('>', '<'), test.Right, test.Left)),
+            Between { Value: ColumnReference column } test when AsInteger(test.High) is { } high =>
+                (column, AsInteger(test.Low) ?? long.MaxValue, high),
+            In { Value: ColumnReference column } test when test.Values.All(value => AsInteger(value) is not null) =>
+                (column, long.MaxValue, test.Values.Max(AsInteger)!.Value),
+            _ => null,
+        };
 
     private static long? AsInteger(Expression value) => value switch
     {

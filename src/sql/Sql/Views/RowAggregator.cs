@@ -12,13 +12,16 @@ internal sealed record RunningCall(RunningAggregate Function, Compiled[] Argumen
 internal sealed record GroupCells(object?[] Key, AggregateCell[] Cells);
 
 /// <summary>Aggregates rows into their key columns, followed by the results of the calls.</summary>
-/// <param name="marker">A column that is null in the constant rows which keep a group without rows in the result; -1 for none.</param>
+/// <param name="marker">
+/// A column that is null in the constant rows which keep a group without rows in the result; -1 for none.
+/// </param>
 internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, ValueCodec codec)
     : RelationAggregator<object?[], GroupCells, object?[]>, ISerde<GroupCells>
 {
     public override ISerde<GroupCells> States => this;
 
-    public override GroupCells Create(object?[] first) => new(Array.ConvertAll(key, column => first[column]), new AggregateCell[calls.Length]);
+    public override GroupCells Create(object?[] first) =>
+        new(Array.ConvertAll(key, column => first[column]), new AggregateCell[calls.Length]);
 
     public override GroupCells Add(GroupCells state, object?[] row, long count, GroupValues values)
     {
@@ -66,7 +69,8 @@ internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, 
     }
 
     /// <summary>The row of a group without rows. Its key is null.</summary>
-    public object?[] GetEmptyGroupResult() => Result(new GroupCells(new object?[key.Length], new AggregateCell[calls.Length]), null);
+    public object?[] GetEmptyGroupResult() =>
+        Result(new GroupCells(new object?[key.Length], new AggregateCell[calls.Length]), null);
 
     public void Write(GroupCells value, IBufferWriter<byte> destination)
     {

@@ -13,7 +13,9 @@ internal static class RowSteps
 
     /// <param name="selectable">Null for all columns.</param>
     public static ViewNode Select(
-        this ViewNode input, IReadOnlyList<(ScopeColumn Column, RowValue Value)> items, IReadOnlyList<ScopeColumn>? selectable)
+        this ViewNode input,
+        IReadOnlyList<(ScopeColumn Column, RowValue Value)> items,
+        IReadOnlyList<ScopeColumn>? selectable)
     {
         var columns = items.Select(item => item.Column).ToList();
         var values = items.Select(item => item.Value).ToArray();
@@ -32,15 +34,19 @@ internal static class RowSteps
             Build = (topology, node) =>
             {
                 var needed = node.NeededColumns;
-                var isIdentity = node.Width == input.Width && Array.TrueForAll(needed, column => values[column].Column == column);
+                var isIdentity = node.Width == input.Width
+                    && Array.TrueForAll(needed, column => values[column].Column == column);
                 var rows = topology.GetOrBuild(input);
                 return isIdentity ? rows : rows.Map(row => ProjectRow(values, needed, row));
             },
         };
     }
 
-    /// <summary>Returns the column of each value. Values that are not columns yet are appended as new columns.</summary>
-    public static (ViewNode Node, int[] Columns) WithColumns(this ViewNode input, IEnumerable<RowValue> values, ViewContext context)
+    /// <summary>
+    /// Returns the column of each value. Values that are not columns yet are appended as new columns.
+    /// </summary>
+    public static (ViewNode Node, int[] Columns) WithColumns(
+        this ViewNode input, IEnumerable<RowValue> values, ViewContext context)
     {
         var items = input.Scope.Columns.Select((column, index) => (column, input.GetColumnValue(index))).ToList();
         var columns = new List<int>();
@@ -62,7 +68,8 @@ internal static class RowSteps
     }
 
     /// <summary>As above, for expressions, which may have subqueries.</summary>
-    public static (ViewNode Node, int[] Columns) WithColumns(this ViewNode input, IEnumerable<Expression> expressions, ViewContext context)
+    public static (ViewNode Node, int[] Columns) WithColumns(
+        this ViewNode input, IEnumerable<Expression> expressions, ViewContext context)
     {
         var rewritten = expressions.ToList();
         var joined = JoinedSubquery.JoinSubqueries(input, rewritten, context);
@@ -78,7 +85,8 @@ internal static class RowSteps
             {
                 List<Expression> joined = [condition];
                 input = JoinedSubquery.JoinSubqueries(input, joined, context, isCondition: true);
-                input = input.Where(context.Compile(joined[0], input, isCondition: true), $"Filter {PlanText.Of(condition, input)}");
+                input = input.Where(
+                    context.Compile(joined[0], input, isCondition: true), $"Filter {PlanText.Of(condition, input)}");
             }
         }
 
@@ -99,10 +107,15 @@ internal static class RowSteps
         };
     }
 
-    /// <summary>Emits each row once for each list of values that <paramref name="expand"/> returns, with those values appended.</summary>
+    /// <summary>
+    /// Emits each row once for each list of values that <paramref name="expand"/> returns, with those values appended.
+    /// </summary>
     /// <param name="uses">The columns that <paramref name="expand"/> reads.</param>
     public static ViewNode Expand(
-        this ViewNode input, string title, IReadOnlyList<(ScopeColumn Column, ColumnFact Fact)> added, IEnumerable<int> uses,
+        this ViewNode input,
+        string title,
+        IReadOnlyList<(ScopeColumn Column, ColumnFact Fact)> added,
+        IEnumerable<int> uses,
         Func<object?[], IEnumerable<object?[]>> expand)
     {
         input.MarkNeeded(uses);
@@ -111,24 +124,31 @@ internal static class RowSteps
             Selectable = input.Selectable,
             Facts = [.. input.Facts, .. added.Select(column => column.Fact)],
             OnNeed = input.MarkNeededIfPresent,
-            Build = (topology, _) => topology.GetOrBuild(input).FlatMap(row => expand(row).Select(more => (object?[])[.. row, .. more])),
+            Build = (topology, _) =>
+                topology.GetOrBuild(input).FlatMap(row => expand(row).Select(more => (object?[])[.. row, .. more])),
         };
     }
 
     /// <summary>The rows of two steps whose columns have the same types, with the names of the first.</summary>
-    public static ViewNode Concat(this ViewNode first, ViewNode next) => new("Union all", first.Scope.Columns, first, next)
-    {
-        Facts = [.. first.Facts.Zip(next.Facts, (left, right) => new ColumnFact(MaxIfBothKnown(left.SlackMs, right.SlackMs)))],
-        OnNeed = column =>
+    public static ViewNode Concat(this ViewNode first, ViewNode next) =>
+        new("Union all", first.Scope.Columns, first, next)
         {
-            first.Need(column);
-            next.Need(column);
-        },
-        Build = (topology, _) => topology.GetOrBuild(first).Concat(topology.GetOrBuild(next)),
-    };
+            Facts =
+            [
+                .. first.Facts.Zip(
+                    next.Facts, (left, right) => new ColumnFact(MaxIfBothKnown(left.SlackMs, right.SlackMs))),
+            ],
+            OnNeed = column =>
+            {
+                first.Need(column);
+                next.Need(column);
+            },
+            Build = (topology, _) => topology.GetOrBuild(first).Concat(topology.GetOrBuild(next)),
+        };
 
     /// <returns>Null unless both are known.</returns>
-    public static long? MaxIfBothKnown(long? left, long? right) => left is null || right is null ? null : Math.Max(left.Value, right.Value);
+    public static long? MaxIfBothKnown(long? left, long? right) =>
+        left is null || right is null ? null : Math.Max(left.Value, right.Value);
 
     /// <summary>Evaluates a condition. A row that is left out because a part has failed is reported.</summary>
     public static bool IsSatisfied(Compiled condition, object?[] row)

@@ -4,7 +4,9 @@ using Milena.Streams;
 
 namespace Milena.Sql.Views;
 
-/// <summary>The small state of one aggregate function in one group. Each function uses the fields that it needs.</summary>
+/// <summary>
+/// The small state of one aggregate function in one group. Each function uses the fields that it needs.
+/// </summary>
 internal struct AggregateCell
 {
     public long Count;
@@ -13,8 +15,11 @@ internal struct AggregateCell
 }
 
 /// <summary>What an aggregate function needs to know about its place in a view.</summary>
-/// <param name="Multiset">The first of the two consecutive multiset numbers that it owns in <see cref="GroupValues"/>.</param>
-internal sealed record AggregateSlot(int Multiset, bool IsAppendOnly, ValueCodec Codec, Comparison<object> Compare, Run Run);
+/// <param name="Multiset">
+/// The first of the two consecutive multiset numbers that it owns in <see cref="GroupValues"/>.
+/// </param>
+internal sealed record AggregateSlot(
+    int Multiset, bool IsAppendOnly, ValueCodec Codec, Comparison<object> Compare, Run Run);
 
 /// <summary>An aggregate function whose result follows rows that are added and removed.</summary>
 internal abstract class RunningAggregate
@@ -60,7 +65,8 @@ internal sealed class RunningIntegerSum(Func<Int128, long, object?> finish) : Ru
         }
     }
 
-    public override object? Result(in AggregateCell cell, GroupValues? values) => cell.Count == 0 ? null : finish(cell.Sum, cell.Count);
+    public override object? Result(in AggregateCell cell, GroupValues? values) =>
+        cell.Count == 0 ? null : finish(cell.Sum, cell.Count);
 }
 
 /// <summary>The lowest or highest value. If rows can be removed, all values are kept sorted.</summary>
@@ -68,7 +74,8 @@ internal sealed class RunningIntegerSum(Func<Int128, long, object?> finish) : Ru
 internal sealed class RunningExtreme(int sign, AggregateSlot slot) : RunningAggregate
 {
     private readonly RowCodec _format = new(slot.Codec, 1);
-    private readonly RowOrder _order = new([new SortColumn(0, IsDescending: sign > 0, NullsFirst: false)], slot.Compare);
+    private readonly RowOrder _order =
+        new([new SortColumn(0, IsDescending: sign > 0, NullsFirst: false)], slot.Compare);
 
     public override bool KeepsValues => !slot.IsAppendOnly;
 
@@ -116,7 +123,8 @@ internal sealed class RunningDistinct(RunningAggregate function, int width, Aggr
             return;
         }
 
-        var changesDistinctValues = values.AddDistinct(slot.Multiset + 1, new RowKey(arguments, _columns), _format, count);
+        var changesDistinctValues = values.AddDistinct(
+            slot.Multiset + 1, new RowKey(arguments, _columns), _format, count);
         if (changesDistinctValues)
         {
             function.Add(ref cell, arguments, Math.Sign(count), values);
@@ -126,7 +134,9 @@ internal sealed class RunningDistinct(RunningAggregate function, int width, Aggr
     public override object? Result(in AggregateCell cell, GroupValues? values) => function.Result(cell, values);
 }
 
-/// <summary>The fallback for any function: keeps the arguments of all rows, and recomputes the result as a pull query does.</summary>
+/// <summary>
+/// The fallback for any function: keeps the arguments of all rows, and recomputes the result as a pull query does.
+/// </summary>
 internal sealed class RecomputedAggregate(Aggregation aggregation, AggregateSlot slot) : RunningAggregate
 {
     private static readonly Comparer<object?[]> ByBytes = Comparer<object?[]>.Create(static (_, _) => 0);

@@ -24,17 +24,25 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
     public ViewNode Plan(ViewNode input, Query query, Ending ending)
     {
         var scope = input.Scope;
-        var results = new Results(query, ViewPlanner.ToEmptyRelation(input), expression => from.Resolve(expression, scope), context.Functions);
+        var results = new Results(
+            query,
+            ViewPlanner.ToEmptyRelation(input),
+            expression => from.Resolve(expression, scope),
+            context.Functions);
         var sorts = ending.OrderBy.Select(results.ResolveOrdering).ToList();
-        var distinctOn = query.DistinctOn.Select(value => results.ResolveOrdering(new Ordering(value, IsDescending: false, NullsFirst: false)).Column).ToList();
+        var distinctOn = query.DistinctOn.Select(
+            value =>
+                results.ResolveOrdering(new Ordering(value, IsDescending: false, NullsFirst: false)).Column).ToList();
         var carried = correlation?.Carried ?? [];
         if (correlation is { IsByEquality: false } && GroupsRanksOrLimits(query, results, ending))
         {
             throw ViewContext.CreateUnsupportedError(
-                "a subquery that compares with the outer row by other than =, and groups, ranks or limits its rows", "Write it as a join.");
+                "a subquery that compares with the outer row by other than =, and groups, ranks or limits its rows",
+                "Write it as a join.");
         }
 
-        List<Expression> values = [.. results.Items.Select(item => item.Value), .. results.Extra, .. carried.Select(value => value.Value)];
+        List<Expression> values =
+            [.. results.Items.Select(item => item.Value), .. results.Extra, .. carried.Select(value => value.Value)];
         var rows = results.IsGrouped ? PlanGrouping(input, query, results, values, ending) : input;
         rows = _orderSteps.PlanWindowFunctions(rows, values, values[^carried.Count..]);
         rows = ExpandSetFunctions(rows, values);
@@ -43,7 +51,8 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var resultCount = results.Items.Count;
         var computed = rows;
         var compiled = values.ConvertAll(value => context.Compile(value, computed));
-        List<ScopeColumn> visible = [.. results.Items.Select((item, index) => new ScopeColumn(null, item.Name, compiled[index].Type))];
+        List<ScopeColumn> visible =
+            [.. results.Items.Select((item, index) => new ScopeColumn(null, item.Name, compiled[index].Type))];
         List<ScopeColumn> hidden = [.. carried.Select(value => value.Column)];
         var extra = compiled.Skip(resultCount).Take(results.Extra.Count).Select(value => context.NewColumn(value.Type));
         rows = rows.Select([.. visible.Concat(extra).Concat(hidden).Zip(compiled)], visible);
@@ -58,7 +67,8 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         if (distinctOn.Count > 0)
         {
             var detail = PlanText.FormatClause("per", query.DistinctOn, input);
-            rows = _orderSteps.PlanTopN(rows, [.. correlationKey, .. distinctOn], sorts, limit: 1, Ranking.RowNumber, detail);
+            rows = _orderSteps.PlanTopN(
+                rows, [.. correlationKey, .. distinctOn], sorts, limit: 1, Ranking.RowNumber, detail);
         }
 
         if (ending.PicksRows)
@@ -98,12 +108,15 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var mayLoseGlobalRow = isGlobal && mayHaveNoRow;
         if (hasCorrelatedSets || mayLoseGlobalRow)
         {
-            throw ViewContext.CreateUnsupportedError("grouping sets, or HAVING without GROUP BY, in a subquery that names the outer row", "Write it as a join.");
+            throw ViewContext.CreateUnsupportedError(
+                "grouping sets, or HAVING without GROUP BY, in a subquery that names the outer row",
+                "Write it as a join.");
         }
 
         var allowsDeterminedColumns = context.Functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null;
         var determined = allowsDeterminedColumns ? results.FindColumnsDeterminedByKeys() : [];
-        var step = new GroupStep(input, [.. results.Groups, .. determined, .. carried], [.. results.All], query, context);
+        var step =
+            new GroupStep(input, [.. results.Groups, .. determined, .. carried], [.. results.All], query, context);
         for (var i = 0; i < values.Count; i++)
         {
             values[i] = step.Rewrite(values[i]);
@@ -124,7 +137,9 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         return step.Node.Where(Names.SplitConjunction(step.Rewrite(having)), context);
     }
 
-    /// <summary>Adds a column for each function that returns rows. A row is repeated for the longest of its sets.</summary>
+    /// <summary>
+    /// Adds a column for each function that returns rows. A row is repeated for the longest of its sets.
+    /// </summary>
     private ViewNode ExpandSetFunctions(ViewNode input, List<Expression> values)
     {
         var functions = context.Functions;
@@ -144,8 +159,10 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         input = JoinedSubquery.JoinSubqueries(input, joined, context);
         calls = [.. joined.Cast<Call>()];
         var sets = calls.ConvertAll(call => context.Dialect.CompileSet(call, input.Scope, functions));
-        var lists = sets.ConvertAll(set => set with { Evaluate = row => ((IEnumerable<object?>?)set.Evaluate(row))?.ToList() });
-        var columns = calls.Select((call, index) => (new ScopeColumn(null, $"$T{index}", sets[index].Type!), GetFact(call)));
+        var lists = sets.ConvertAll(
+            set => set with { Evaluate = row => ((IEnumerable<object?>?)set.Evaluate(row))?.ToList() });
+        var columns = calls.Select(
+            (call, index) => (new ScopeColumn(null, $"$T{index}", sets[index].Type!), GetFact(call)));
         return input.Expand(
             $"Expand {string.Join(", ", calls.Select(call => call.Name))}",
             [.. columns],
@@ -188,14 +205,17 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
     private static IEnumerable<object?[]> ZipWithNulls(List<List<object?>> sets)
     {
         var rowCount = sets.Max(set => set.Count);
-        return Enumerable.Range(0, rowCount).Select(index => sets.Select(set => set.ElementAtOrDefault(index)).ToArray());
+        return Enumerable.Range(0, rowCount)
+            .Select(index => sets.Select(set => set.ElementAtOrDefault(index)).ToArray());
     }
 
     private ViewNode PlanLimit(ViewNode input, int[] key, List<SortColumn> sorts, Ending ending, string detail)
     {
         var offset = ending.Offset ?? 0;
-        var top = _orderSteps.PlanTopN(input, key, sorts, (long)(ending.Limit ?? int.MaxValue) + offset, Ranking.RowNumber, detail);
-        var isPastOffset = new RowValue(new Compiled(SqlType.Boolean, row => (long)row[input.Width]! > offset), [input.Width]);
+        var top = _orderSteps.PlanTopN(
+            input, key, sorts, (long)(ending.Limit ?? int.MaxValue) + offset, Ranking.RowNumber, detail);
+        var isPastOffset =
+            new RowValue(new Compiled(SqlType.Boolean, row => (long)row[input.Width]! > offset), [input.Width]);
         return offset == 0 ? top : top.Where(isPastOffset, $"Skip {offset}");
     }
 }

@@ -15,7 +15,8 @@ internal static class SourceStep
     {
         if (source.Decoder is not null)
         {
-            throw ViewContext.CreateUnsupportedError($"the topic {source.Topic}, whose columns are only guessed", "Create a stream on it, and read that.");
+            throw ViewContext.CreateUnsupportedError(
+                $"the topic {source.Topic}, whose columns are only guessed", "Create a stream on it, and read that.");
         }
 
         var rows = new SourceRows(source, name, isFilledHere: true, context.Functions, context.Run).Rows;
@@ -65,7 +66,8 @@ internal static class SourceStep
         return [new UniqueKey([.. Enumerable.Range(0, GetFirstValueIndex(source))], isEnforced)];
     }
 
-    private static KRelation<object?[]> BuildRelation(ViewTopology topology, ViewNode node, Source source, ViewContext context)
+    private static KRelation<object?[]> BuildRelation(
+        ViewTopology topology, ViewNode node, Source source, ViewContext context)
     {
         var format = topology.CreateRowCodec(node);
         var partitions = context.Options.Partitions(source.Topic);
@@ -92,7 +94,9 @@ internal static class SourceStep
         return appended.WithWatermark(row => (long)row[rowTimeIndex]!, grace);
     }
 
-    /// <summary>Makes a row of each record. A record that cannot be read is reported, and deletes its key from a table.</summary>
+    /// <summary>
+    /// Makes a row of each record. A record that cannot be read is reported, and deletes its key from a table.
+    /// </summary>
     /// <param name="index">Which of a record's decoded values is the source's.</param>
     private sealed class RowReader(Source source, int index, ViewNode node, bool failsOnUnreadable)
         : Processor<byte[], DecodedValue[], byte[], object?[]>
@@ -130,7 +134,9 @@ internal static class SourceStep
             }
 
             value.AsSpan(0, source.Values.Count).CopyTo(row.AsSpan(_firstValueIndex));
-            var time = _timeColumn?.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, record.Timestamp), default) ?? record.Timestamp;
+            var time = _timeColumn?.Read(
+                new Record<SqlKey, object?[]>(new SqlKey(key), value, record.Timestamp), default)
+                ?? record.Timestamp;
             if (time < DateTimeOffset.UnixEpoch)
             {
                 RowProblems.Report(new RowProblem(DropCauses.NoTime(source), null, row));
@@ -171,7 +177,8 @@ internal static class SourceStep
                 var column = _firstValueIndex + source.Values.Count + i;
                 if (name is null)
                 {
-                    row[column] = record.Headers.Select(header => (object?)new object?[] { header.Key, header.Value }).ToList();
+                    row[column] = record.Headers.Select(header => (object?)new object?[] { header.Key, header.Value })
+                        .ToList();
                 }
                 else
                 {

@@ -7,10 +7,14 @@ using Milena.Streams;
 namespace Milena.Sql.Views;
 
 /// <summary>The value of a record as one source reads it.</summary>
-/// <param name="Error">Why it cannot be read. That is reported with the row, because a table then loses the record's key.</param>
+/// <param name="Error">
+/// Why it cannot be read. That is reported with the row, because a table then loses the record's key.
+/// </param>
 internal readonly record struct DecodedValue(object?[]? Columns, Exception? Error);
 
-/// <summary>Decodes a topic's values once for each source that reads it, with the columns that any of its steps needs.</summary>
+/// <summary>
+/// Decodes a topic's values once for each source that reads it, with the columns that any of its steps needs.
+/// </summary>
 internal sealed class TopicDecoder : ISerde<DecodedValue[]>
 {
     private readonly List<Source> _sources;
@@ -23,7 +27,8 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
         _sources = context.Sources.FindAll(source => source.Topic == topic);
         _formats = [.. _sources.Select(source => CreateValueFormat(source, context))];
         // A source without a time column needs the record's own timestamp.
-        var allHaveTimeColumn = _sources.TrueForAll(source => source.Values.Any(column => column.Name == source.TimeColumn));
+        var allHaveTimeColumn = _sources.TrueForAll(
+            source => source.Values.Any(column => column.Name == source.TimeColumn));
         _timeColumn = allHaveTimeColumn ? RowTime.Of(_sources[0]) : null;
         _failsOnUnreadable = context.FailsOnUnreadable;
     }
@@ -32,7 +37,9 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
 
     public int IndexOf(Source source) => _sources.FindIndex(known => known.Name == source.Name);
 
-    /// <summary>The event time that results keep. No record is dropped for its time here, because a pull query reads those too.</summary>
+    /// <summary>
+    /// The event time that results keep. No record is dropped for its time here, because a pull query reads those too.
+    /// </summary>
     public DateTimeOffset ExtractTimestamp(Record<byte[], DecodedValue[]> record, DateTimeOffset partitionTime)
     {
         if (FindEventTime(record, partitionTime) is { } eventTime && eventTime >= DateTimeOffset.UnixEpoch)
@@ -61,7 +68,8 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
         return values;
     }
 
-    public void Write(DecodedValue[] value, IBufferWriter<byte> destination) => throw new NotSupportedException("A view only reads its sources.");
+    public void Write(DecodedValue[] value, IBufferWriter<byte> destination) =>
+        throw new NotSupportedException("A view only reads its sources.");
 
     private DateTimeOffset? FindEventTime(in Record<byte[], DecodedValue[]> record, DateTimeOffset partitionTime)
     {
@@ -83,7 +91,9 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
         var steps = context.SourceSteps.FindAll(step => step.Source == source.Name);
         var firstValueIndex = SourceStep.GetFirstValueIndex(source);
         var needed = source.Values
-            .Where((column, index) => column.Name == source.TimeColumn || steps.Exists(step => step.Node.IsNeeded(firstValueIndex + index)));
+            .Where(
+                (column, index) => column.Name == source.TimeColumn
+                    || steps.Exists(step => step.Node.IsNeeded(firstValueIndex + index)));
         var neededNames = needed.Select(column => column.Name).ToHashSet();
         return source.CreateValueFormat().Only(neededNames.Contains);
     }

@@ -6,7 +6,9 @@ using System.Text;
 
 namespace Milena.Sql.Views;
 
-/// <summary>Writes the values of views for their state and repartition topics. A value reads back exactly as it was.</summary>
+/// <summary>
+/// Writes the values of views for their state and repartition topics. A value reads back exactly as it was.
+/// </summary>
 /// <remarks>
 /// Each value is a tag byte and a payload. Numbers, lengths and counts are zigzag varints.
 /// <code>
@@ -48,7 +50,8 @@ internal sealed class ValueCodec(IViewDialect dialect)
         OfDialect,
     }
 
-    public static void WriteNumber(long number, IBufferWriter<byte> to) => to.Advance(EncodeVarint(number, to.GetSpan(MaxNumberBytes)));
+    public static void WriteNumber(long number, IBufferWriter<byte> to) =>
+        to.Advance(EncodeVarint(number, to.GetSpan(MaxNumberBytes)));
 
     public static long ReadNumber(ref ReadOnlySpan<byte> from)
     {
@@ -131,7 +134,8 @@ internal sealed class ValueCodec(IViewDialect dialect)
                 var flags = ReadNumber(ref from);
                 var low = ReadNumber(ref from);
                 var high = ReadNumber(ref from);
-                return new decimal((int)low, (int)(low >> 32), (int)high, isNegative: flags % 2 == 1, scale: (byte)(flags / 2));
+                return new decimal(
+                    (int)low, (int)(low >> 32), (int)high, isNegative: flags % 2 == 1, scale: (byte)(flags / 2));
             case Tag.WideDecimal:
                 var scale = (int)ReadNumber(ref from);
                 return new WideDecimal(new(ReadBytes(ref from)), scale);
@@ -253,7 +257,9 @@ internal sealed class ValueCodec(IViewDialect dialect)
                 to.Write(wide.Unscaled.ToByteArray());
                 break;
             case IDictionary<object, object?> map:
-                var entries = isKey ? map.OrderBy(entry => entry.Key, Comparer<object>.Create(Values.Compare)) : map.AsEnumerable();
+                var entries = isKey
+                    ? map.OrderBy(entry => entry.Key, Comparer<object>.Create(Values.Compare))
+                    : map.AsEnumerable();
                 WriteItems(Tag.Map, entries.SelectMany(entry => new[] { entry.Key, entry.Value }).ToList(), to, isKey);
                 break;
             case Array fields:

@@ -40,7 +40,8 @@ internal sealed record RowValue(Compiled Compiled, int[] Uses, int Column = -1, 
 internal sealed record Closing(Func<RowKey, long> At);
 
 /// <summary>What the planners of one view share.</summary>
-internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options, Run run, RankLimits ranks)
+internal sealed class ViewContext(
+    FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options, Run run, RankLimits ranks)
 {
     public const string Unbounded = "so its state grows without a bound";
 
@@ -70,7 +71,9 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
     public List<(string Source, ViewNode Node)> SourceSteps { get; } = [];
 
     public bool FailsOnUnreadable =>
-        "true".Equals(functions.Settings.GetValueOrDefault("ksql.fail.on.deserialization.error"), StringComparison.OrdinalIgnoreCase);
+        "true".Equals(
+            functions.Settings.GetValueOrDefault("ksql.fail.on.deserialization.error"),
+            StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The columns of the queries around the subquery that is being planned.</summary>
     public Stack<Scope> OuterScopes { get; } = new();
@@ -111,7 +114,10 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
         return new RowValue(compiled with { Source = compiled.Source ?? expression }, uses, Fact: fact);
     }
 
-    /// <summary>Refuses a time such as 'today' in a valid expression. After a restart, a removal would not find the row that was added.</summary>
+    /// <summary>
+    /// Refuses a time such as 'today' in a valid expression. After a restart, a removal would not find the row that was
+    /// added.
+    /// </summary>
     public void RejectRelativeTimes(Expression expression, Scope scope)
     {
         var literals = expression.All.OfType<Literal>();
@@ -125,7 +131,8 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
             }
             catch (SqlException e) when (RowValue.IsDataError(e))
             {
-                throw CreateUnsupportedError($"the time '{literal.Value}', whose value changes without a record", "Write a date.");
+                throw CreateUnsupportedError(
+                    $"the time '{literal.Value}', whose value changes without a record", "Write a date.");
             }
         }
     }
@@ -152,7 +159,8 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
         return new Closing(key => ToEpochMs(key[timeColumn]) + minSlackMs);
     }
 
-    public Closing? ClosingOf(ViewNode node, int[] key) => FindClosing(key.Select(column => node.Facts[column].SlackMs));
+    public Closing? ClosingOf(ViewNode node, int[] key) =>
+        FindClosing(key.Select(column => node.Facts[column].SlackMs));
 
     /// <summary>The warning for groups that have a time in their key, and never close.</summary>
     public string? FindWindowWarning(string step, ViewNode node, int[] key)

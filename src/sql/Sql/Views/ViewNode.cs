@@ -5,7 +5,8 @@ namespace Milena.Sql.Views;
 
 /// <summary>What is known about a column at planning time.</summary>
 /// <param name="SlackMs">
-/// For a column that follows event time: how much earlier its value can be than the time of the record that changes its row. Null for others.
+/// For a column that follows event time: how much earlier its value can be than the time of the record that changes its
+/// row. Null for others.
 /// </param>
 /// <param name="Rank">Set for a ranking that a condition on this column may still limit.</param>
 internal readonly record struct ColumnFact(long? SlackMs = null, RankColumn? Rank = null);
@@ -16,7 +17,8 @@ internal sealed record UniqueKey(int[] Columns, bool IsEnforced);
 
 /// <summary>A step of a view's plan.</summary>
 /// <remarks>
-/// Rows have the columns of <see cref="Scope"/>. A column that no later step needs may be null, so it is neither computed nor stored.
+/// Rows have the columns of <see cref="Scope"/>. A column that no later step needs may be null, so it is neither
+/// computed nor stored.
 /// </remarks>
 internal sealed class ViewNode
 {
@@ -102,7 +104,10 @@ internal sealed class ViewNode
     }
 
     /// <summary>The same rows with other names.</summary>
-    public ViewNode WithColumnNames(IReadOnlyList<ScopeColumn> columns, IReadOnlyList<ScopeColumn> selectable, IReadOnlyList<ColumnFact>? facts = null) =>
+    public ViewNode WithColumnNames(
+        IReadOnlyList<ScopeColumn> columns,
+        IReadOnlyList<ScopeColumn> selectable,
+        IReadOnlyList<ColumnFact>? facts = null) =>
         new(null, columns, this)
         {
             Selectable = selectable,

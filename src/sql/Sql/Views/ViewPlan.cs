@@ -17,12 +17,17 @@ namespace Milena.Sql.Views;
 /// <param name="Grace">How late a stream's records may be; null for no limit.</param>
 internal sealed record ViewOptions(Func<string, int> Partitions, TimeSpan? Grace)
 {
-    /// <summary>Whether key columns are moved to the front, as CREATE TABLE … AS does. Otherwise only leading columns become the key.</summary>
+    /// <summary>
+    /// Whether key columns are moved to the front, as CREATE TABLE … AS does. Otherwise only leading columns become the
+    /// key.
+    /// </summary>
     public bool MovesKeys { get; init; }
 }
 
 /// <summary>A query as operators of <see cref="KRelation{T}"/>, which keep its result current.</summary>
-/// <remarks>Stored state depends on the order of the steps and on their columns, so a saved query must always get the same plan.</remarks>
+/// <remarks>
+/// Stored state depends on the order of the steps and on their columns, so a saved query must always get the same plan.
+/// </remarks>
 internal sealed class ViewPlan
 {
     private const int RowHashBytes = 16;
@@ -38,9 +43,12 @@ internal sealed class ViewPlan
         _context = context;
         _keyColumns = [.. key?.Columns.Distinct().Order() ?? Enumerable.Empty<int>()];
         _valueColumns = [.. Enumerable.Range(0, results.Width).Except(_keyColumns)];
-        _root = key is { IsEnforced: false } ? new OrderSteps(context).PlanDistinct(results, _keyColumns, null) : results;
+        _root = key is { IsEnforced: false }
+            ? new OrderSteps(context).PlanDistinct(results, _keyColumns, null)
+            : results;
         _root.MarkNeeded(Enumerable.Range(0, results.Width));
-        var columns = results.Selectable.Select(column => new Column(column.Label ?? column.Name, column.Type)).ToList();
+        var columns = results.Selectable.Select(column => new Column(column.Label ?? column.Name, column.Type))
+            .ToList();
         Keys = [.. _keyColumns.Select(index => columns[index])];
         Values = [.. _valueColumns.Select(index => columns[index])];
     }
@@ -48,7 +56,9 @@ internal sealed class ViewPlan
     /// <summary>False if rows are only ever added, so that the result is a stream without keys.</summary>
     public bool IsTable => !_root.IsAppendOnly;
 
-    /// <summary>The unique key, whose values may be null. Empty for a stream, and for a table whose rows have no such key.</summary>
+    /// <summary>
+    /// The unique key, whose values may be null. Empty for a stream, and for a table whose rows have no such key.
+    /// </summary>
     public IReadOnlyList<Column> Keys { get; }
 
     /// <summary>The other columns.</summary>
@@ -76,9 +86,11 @@ internal sealed class ViewPlan
     /// <param name="functions">With the query's dialect, which must outlive the statement.</param>
     /// <param name="find">Finds a source in that dialect.</param>
     /// <exception cref="SqlException">The query is invalid, or cannot be kept current.</exception>
-    public static ViewPlan Of(QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options)
+    public static ViewPlan Of(
+        QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options)
     {
-        var withoutPullSettings = functions.Settings.Where(setting => !setting.Key.Contains(".pull.", StringComparison.Ordinal));
+        var withoutPullSettings = functions.Settings.Where(
+            setting => !setting.Key.Contains(".pull.", StringComparison.Ordinal));
         functions = functions.With(withoutPullSettings.ToDictionary()).With(functions.Dialect);
         ValidateQuery(query, functions, find);
         var run = Run.Create(new NoTopics(), functions);
@@ -98,7 +110,9 @@ internal sealed class ViewPlan
             run.BeginAsync(CancellationToken.None).GetAwaiter().GetResult();
             if (context.Sources.Count <= 0)
             {
-                throw SqlError.Of(SqlError.FeatureNotSupported, "The query reads no stream or table, so nothing could change it. Ask it once.");
+                throw SqlError.Of(
+                    SqlError.FeatureNotSupported,
+                    "The query reads no stream or table, so nothing could change it. Ask it once.");
             }
 
             return new ViewPlan(results, context);
@@ -110,9 +124,12 @@ internal sealed class ViewPlan
     }
 
     /// <summary>The plan as indented lines, with the state of each step.</summary>
-    public IReadOnlyList<string> Explain() => [DescribeSink(), .. PlanText.FormatTree(_root).Select(line => $"  {line}")];
+    public IReadOnlyList<string> Explain() =>
+        [DescribeSink(), .. PlanText.FormatTree(_root).Select(line => $"  {line}")];
 
-    /// <summary>Adds the steps. They need exactly-once processing. A record without a value deletes the row of its key.</summary>
+    /// <summary>
+    /// Adds the steps. They need exactly-once processing. A record without a value deletes the row of its key.
+    /// </summary>
     /// <returns>A stream has no keys. The key of a table without key columns is one opaque string.</returns>
     public KStream<SqlKey, object?[]> Build(StreamsBuilder builder)
     {
@@ -120,7 +137,8 @@ internal sealed class ViewPlan
         var rows = topology.GetOrBuild(_root).Map(row => row, topology.CreateRowCodec(_root));
         if (!IsTable)
         {
-            return rows.ToChanges<SqlKey>().FlatMapValues(change => Enumerable.Repeat(change.Row, checked((int)change.Count)));
+            return rows.ToChanges<SqlKey>()
+                .FlatMapValues(change => Enumerable.Repeat(change.Row, checked((int)change.Count)));
         }
 
         if (_keyColumns.Length == 0)
@@ -129,13 +147,18 @@ internal sealed class ViewPlan
         }
 
         return rows.ToUpserts(row => new RowKey(row, _keyColumns), topology.Keys)
-            .Map((key, row) => (new SqlKey(SelectColumns(key.Row, _keyColumns)), row is null ? null! : SelectColumns(row, _valueColumns)));
+            .Map((key, row) => (new SqlKey(SelectColumns(key.Row, _keyColumns)),
+                row is null ? null! : SelectColumns(row, _valueColumns)));
     }
 
-    /// <summary>Each change as its row's columns, followed by the number of copies that are added; negative for those that are removed.</summary>
-    public KStream<SqlKey, object?[]> BuildChanges(StreamsBuilder builder) => new ViewTopology(builder, _context).GetOrBuild(_root)
-        .ToChanges<SqlKey>()
-        .MapValues(change => (object?[])[.. change.Row, change.Count]);
+    /// <summary>
+    /// Each change as its row's columns, followed by the number of copies that are added; negative for those that are
+    /// removed.
+    /// </summary>
+    public KStream<SqlKey, object?[]> BuildChanges(StreamsBuilder builder) =>
+        new ViewTopology(builder, _context).GetOrBuild(_root)
+            .ToChanges<SqlKey>()
+            .MapValues(change => (object?[])[.. change.Row, change.Count]);
 
     private string DescribeSink()
     {
@@ -156,7 +179,9 @@ internal sealed class ViewPlan
     private KStream<SqlKey, object?[]> UpsertByWholeRow(KRelation<object?[]> rows, RowCodec format)
     {
         var closing = _context.ClosingOf(_root, _valueColumns);
-        Func<object?[], long>? getClosingTime = closing is null ? null : row => closing.At(new RowKey(row, _valueColumns));
+        Func<object?[], long>? getClosingTime = closing is null
+            ? null
+            : row => closing.At(new RowKey(row, _valueColumns));
         return rows.NumberCopies(AppendRecordKey, format, getClosingTime)
             .ToUpserts(row => (string)row[^1]!, Serdes.For<string>())
             .Map((key, row) => (new SqlKey([key]), row?[..^1]!));
@@ -176,7 +201,8 @@ internal sealed class ViewPlan
         return results.Keys.Where(key => CanBeRecordKey(key, results, context)).MaxBy(key => key.IsEnforced);
     }
 
-    private static object?[] SelectColumns(object?[] row, int[] columns) => Array.ConvertAll(columns, column => row[column]);
+    private static object?[] SelectColumns(object?[] row, int[] columns) =>
+        Array.ConvertAll(columns, column => row[column]);
 
     private static string HashRow(object?[] row, RowCodec format)
     {
@@ -192,7 +218,10 @@ internal sealed class ViewPlan
     {
         var dialect = context.Functions.Dialect;
         SqlType[] types =
-            [SqlType.Boolean, SqlType.Integer, SqlType.Bigint, SqlType.String, SqlType.Date, SqlType.Time, SqlType.Timestamp, dialect.TimeType];
+            [
+                SqlType.Boolean, SqlType.Integer, SqlType.Bigint, SqlType.String, SqlType.Date, SqlType.Time,
+                SqlType.Timestamp, dialect.TimeType,
+            ];
         var count = key.Columns.Distinct().Count();
         if (count == 0 || count >= results.Width)
         {
@@ -205,7 +234,8 @@ internal sealed class ViewPlan
             return false;
         }
 
-        return Array.TrueForAll(key.Columns, column => types.Contains(dialect.RecordTypeOf(results.Selectable[column].Type)));
+        return Array.TrueForAll(
+            key.Columns, column => types.Contains(dialect.RecordTypeOf(results.Selectable[column].Type)));
     }
 
     private static bool IsVolatile(Call call, FunctionCatalog functions) =>
@@ -213,12 +243,14 @@ internal sealed class ViewPlan
         || functions.Dialect.Views.IsVolatile(call);
 
     /// <summary>Plans the query as a pull query first, which reports invalid SQL.</summary>
-    private static void ValidateQuery(QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find)
+    private static void ValidateQuery(
+        QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find)
     {
         var run = Run.Create(new NoTopics(), functions);
         try
         {
-            new QueryPlanner(find, _ => true, functions, run).Plan(query, new PlannerScope(ImmutableDictionary<string, SharedRows>.Empty, null));
+            new QueryPlanner(find, _ => true, functions, run)
+                .Plan(query, new PlannerScope(ImmutableDictionary<string, SharedRows>.Empty, null));
         }
         finally
         {
@@ -235,7 +267,8 @@ internal sealed class ViewPlan
             if (part is Call call && IsVolatile(call, functions))
             {
                 throw ViewContext.CreateUnsupportedError(
-                    $"{functions.Dialect.NameOf(call.Name)}(), whose value changes without a record", "Use it in the query that reads the result.");
+                    $"{functions.Dialect.NameOf(call.Name)}(), whose value changes without a record",
+                    "Use it in the query that reads the result.");
             }
         }
     }
@@ -251,7 +284,8 @@ internal sealed class ViewPlan
         {
             // The query is valid, so a name that is missing here is one of an outer query.
             throw ViewContext.CreateUnsupportedError(
-                "a subquery that names the outer row elsewhere than in its own WHERE, or in a UNION", $"Write it as a join. ({e.Message})");
+                "a subquery that names the outer row elsewhere than in its own WHERE, or in a UNION",
+                $"Write it as a join. ({e.Message})");
         }
     }
 

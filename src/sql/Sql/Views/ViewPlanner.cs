@@ -9,7 +9,8 @@ namespace Milena.Sql.Views;
 internal sealed class ViewPlanner(ViewContext context)
 {
     /// <summary>The columns of a step, for the parts of pull queries that resolve names.</summary>
-    public static Relation ToEmptyRelation(ViewNode node) => new(node.Scope, node.Selectable, AsyncEnumerable.Empty<object?[]>);
+    public static Relation ToEmptyRelation(ViewNode node) =>
+        new(node.Scope, node.Selectable, AsyncEnumerable.Empty<object?[]>);
 
     /// <param name="named">The named queries in scope.</param>
     /// <param name="correlation">Null outside of a subquery.</param>
@@ -55,13 +56,15 @@ internal sealed class ViewPlanner(ViewContext context)
         }
 
         var select = new SelectStep(new FromStep(this, named, context), null, context);
-        return select.Plan(combined.WithColumnNames(names.Scope.Columns, names.Selectable), QueryPlanner.Everything, ending);
+        return select.Plan(
+            combined.WithColumnNames(names.Scope.Columns, names.Selectable), QueryPlanner.Everything, ending);
     }
 
     private static bool ReadsName(QueryExpression query, string name) =>
         QueryParts.Of(query).Any(part => part is SourceReference { Schema: null } source && source.Name == name);
 
-    private static Compiled CompileColumn(ViewNode node, int index) => node.Untyped?.GetValueOrDefault(index) ?? node.GetColumnValue(index).Compiled;
+    private static Compiled CompileColumn(ViewNode node, int index) =>
+        node.Untyped?.GetValueOrDefault(index) ?? node.GetColumnValue(index).Compiled;
 
     private ViewNode PlanBranch(
         QueryBranch branch, ImmutableDictionary<string, NamedView> named, Correlation? correlation, Ending ending)
@@ -79,14 +82,18 @@ internal sealed class ViewPlanner(ViewContext context)
     private ViewNode PlanSetOperation(ViewNode first, ViewNode next, SetOperator operation)
     {
         var pairs = Enumerable.Range(0, first.Width)
-            .Select(index => context.Functions.Dialect.Unify(CompileColumn(first, index), CompileColumn(next, index), "UNION")!.Value)
+            .Select(
+                index => context.Functions.Dialect.Unify(
+                    CompileColumn(first, index), CompileColumn(next, index), "UNION")!.Value)
             .ToList();
-        List<ScopeColumn> columns = [.. first.Selectable.Zip(pairs, (column, pair) => column with { Type = pair.Type })];
+        List<ScopeColumn> columns =
+            [.. first.Selectable.Zip(pairs, (column, pair) => column with { Type = pair.Type })];
         var isUnion = operation is SetOperator.UnionAll or SetOperator.Union;
         var sideColumn = context.NewColumn(SqlType.Boolean);
         ViewNode CastSide(ViewNode rows, int index)
         {
-            var values = pairs.Select((pair, column) => rows.GetColumnValue(column).As(pair.Values[index] with { Typed = null }));
+            var values = pairs.Select(
+                (pair, column) => rows.GetColumnValue(column).As(pair.Values[index] with { Typed = null }));
             var items = columns.Zip(values).ToList();
             if (!isUnion)
             {
@@ -113,7 +120,8 @@ internal sealed class ViewPlanner(ViewContext context)
     {
         var width = key.Length;
         both.MarkNeeded([.. key, width]);
-        RunningCall CountRowsOfSide(bool isFirst) => new(new RunningCount(), [], new Compiled(SqlType.Boolean, row => (bool)row[width]! == isFirst));
+        RunningCall CountRowsOfSide(bool isFirst) =>
+            new(new RunningCount(), [], new Compiled(SqlType.Boolean, row => (bool)row[width]! == isFirst));
         RunningCall[] calls = [CountRowsOfSide(true), CountRowsOfSide(false)];
         var counts = GroupStep.Aggregate(
             "Count on both sides", both, key, calls, new RowAggregator(key, calls, -1, context.Codec), context,
@@ -125,11 +133,16 @@ internal sealed class ViewPlanner(ViewContext context)
             SetOperator.IntersectAll => Math.Min(left, right),
             _ => left - right,
         };
-        return new ViewNode(operation.ToString().Replace("All", " all", StringComparison.Ordinal), [.. both.Scope.Columns.Take(width)], counts)
+        return new ViewNode(
+            operation.ToString().Replace("All", " all", StringComparison.Ordinal),
+            [.. both.Scope.Columns.Take(width)],
+            counts)
         {
             Facts = [.. counts.Facts.Take(width)],
             Keys = operation is SetOperator.Intersect or SetOperator.Except ? counts.Keys : [],
-            Build = (topology, _) => topology.GetOrBuild(counts).Repeat(row => CountCopies((long)row[width]!, (long)row[width + 1]!)).Map(row => row[..width]),
+            Build = (topology, _) => topology.GetOrBuild(counts)
+                .Repeat(row => CountCopies((long)row[width]!, (long)row[width + 1]!))
+                .Map(row => row[..width]),
         };
     }
 }

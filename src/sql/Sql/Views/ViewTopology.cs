@@ -7,7 +7,9 @@ namespace Milena.Sql.Views;
 /// <summary>Adds the steps of one plan to a topology, each once.</summary>
 internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 {
-    /// <summary>Begins the name of each store that keeps the rows of a source table, under the keys of its records.</summary>
+    /// <summary>
+    /// Begins the name of each store that keeps the rows of a source table, under the keys of its records.
+    /// </summary>
     public const string TablePrefix = "TABLE-STORE-";
 
     private readonly Dictionary<ViewNode, KRelation<object?[]>> _relationsByNode = [];

@@ -23,7 +23,9 @@ internal readonly record struct Field(string Name, SqlType? Type, object? Value)
         return IsExactNumber(left) && IsExactNumber(right) ? PgTypes.Numeric : PgTypes.Json;
     }
 
-    /// <summary>PostgreSQL's text has no zero character, and clients cut a value there. JSON has an escape for it.</summary>
+    /// <summary>
+    /// PostgreSQL's text has no zero character, and clients cut a value there. JSON has an escape for it.
+    /// </summary>
     public static Field FromText(string name, string text)
     {
         if (text.Contains('\0', StringComparison.Ordinal))
@@ -34,7 +36,8 @@ internal readonly record struct Field(string Name, SqlType? Type, object? Value)
         return new Field(name, SqlType.String, text);
     }
 
-    public static string FormatAsJson(object value, SqlType type) => Encoding.UTF8.GetString(WriteJson(json => SqlJsonCodec.Write(json, value, type)));
+    public static string FormatAsJson(object value, SqlType type) =>
+        Encoding.UTF8.GetString(WriteJson(json => SqlJsonCodec.Write(json, value, type)));
 
     public static ReadOnlySpan<byte> WriteJson(Action<Utf8JsonWriter> write) => JsonWriting.ToUtf8(write, Options);
 

@@ -12,7 +12,8 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
     /// <summary>The reader skips nested values without recursion, so their depth needs no limit.</summary>
     private static readonly JsonReaderOptions Options = new() { MaxDepth = int.MaxValue };
 
-    private readonly (string Name, byte[] Utf8)[]? _wanted = wanted?.Select(name => (name, Encoding.UTF8.GetBytes(name))).ToArray();
+    private readonly (string Name, byte[] Utf8)[]? _wanted =
+        wanted?.Select(name => (name, Encoding.UTF8.GetBytes(name))).ToArray();
 
     /// <returns>No fields if the data is not one JSON object.</returns>
     public List<Field> Read(ReadOnlySpan<byte> data)
@@ -51,16 +52,18 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
         }
     }
 
-    private static Field ReadField(string name, ref Utf8JsonReader json, ReadOnlySpan<byte> rawValue) => json.TokenType switch
-    {
-        JsonTokenType.Null => new Field(name, null, null),
-        JsonTokenType.True or JsonTokenType.False => new Field(name, SqlType.Boolean, json.GetBoolean()),
-        JsonTokenType.Number when json.TryGetInt64(out var integer) => new Field(name, SqlType.Bigint, integer),
-        JsonTokenType.Number when TryParseNumber(rawValue) is { } number => new Field(name, PgTypes.Numeric, number),
-        JsonTokenType.String when TryReadString(ref json) is { } text => Field.FromText(name, text),
-        _ when Utf8.IsValid(rawValue) => new Field(name, PgTypes.Json, Encoding.UTF8.GetString(rawValue)),
-        _ => new Field(name, SqlType.Bytes, rawValue.ToArray()),
-    };
+    private static Field ReadField(string name, ref Utf8JsonReader json, ReadOnlySpan<byte> rawValue) =>
+        json.TokenType switch
+        {
+            JsonTokenType.Null => new Field(name, null, null),
+            JsonTokenType.True or JsonTokenType.False => new Field(name, SqlType.Boolean, json.GetBoolean()),
+            JsonTokenType.Number when json.TryGetInt64(out var integer) => new Field(name, SqlType.Bigint, integer),
+            JsonTokenType.Number when TryParseNumber(rawValue) is { } number =>
+                new Field(name, PgTypes.Numeric, number),
+            JsonTokenType.String when TryReadString(ref json) is { } text => Field.FromText(name, text),
+            _ when Utf8.IsValid(rawValue) => new Field(name, PgTypes.Json, Encoding.UTF8.GetString(rawValue)),
+            _ => new Field(name, SqlType.Bytes, rawValue.ToArray()),
+        };
 
     /// <returns>Null if the number has more digits than a numeric holds.</returns>
     private static object? TryParseNumber(ReadOnlySpan<byte> rawValue)
@@ -88,7 +91,9 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
         }
     }
 
-    /// <param name="searchStart">Where the search starts. Most records have their fields in the order of the columns.</param>
+    /// <param name="searchStart">
+    /// Where the search starts. Most records have their fields in the order of the columns.
+    /// </param>
     /// <returns>Null if the field is not wanted.</returns>
     private string? ReadWantedName(ref Utf8JsonReader json, ref int searchStart)
     {

@@ -7,8 +7,13 @@ using Milena.Sql.Formats;
 
 namespace Milena.Sql.Postgres.Catalogs.Topics;
 
-/// <summary>Reads keys and values whose format no statement has declared. The format is detected per record. Not thread-safe.</summary>
-/// <remarks>Methods throw <see cref="RegistryException"/> if the registry fails, and <see cref="RuleException"/> if a data rule does.</remarks>
+/// <summary>
+/// Reads keys and values whose format no statement has declared. The format is detected per record. Not thread-safe.
+/// </summary>
+/// <remarks>
+/// Methods throw <see cref="RegistryException"/> if the registry fails, and <see cref="RuleException"/> if a data rule
+/// does.
+/// </remarks>
 /// <param name="wanted">The names of the fields that are needed; null for all.</param>
 internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<string>? wanted = null)
 {
@@ -54,7 +59,8 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         if (framed.Schema is ProtobufSchema file)
         {
             var message = file.GetMessageShape(framed.Message);
-            return _allFieldsReader.Read(ConvertToJson(framed)).ConvertAll(field => ConvertProtobufField(field, message));
+            return _allFieldsReader.Read(ConvertToJson(framed))
+                .ConvertAll(field => ConvertProtobufField(field, message));
         }
 
         if (framed.Values is not { Type: StructType row })
@@ -88,13 +94,14 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         float number => new Field(name, PgTypes.Real, (double)number),
         _ when type is DecimalType => new Field(name, PgTypes.Numeric, value),
         _ when type == SqlType.Timestamp => new Field(name, PgTypes.TimestampTz, value),
-        _ when type is StructType or MapType or ArrayType => new Field(name, PgTypes.Json, Field.FormatAsJson(value, type)),
+        _ when type is StructType or MapType or ArrayType =>
+            new Field(name, PgTypes.Json, Field.FormatAsJson(value, type)),
         _ => new Field(name, type, value),
     };
 
     /// <summary>
-    /// Gives a field of Protobuf's JSON the name and type that the schema has. The JSON is used because it is exact: the values of streams have no
-    /// nanoseconds, and no unsigned numbers of 64 bits.
+    /// Gives a field of Protobuf's JSON the name and type that the schema has. The JSON is used because it is exact:
+    /// the values of streams have no nanoseconds, and no unsigned numbers of 64 bits.
     /// </summary>
     private static Field ConvertProtobufField(Field field, ProtoShape message)
     {
@@ -118,14 +125,17 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
                 new Field(shape.Name, SqlType.Bigint, long.Parse(text, CultureInfo.InvariantCulture)),
             ProtoKind.UInt64 or ProtoKind.Fixed64 => new Field(shape.Name, PgTypes.Numeric, Decimals.Parse(text)),
             ProtoKind.Double => new Field(shape.Name, SqlType.Double, double.Parse(text, CultureInfo.InvariantCulture)),
-            ProtoKind.Float => new Field(shape.Name, PgTypes.Real, (double)float.Parse(text, CultureInfo.InvariantCulture)),
+            ProtoKind.Float =>
+                new Field(shape.Name, PgTypes.Real, (double)float.Parse(text, CultureInfo.InvariantCulture)),
             ProtoKind.Bytes => new Field(shape.Name, SqlType.Bytes, Convert.FromBase64String(text)),
             ProtoKind.Enum => new Field(shape.Name, SqlType.String, text),
             _ => field with { Name = shape.Name },
         };
     }
 
-    /// <returns>Null if SQL has no types for the schema, as for a record that contains itself. Its JSON is then used.</returns>
+    /// <returns>
+    /// Null if SQL has no types for the schema, as for a record that contains itself. Its JSON is then used.
+    /// </returns>
     private static SchemaCodec? TryCreateValueCodec(ParsedSchema schema)
     {
         try
@@ -181,7 +191,8 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
 
         try
         {
-            found = SchemaLocation.Wait(frame.Id is { } id ? schemas.GetAsync(id) : schemas.GetAsync(frame.Guid!.Value));
+            found = SchemaLocation.Wait(
+                frame.Id is { } id ? schemas.GetAsync(id) : schemas.GetAsync(frame.Guid!.Value));
         }
         catch (RegistryException e) when (e.ErrorCode / 100 == 404)
         {
@@ -197,5 +208,10 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         return found;
     }
 
-    private sealed record Framed(ParsedSchema Schema, IReadOnlyList<int> Message, IJsonCodec Json, SchemaCodec? Values, ReadOnlyMemory<byte> Data);
+    private sealed record Framed(
+        ParsedSchema Schema,
+        IReadOnlyList<int> Message,
+        IJsonCodec Json,
+        SchemaCodec? Values,
+        ReadOnlyMemory<byte> Data);
 }

@@ -10,15 +10,21 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.Catalogs.Topics;
 
-/// <summary>The columns of a topic in the schema <c>topics</c>: one for each guessed field, and then the parts of the record.</summary>
-/// <remarks>Every record is a row. A value that does not fit its column fails the query, and widens the column for the next query.</remarks>
+/// <summary>
+/// The columns of a topic in the schema <c>topics</c>: one for each guessed field, and then the parts of the record.
+/// </summary>
+/// <remarks>
+/// Every record is a row. A value that does not fit its column fails the query, and widens the column for the next
+/// query.
+/// </remarks>
 internal sealed class TopicColumns
 {
     private readonly string _topic;
     private readonly TopicGuess _guess;
     private readonly IReadOnlyList<(string Name, SqlType Type)> _fields;
 
-    public TopicColumns(string topic, TopicGuess guess, IReadOnlyList<(string Name, SqlType Type)> fields, SqlType key, SqlType value)
+    public TopicColumns(
+        string topic, TopicGuess guess, IReadOnlyList<(string Name, SqlType Type)> fields, SqlType key, SqlType value)
     {
         _topic = topic;
         _guess = guess;
@@ -32,7 +38,8 @@ internal sealed class TopicColumns
             new("_offset", SqlType.Bigint) { IsRequired = true },
             new("_timestamp", PgTypes.TimestampTz) { Comment = "The time of the record", IsRequired = true },
         ];
-        HashSet<string> usedNames = [.. recordColumns.Select(part => part.Name), "rowtime", "rowpartition", "rowoffset"];
+        HashSet<string> usedNames =
+            [.. recordColumns.Select(part => part.Name), "rowtime", "rowpartition", "rowoffset"];
         var names = new string[fields.Count];
 
         // The field that was seen first gets the name, so that a column keeps its meaning when more fields are learned.
@@ -49,7 +56,9 @@ internal sealed class TopicColumns
 
         Columns =
         [
-            .. fields.Select((field, index) => new CatalogColumn(names[index], field.Type) { Comment = $"Guessed from the field {field.Name}" }),
+            .. fields.Select(
+                (field, index) =>
+                    new CatalogColumn(names[index], field.Type) { Comment = $"Guessed from the field {field.Name}" }),
             .. recordColumns,
         ];
     }
@@ -109,7 +118,9 @@ internal sealed class TopicColumns
         json.WriteEndObject();
     }
 
-    /// <summary>Reads the records of one reader. Columns that the query does not need stay null, and cannot fail it.</summary>
+    /// <summary>
+    /// Reads the records of one reader. Columns that the query does not need stay null, and cannot fail it.
+    /// </summary>
     private sealed class Decoder
     {
         private readonly TopicColumns _columns;
@@ -123,7 +134,9 @@ internal sealed class TopicColumns
             _columns = columns;
             _registry = registry;
             _needed = needed;
-            _positions = columns._fields.Index().Where(field => needed[field.Index]).ToDictionary(field => field.Item.Name, field => field.Index);
+            _positions = columns._fields.Index()
+                .Where(field => needed[field.Index])
+                .ToDictionary(field => field.Item.Name, field => field.Index);
             _payloads = new Payloads(registry, _positions.Keys);
         }
 

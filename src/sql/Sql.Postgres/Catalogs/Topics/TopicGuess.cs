@@ -3,7 +3,9 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.Catalogs.Topics;
 
-/// <summary>The fields inferred from a topic's records so far. Fields are only added, and types only widen. Thread-safe.</summary>
+/// <summary>
+/// The fields inferred from a topic's records so far. Fields are only added, and types only widen. Thread-safe.
+/// </summary>
 internal sealed class TopicGuess
 {
     /// <summary>Without a limit, JSON objects that are used as maps would add fields without end.</summary>
@@ -32,7 +34,8 @@ internal sealed class TopicGuess
         }
         catch (RuleException)
         {
-            // A record that a data rule refuses says nothing about the columns. A query that needs its data fails with the rule's message.
+            // A record that a data rule refuses says nothing about the columns. A query that needs its data fails with
+            // the rule's message.
         }
 
         lock (_lock)
@@ -63,5 +66,6 @@ internal sealed class TopicGuess
 
     private bool CanAddField(string name) => _fields.Count < MaxFields && IsValidColumnName(name);
 
-    private static bool IsValidColumnName(string name) => name.Length is > 0 and <= MaxNameLength && !name.Contains('\0', StringComparison.Ordinal);
+    private static bool IsValidColumnName(string name) =>
+        name.Length is > 0 and <= MaxNameLength && !name.Contains('\0', StringComparison.Ordinal);
 }

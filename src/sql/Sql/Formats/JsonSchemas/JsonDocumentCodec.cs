@@ -230,10 +230,12 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
     {
         switch (shape.Form, json.TokenType)
         {
-            case (JsonForm.List or JsonForm.Pairs, JsonTokenType.StartArray) or (JsonForm.Members, JsonTokenType.StartObject):
+            case (JsonForm.List or JsonForm.Pairs, JsonTokenType.StartArray)
+                or (JsonForm.Members, JsonTokenType.StartObject):
                 return true;
             case (JsonForm.Value, JsonTokenType.String):
-                return shape.Type == SqlType.String || (shape.Type == SqlType.Bytes && json.TryGetBytesFromBase64(out _));
+                return shape.Type == SqlType.String
+                    || (shape.Type == SqlType.Bytes && json.TryGetBytesFromBase64(out _));
             case (JsonForm.Value, JsonTokenType.True or JsonTokenType.False):
                 return shape.Type == SqlType.Boolean;
             case (JsonForm.Value, JsonTokenType.Number):
@@ -242,7 +244,9 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
                     return true;
                 }
 
-                var isInteger = shape.Type != SqlType.String && shape.Type != SqlType.Boolean && shape.Type != SqlType.Bytes;
+                var isInteger = shape.Type != SqlType.String
+                    && shape.Type != SqlType.Boolean
+                    && shape.Type != SqlType.Bytes;
                 return isInteger && json.TryGetInt64(out _);
             case (JsonForm.Fields, JsonTokenType.StartObject):
                 while (json.Read() && json.TokenType == JsonTokenType.PropertyName)

@@ -19,7 +19,9 @@ internal enum JsonForm
     Choice,
 }
 
-/// <param name="Parts">The item shape of a list, the key and value shapes of a map, or the field shapes of a struct.</param>
+/// <param name="Parts">
+/// The item shape of a list, the key and value shapes of a map, or the field shapes of a struct.
+/// </param>
 internal sealed record JsonShape(SqlType Type, JsonForm Form = JsonForm.Value, params IReadOnlyList<JsonShape> Parts)
 {
     /// <summary>Whether the schema allows null for the field. If not, a field without a value is omitted.</summary>
@@ -29,11 +31,14 @@ internal sealed record JsonShape(SqlType Type, JsonForm Form = JsonForm.Value, p
 /// <summary>Makes the shapes of one schema's types.</summary>
 internal sealed class JsonShapes
 {
-    /// <summary>Shapes by type, or by the type's list of fields, which an optional type shares with its required form.</summary>
+    /// <summary>
+    /// Shapes by type, or by the type's list of fields, which an optional type shares with its required form.
+    /// </summary>
     private readonly Dictionary<object, JsonShape> _shapeCache = new(ReferenceEqualityComparer.Instance);
 
     /// <exception cref="FormatException">SQL has no such type.</exception>
-    public JsonShape Of(JsonSchemaNode node) => GetOrCreateShape(new JsonSchemaTypes(SqlForm.Instance.Rules).MapType(node));
+    public JsonShape Of(JsonSchemaNode node) =>
+        GetOrCreateShape(new JsonSchemaTypes(SqlForm.Instance.Rules).MapType(node));
 
     private JsonShape GetOrCreateShape(DataType type)
     {

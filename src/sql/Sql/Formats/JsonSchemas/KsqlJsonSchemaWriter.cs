@@ -4,7 +4,9 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Writes a type as the JSON Schema that ksqlDB registers for it: everything below a row may be null.</summary>
+/// <summary>
+/// Writes a type as the JSON Schema that ksqlDB registers for it: everything below a row may be null.
+/// </summary>
 internal static class KsqlJsonSchemaWriter
 {
     /// <param name="isRow">Whether the type is a whole row, which is never null.</param>

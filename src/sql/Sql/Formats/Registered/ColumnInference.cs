@@ -8,10 +8,14 @@ namespace Milena.Sql.Formats;
 internal sealed class ColumnInference(ISchemaRegistry? registry)
 {
     /// <summary>
-    /// Returns the statement with all its columns. If it declares no key columns or no value columns, they are inferred from the schemas.
+    /// Returns the statement with all its columns. If it declares no key columns or no value columns, they are inferred
+    /// from the schemas.
     /// </summary>
-    /// <exception cref="SqlException">A schema is missing or has no columns, or the statement names a schema and columns too.</exception>
-    public CreateSource AddInferredColumns(CreateSource create, SourceProperties properties, string topic, string keyFormat, string valueFormat)
+    /// <exception cref="SqlException">
+    /// A schema is missing or has no columns, or the statement names a schema and columns too.
+    /// </exception>
+    public CreateSource AddInferredColumns(
+        CreateSource create, SourceProperties properties, string topic, string keyFormat, string valueFormat)
     {
         var completedProperties = new Dictionary<string, object?>(create.Properties, StringComparer.OrdinalIgnoreCase);
         var keys = InferColumns(
@@ -49,7 +53,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         CheckColumnsMatchSchema(valueLocation, sink.ValueFormat, isBare: !sink.WrapsSingleValue, sink.Values);
     }
 
-    private static void CheckColumnsMatchSchema(SchemaLocation location, string format, bool isBare, IReadOnlyList<Column> columns)
+    private static void CheckColumnsMatchSchema(
+        SchemaLocation location, string format, bool isBare, IReadOnlyList<Column> columns)
     {
         if (location.Settings.Id is null)
         {
@@ -58,7 +63,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
 
         CheckFormatHasSchemas(location, format);
         var registered = ToColumns(location, FetchSchema(location, format), isBare);
-        var changed = columns.Where((column, index) => index >= registered.Count || registered[index] != column).ToList();
+        var changed = columns.Where((column, index) => index >= registered.Count || registered[index] != column)
+            .ToList();
         if (changed.Count > 0)
         {
             throw new SqlException(
@@ -67,7 +73,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         }
     }
 
-    private static string FormatColumns(IEnumerable<Column> columns) => string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"));
+    private static string FormatColumns(IEnumerable<Column> columns) =>
+        string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"));
 
     private static bool HasSchemas(string format) => format is "AVRO" or "JSON_SR" or "PROTOBUF";
 
@@ -90,7 +97,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
             CheckFormatHasSchemas(location, format);
             if (hasColumns)
             {
-                throw new SqlException($"{part}_SCHEMA_ID brings its own columns. Remove either it or the statement's columns.");
+                throw new SqlException(
+                    $"{part}_SCHEMA_ID brings its own columns. Remove either it or the statement's columns.");
             }
         }
         else if (hasColumns || !HasSchemas(format))
@@ -140,7 +148,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         {
             if (location.Settings.Id is { } id)
             {
-                throw new SqlException($"The registry has no schema with the id {id}, which is named for the {location.Part}s.");
+                throw new SqlException(
+                    $"The registry has no schema with the id {id}, which is named for the {location.Part}s.");
             }
 
             throw new SqlException(
@@ -149,7 +158,9 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
         }
         catch (RegistryException e)
         {
-            throw new SqlException($"The {location.Part} schema of the topic {location.Topic} cannot be fetched from the registry: {e.Message}", e);
+            throw new SqlException(
+                $"The {location.Part} schema of the topic {location.Topic} cannot be fetched from the registry: {e.Message}",
+                e);
         }
 
         var expected = SchemaBasedFormat.ToSchemaFormat(format);
@@ -201,7 +212,8 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
     }
 
     /// <summary>
-    /// Maps a schema's type to a column type. Field names are converted to upper case like unquoted names, unless the schema was selected by its id.
+    /// Maps a schema's type to a column type. Field names are converted to upper case like unquoted names, unless the
+    /// schema was selected by its id.
     /// </summary>
     /// <returns>Null for a type that columns do not have. Fields of such types are left out.</returns>
     public static SqlType? ToColumnType(SqlType type, bool keepsNames)

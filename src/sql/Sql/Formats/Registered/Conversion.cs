@@ -10,22 +10,28 @@ internal static class Conversion
     {
         (StructType source, StructType target) => CreateStructConverter(source, target),
         (ArrayType source, ArrayType target) => CreateArrayConverter(Find(source.Item, target.Item)),
-        (MapType source, MapType target) => CreateMapConverter(Find(source.Key, target.Key), Find(source.Value, target.Value)),
+        (MapType source, MapType target) =>
+            CreateMapConverter(Find(source.Key, target.Key), Find(source.Value, target.Value)),
         (DecimalType, DecimalType digits) => value => Decimals.Fit(value, digits),
         // A column may have been declared before the schema said that its bytes are a decimal.
-        (DecimalType digits, _) when to == SqlType.Bytes => value => Decimals.Unscaled(value, digits.Scale).ToByteArray(isBigEndian: true),
+        (DecimalType digits, _) when to == SqlType.Bytes =>
+            value => Decimals.Unscaled(value, digits.Scale).ToByteArray(isBigEndian: true),
         (FloatType, _) when to == SqlType.Double => value => (double)(float)value,
         (_, FloatType) when from == SqlType.Double => value => (float)(double)value,
         _ when HaveSameRepresentation(from, to) => value => value,
         _ when IsInt(from) && IsLong(to) => value => (long)(int)value,
         _ when to == SqlType.String && (IsInt(from) || IsLong(from)) =>
             value => Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture),
-        _ when to == SqlType.String && (from == SqlType.Double || from == SqlType.Boolean) => value => Values.TextOf(value, from),
+        _ when to == SqlType.String && (from == SqlType.Double || from == SqlType.Boolean) =>
+            value => Values.TextOf(value, from),
         (FloatType, _) when to == SqlType.String => value => SqlJsonCodec.FormatFloat((float)value),
         _ => throw new FormatException($"A value of type {from} cannot be read as {to}."),
     };
 
-    /// <summary>Converts the values of columns for a schema from which such columns are inferred. Fields without a column are null.</summary>
+    /// <summary>
+    /// Converts the values of columns for a schema from which such columns are inferred. Fields without a column are
+    /// null.
+    /// </summary>
     public static Func<object, object?> ToSchema(SqlType from, SqlType to)
     {
         switch (from, to)
@@ -43,7 +49,8 @@ internal static class Conversion
             case (ArrayType source, ArrayType target):
                 return CreateArrayConverter(ToSchema(source.Item, target.Item));
             case (MapType source, MapType target):
-                return CreateMapConverter(Casts.Find(source.Key, target.Key, isExact: true)!, ToSchema(source.Value, target.Value));
+                return CreateMapConverter(
+                    Casts.Find(source.Key, target.Key, isExact: true)!, ToSchema(source.Value, target.Value));
             case (_, FloatType):
                 return value => NarrowToFloat((double)value, from);
             default:
@@ -51,7 +58,9 @@ internal static class Conversion
         }
     }
 
-    /// <summary>The index of the column for a field of a schema: with the field's name, or else with that name in upper case.</summary>
+    /// <summary>
+    /// The index of the column for a field of a schema: with the field's name, or else with that name in upper case.
+    /// </summary>
     /// <returns>-1 if there is none.</returns>
     public static int FindColumnIndex(StructType columns, StructType schema, string field)
     {
@@ -100,7 +109,8 @@ internal static class Conversion
         return items;
     };
 
-    private static Func<object, object?> CreateMapConverter(Func<object, object?> convertKey, Func<object, object?> convertValue) => value =>
+    private static Func<object, object?> CreateMapConverter(
+        Func<object, object?> convertKey, Func<object, object?> convertValue) => value =>
     {
         var entries = new Dictionary<object, object?>();
         foreach (var (name, entry) in (IDictionary<object, object?>)value)
@@ -112,7 +122,8 @@ internal static class Conversion
     };
 
     /// <summary>
-    /// Matches fields by name. An upper-case column also matches a field that differs only in case. A field that the source lacks is null.
+    /// Matches fields by name. An upper-case column also matches a field that differs only in case. A field that the
+    /// source lacks is null.
     /// </summary>
     private static Func<object, object?> CreateStructConverter(StructType source, StructType target)
     {

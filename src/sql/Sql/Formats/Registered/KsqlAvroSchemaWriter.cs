@@ -5,7 +5,8 @@ using Milena.Schemas;
 namespace Milena.Sql.Formats;
 
 /// <summary>
-/// Writes a type as the Avro schema that ksqlDB registers for it. Everything below the root is nullable, and records are named after their path.
+/// Writes a type as the Avro schema that ksqlDB registers for it. Everything below the root is nullable, and records
+/// are named after their path.
 /// </summary>
 internal static class KsqlAvroSchemaWriter
 {
@@ -23,7 +24,8 @@ internal static class KsqlAvroSchemaWriter
     }
 
     /// <param name="name">The name of the root, if it is a record.</param>
-    public static string Write(SqlType type, string name) => JsonWriting.ToText(json => WriteType(json, type, name, isRoot: true));
+    public static string Write(SqlType type, string name) =>
+        JsonWriting.ToText(json => WriteType(json, type, name, isRoot: true));
 
     private static void WriteOptional(Utf8JsonWriter json, SqlType type, string name)
     {
@@ -106,10 +108,11 @@ internal static class KsqlAvroSchemaWriter
     }
 
     /// <summary>
-    /// Writes the properties in Confluent's order, and like Confluent omits the version at the root. Registries treat schemas that differ in these
-    /// points as different schemas.
+    /// Writes the properties in Confluent's order, and like Confluent omits the version at the root. Registries treat
+    /// schemas that differ in these points as different schemas.
     /// </summary>
-    private static void WriteLogicalType(Utf8JsonWriter json, string name, string logicalType, bool isRoot, DecimalType? decimalType = null)
+    private static void WriteLogicalType(
+        Utf8JsonWriter json, string name, string logicalType, bool isRoot, DecimalType? decimalType = null)
     {
         if (!isRoot)
         {

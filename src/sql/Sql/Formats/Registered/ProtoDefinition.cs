@@ -5,7 +5,9 @@ using Milena.Schemas;
 namespace Milena.Sql.Formats;
 
 /// <summary>Writes columns as the Protobuf file that ksqlDB registers for them.</summary>
-/// <param name="nulls">How null is distinguished from 0 and the empty string: OPTIONAL, WRAPPER, or null for not at all.</param>
+/// <param name="nulls">
+/// How null is distinguished from 0 and the empty string: OPTIONAL, WRAPPER, or null for not at all.
+/// </param>
 internal sealed class ProtoDefinition(string? nulls)
 {
     private const string DefaultName = "ConnectDefault";
@@ -17,7 +19,9 @@ internal sealed class ProtoDefinition(string? nulls)
     /// <exception cref="SqlException">Protobuf cannot hold a column.</exception>
     public string Write(StructType row, string? name)
     {
-        var fullName = name is null || name.StartsWith(DefaultName, StringComparison.Ordinal) ? GenerateMessageName() : name;
+        var fullName = name is null || name.StartsWith(DefaultName, StringComparison.Ordinal)
+            ? GenerateMessageName()
+            : name;
         var dot = fullName.LastIndexOf('.');
         foreach (var part in fullName.Split('.'))
         {
@@ -55,13 +59,16 @@ internal sealed class ProtoDefinition(string? nulls)
                 _ => ("", type),
             };
             var typeName = DeclareType(item, isItem: type is ArrayType, nestedMessages);
-            declarations.Append(CultureInfo.InvariantCulture, $"{label}{typeName} {field} = {i + 1}{FormatFieldOptions(item)};\n");
+            declarations.Append(
+                CultureInfo.InvariantCulture, $"{label}{typeName} {field} = {i + 1}{FormatFieldOptions(item)};\n");
         }
 
         return $"message {name} {{\n{declarations}{nestedMessages}}}\n";
     }
 
-    /// <summary>Checks a name before it becomes part of a Protobuf file, because a name in backticks can contain any characters.</summary>
+    /// <summary>
+    /// Checks a name before it becomes part of a Protobuf file, because a name in backticks can contain any characters.
+    /// </summary>
     private static void CheckName(string name)
     {
         var hasValidCharacters = name.All(character => char.IsAsciiLetterOrDigit(character) || character == '_');

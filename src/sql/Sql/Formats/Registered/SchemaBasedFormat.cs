@@ -7,8 +7,8 @@ using Milena.Schemas.Rules;
 namespace Milena.Sql.Formats;
 
 /// <summary>
-/// Columns in Avro, Protobuf, or JSON with a schema. A registry stores the schemas, and each record has its schema's id. PROTOBUF_NOSR uses no
-/// registry: its schema is derived from the columns.
+/// Columns in Avro, Protobuf, or JSON with a schema. A registry stores the schemas, and each record has its schema's
+/// id. PROTOBUF_NOSR uses no registry: its schema is derived from the columns.
 /// </summary>
 internal sealed class SchemaBasedFormat : RowFormat
 {
@@ -96,7 +96,9 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
     }
 
-    /// <returns>The newest version of the subject; null if it is the derived schema, or if the statement names a schema id.</returns>
+    /// <returns>
+    /// The newest version of the subject; null if it is the derived schema, or if the statement names a schema id.
+    /// </returns>
     /// <exception cref="SqlException">The registry request fails.</exception>
     public int? FindForeignVersion()
     {
@@ -112,7 +114,9 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
         catch (RegistryException e)
         {
-            throw new SqlException($"The {_location.Part} schema of the topic {_location.Topic} cannot be fetched from the registry: {e.Message}", e);
+            throw new SqlException(
+                $"The {_location.Part} schema of the topic {_location.Topic} cannot be fetched from the registry: {e.Message}",
+                e);
         }
     }
 
@@ -176,7 +180,8 @@ internal sealed class SchemaBasedFormat : RowFormat
 
     private string GenerateSchemaText() => _format switch
     {
-        SchemaFormat.Avro => KsqlAvroSchemaWriter.Write(_type, _location.Settings.Name ?? KsqlAvroSchemaWriter.ValueName),
+        SchemaFormat.Avro =>
+            KsqlAvroSchemaWriter.Write(_type, _location.Settings.Name ?? KsqlAvroSchemaWriter.ValueName),
         SchemaFormat.Json => KsqlJsonSchemaWriter.Write(_type, isRow: !IsBare),
         _ => new ProtoDefinition(_location.Settings.Nulls).Write((StructType)_type, _location.Settings.Name),
     };
@@ -238,12 +243,14 @@ internal sealed class SchemaBasedFormat : RowFormat
         frameLength = 0;
         if (!UsesRegistry)
         {
-            return _readers.GetOrAdd((null, null, ""), _ => new SchemaReader(_writer.Value.Codec, new(() => value => value)));
+            return _readers.GetOrAdd(
+                (null, null, ""), _ => new SchemaReader(_writer.Value.Codec, new(() => value => value)));
         }
 
         if (!SchemaFrame.TryRead(bytes, _format, out var frame, out frameLength))
         {
-            throw new FormatException($"The {_location.Part} does not begin with the id of a schema, as data in the format {_formatName} does.");
+            throw new FormatException(
+                $"The {_location.Part} does not begin with the id of a schema, as data in the format {_formatName} does.");
         }
 
         var message = frame!.MessageIndexes is [] or [0] ? "" : string.Join(',', frame.MessageIndexes);
@@ -286,7 +293,10 @@ internal sealed class SchemaBasedFormat : RowFormat
 
         public IReadOnlyList<int>? Message { get; init; }
 
-        /// <summary>Checks JSON against what a schema demands beyond types, such as required fields and enums; null for no check.</summary>
+        /// <summary>
+        /// Checks JSON against what a schema demands beyond types, such as required fields and enums; null for no
+        /// check.
+        /// </summary>
         public IJsonReader? Validator { get; init; }
 
         public void Write(object? value, IBufferWriter<byte> destination)

@@ -5,13 +5,20 @@ namespace Milena.Sql.Formats;
 /// <summary>What a statement says about the schema of keys or values.</summary>
 /// <param name="Id">The id of the registered schema to write with; null to derive the schema from the columns.</param>
 /// <param name="Name">The name of the record or message; null for the default name.</param>
-/// <param name="Nulls">How Protobuf distinguishes null from 0 and the empty string: OPTIONAL, WRAPPER, or null for not at all.</param>
+/// <param name="Nulls">
+/// How Protobuf distinguishes null from 0 and the empty string: OPTIONAL, WRAPPER, or null for not at all.
+/// </param>
 internal sealed record SchemaSettings(int? Id = null, string? Name = null, string? Nulls = null)
 {
-    /// <summary>For keys: the newest version of the subject when the source was created; null if SQL had derived it, or if it is not known.</summary>
+    /// <summary>
+    /// For keys: the newest version of the subject when the source was created; null if SQL had derived it, or if it is
+    /// not known.
+    /// </summary>
     public int? Version { get; init; }
 
-    /// <summary>The settings that a query's results inherit from its source: only the message name, and only for Protobuf.</summary>
+    /// <summary>
+    /// The settings that a query's results inherit from its source: only the message name, and only for Protobuf.
+    /// </summary>
     public SchemaSettings InheritedBy(string format, string sourceFormat)
     {
         var inheritsName = format == "PROTOBUF" && sourceFormat == "PROTOBUF";
@@ -33,16 +40,20 @@ internal sealed record SchemaLocation(ISchemaRegistry? Registry, string Topic, b
 
     /// <param name="version">Null for the newest.</param>
     /// <returns>Null if the subject has no such version.</returns>
-    public RegisteredSchema? FindVersion(int? version = null) => FetchIfExists(() => Registry!.GetVersionAsync(Subject, version));
+    public RegisteredSchema? FindVersion(int? version = null) =>
+        FetchIfExists(() => Registry!.GetVersionAsync(Subject, version));
 
     /// <summary>Whether a schema is a version of the subject.</summary>
     public bool HasSchema(ParsedSchema schema) =>
-        FetchIfExists(() => Registry!.FindAsync(Subject, new SchemaDefinition(schema.Format, schema.CanonicalText))) is not null;
+        FetchIfExists(() => Registry!.FindAsync(Subject, new SchemaDefinition(schema.Format, schema.CanonicalText)))
+            is not null;
 
     /// <summary>
-    /// Blocks until the registry responds, because statements and serializers are synchronous. For known schemas it responds at once.
+    /// Blocks until the registry responds, because statements and serializers are synchronous. For known schemas it
+    /// responds at once.
     /// </summary>
-    public static T Wait<T>(ValueTask<T> result) => result.IsCompleted ? result.Result : result.AsTask().GetAwaiter().GetResult();
+    public static T Wait<T>(ValueTask<T> result) =>
+        result.IsCompleted ? result.Result : result.AsTask().GetAwaiter().GetResult();
 
     /// <summary>The registry's error codes are an HTTP status followed by two digits.</summary>
     public static bool IsNotFound(RegistryException error) => error.ErrorCode is >= 40400 and < 40500;

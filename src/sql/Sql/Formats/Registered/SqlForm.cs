@@ -4,7 +4,9 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>SQL's values for the codecs: a struct is the array of its fields, and dates and times are their numbers.</summary>
+/// <summary>
+/// SQL's values for the codecs: a struct is the array of its fields, and dates and times are their numbers.
+/// </summary>
 internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 {
     /// <summary>A generous bound for an unscaled decimal, because each byte holds more than two digits.</summary>
@@ -86,28 +88,32 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 
     public override bool IsDecimal(object value) => value is decimal or WideDecimal;
 
-    public override BigInteger? FindUnscaled(object value, int scale) => IsDecimal(value) ? Decimals.Unscaled(value, scale) : null;
+    public override BigInteger? FindUnscaled(object value, int scale) =>
+        IsDecimal(value) ? Decimals.Unscaled(value, scale) : null;
 
     public override string Describe(object value) => Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
-    /// <param name="structs">The structs that are known. Without them, a struct that contains another twice would double the work.</param>
-    private static SqlType ToSqlType(DataType type, Dictionary<IReadOnlyList<DataField>, StructType> structs) => type.Kind switch
-    {
-        DataKind.Boolean => SqlType.Boolean,
-        DataKind.Int8 or DataKind.Int16 or DataKind.Int32 => SqlType.Integer,
-        DataKind.Int64 => SqlType.Bigint,
-        DataKind.Float32 => FloatType.Instance,
-        DataKind.Float64 => SqlType.Double,
-        DataKind.String => SqlType.String,
-        DataKind.Bytes => SqlType.Bytes,
-        DataKind.Decimal => new DecimalType(type.Precision, type.Scale),
-        DataKind.Date => SqlType.Date,
-        DataKind.Time => SqlType.Time,
-        DataKind.Timestamp => SqlType.Timestamp,
-        DataKind.List => new ArrayType(ToSqlType(type.Item!, structs)),
-        DataKind.Map => new MapType(ToSqlType(type.Key!, structs), ToSqlType(type.Item!, structs)),
-        _ => GetOrCreateStruct(type, structs),
-    };
+    /// <param name="structs">
+    /// The structs that are known. Without them, a struct that contains another twice would double the work.
+    /// </param>
+    private static SqlType ToSqlType(DataType type, Dictionary<IReadOnlyList<DataField>, StructType> structs) =>
+        type.Kind switch
+        {
+            DataKind.Boolean => SqlType.Boolean,
+            DataKind.Int8 or DataKind.Int16 or DataKind.Int32 => SqlType.Integer,
+            DataKind.Int64 => SqlType.Bigint,
+            DataKind.Float32 => FloatType.Instance,
+            DataKind.Float64 => SqlType.Double,
+            DataKind.String => SqlType.String,
+            DataKind.Bytes => SqlType.Bytes,
+            DataKind.Decimal => new DecimalType(type.Precision, type.Scale),
+            DataKind.Date => SqlType.Date,
+            DataKind.Time => SqlType.Time,
+            DataKind.Timestamp => SqlType.Timestamp,
+            DataKind.List => new ArrayType(ToSqlType(type.Item!, structs)),
+            DataKind.Map => new MapType(ToSqlType(type.Key!, structs), ToSqlType(type.Item!, structs)),
+            _ => GetOrCreateStruct(type, structs),
+        };
 
     private static StructType GetOrCreateStruct(DataType type, Dictionary<IReadOnlyList<DataField>, StructType> structs)
     {

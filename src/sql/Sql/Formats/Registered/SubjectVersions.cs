@@ -3,10 +3,12 @@ using Milena.Schemas.Rules;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Chooses the version of a subject that columns are written with, if their statement names no schema id.</summary>
+/// <summary>
+/// Chooses the version of a subject that columns are written with, if their statement names no schema id.
+/// </summary>
 /// <remarks>
-/// The choice depends on the columns and the subject, and not on how the statement was written. So it also holds for saved plans, and for
-/// ksqlDB's statements, which list inferred columns.
+/// The choice depends on the columns and the subject, and not on how the statement was written. So it also holds for
+/// saved plans, and for ksqlDB's statements, which list inferred columns.
 /// </remarks>
 /// <param name="derivedSchema">The schema that SQL derives from the columns.</param>
 /// <param name="columns">The type of a row, or of the only column if that is not wrapped.</param>
@@ -41,7 +43,8 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
             return null;
         }
 
-        // The schema id is part of a key's bytes, which decide its partition and its row. So keys stay with their first schema.
+        // The schema id is part of a key's bytes, which decide its partition and its row. So keys stay with their first
+        // schema.
         var prefersDerivedSchema = location.IsKey || !newestMatches;
         if (prefersDerivedSchema && location.HasSchema(derivedSchema))
         {
@@ -77,7 +80,8 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
     {
         (StructType fields, StructType row) => CanHoldFields(fields, row),
         (ArrayType list, ArrayType array) => CanHoldColumns(list.Item, array.Item),
-        (MapType entries, MapType map) => ColumnInference.ToColumnType(entries, keepsNames: true) is not null && CanHoldColumns(entries.Value, map.Value),
+        (MapType entries, MapType map) => ColumnInference.ToColumnType(entries, keepsNames: true) is not null
+            && CanHoldColumns(entries.Value, map.Value),
         _ => ColumnInference.ToColumnType(schema, keepsNames: true) == column,
     };
 
@@ -89,7 +93,8 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
             .ToList();
         var columnIndexes = matched.Select(field => field.Index).Order();
         var matchesEachColumnOnce = columnIndexes.SequenceEqual(Enumerable.Range(0, row.Fields.Count));
-        return matchesEachColumnOnce && matched.TrueForAll(field => CanHoldColumns(field.Type, row.Fields[field.Index].Type));
+        return matchesEachColumnOnce
+            && matched.TrueForAll(field => CanHoldColumns(field.Type, row.Fields[field.Index].Type));
     }
 
     private IEnumerable<RegisteredSchema> FetchOlderVersions(RegisteredSchema newest)
@@ -103,14 +108,17 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
 
     /// <summary>Whether a statement without columns would take exactly these columns from a version.</summary>
     private bool InfersSameColumns(RegisteredSchema version) =>
-        IsAllowedBySettings(version.Schema) && FindSqlType(version.Schema) is { } type && ColumnInference.ToColumnType(type, keepsNames: false) == columns;
+        IsAllowedBySettings(version.Schema)
+        && FindSqlType(version.Schema) is { } type
+        && ColumnInference.ToColumnType(type, keepsNames: false) == columns;
 
     /// <summary>Whether the statement's properties do not ask for another schema.</summary>
     private bool IsAllowedBySettings(ParsedSchema schema) => location.Settings switch
     {
         { Nulls: not null } => false,
         { Name: { } name } when schema is ProtobufSchema file => file.MessageNames.Contains(name),
-        { Name: { } name } => name == schema.Name || name.StartsWith(KsqlAvroSchemaWriter.Namespace, StringComparison.Ordinal),
+        { Name: { } name } =>
+            name == schema.Name || name.StartsWith(KsqlAvroSchemaWriter.Namespace, StringComparison.Ordinal),
         _ => true,
     };
 

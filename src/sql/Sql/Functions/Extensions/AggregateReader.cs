@@ -7,13 +7,17 @@ namespace Milena.Sql.Functions.Extensions;
 /// <summary>Turns a user-defined class into an overload of an aggregate function.</summary>
 internal static class AggregateReader
 {
-    /// <exception cref="NotSupportedException">The class is not an aggregate function, or uses types that SQL does not have.</exception>
+    /// <exception cref="NotSupportedException">
+    /// The class is not an aggregate function, or uses types that SQL does not have.
+    /// </exception>
     public static (Signature Signature, Func<AggregateCall, Aggregate> Make) Read(Type type)
     {
-        var typeArguments = FindBaseTypeArguments(type, typeof(AggregateFunction<,,>)) ?? throw new NotSupportedException("it has to derive from AggregateFunction");
+        var typeArguments = FindBaseTypeArguments(type, typeof(AggregateFunction<,,>))
+            ?? throw new NotSupportedException("it has to derive from AggregateFunction");
         if (type.IsAbstract || type.ContainsGenericParameters || type.GetConstructors() is not [var constructor])
         {
-            throw new NotSupportedException("it has to be a class with one public constructor, and without type parameters");
+            throw new NotSupportedException(
+                "it has to be a class with one public constructor, and without type parameters");
         }
 
         var valueType = typeArguments[0];
@@ -44,11 +48,18 @@ internal static class AggregateReader
 
         Aggregate BindCall(AggregateCall call)
         {
-            var values = literalParameters.Select((literal, index) => ReadLiteralArgument(call, columns.Length + index, literal)).ToArray();
-            var function = CallUserCode(call.Name, () => constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, values, null))!;
+            var values = literalParameters.Select(
+                (literal, index) => ReadLiteralArgument(call, columns.Length + index, literal)).ToArray();
+            var function = CallUserCode(
+                call.Name, () => constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, values, null))!;
             // A decimal result gets the precision and scale of the column.
             signature.Match(call.Types, out var bound);
-            return createAggregate(function, call.Name, new Columns(columns, isTuple, call.Types), stateType, Signature.Bind(resultType, bound));
+            return createAggregate(
+                function,
+                call.Name,
+                new Columns(columns, isTuple, call.Types),
+                stateType,
+                Signature.Bind(resultType, bound));
         }
     }
 
@@ -76,7 +87,8 @@ internal static class AggregateReader
         return read(cast(value));
     }
 
-    private static Aggregate CreateAggregate<TValue, TState, TResult>(object instance, string name, Columns columns, SqlType stateType, SqlType resultType)
+    private static Aggregate CreateAggregate<TValue, TState, TResult>(
+        object instance, string name, Columns columns, SqlType stateType, SqlType resultType)
     {
         var function = (AggregateFunction<TValue, TState, TResult>)instance;
         var readState = NetTypes.CreateReader(typeof(TState));
@@ -100,12 +112,14 @@ internal static class AggregateReader
                 return state;
             }
 
-            return CallUserCode(name, () => NetTypes.ToSql(update(ToState(state), (TValue)columns.Read(row)!), stateType));
+            return CallUserCode(
+                name, () => NetTypes.ToSql(update(ToState(state), (TValue)columns.Read(row)!), stateType));
         };
     }
 
     /// <summary>
-    /// Calls user code, and fails the query if it throws. A scalar function would return null, but here null would erase the group's state.
+    /// Calls user code, and fails the query if it throws. A scalar function would return null, but here null would
+    /// erase the group's state.
     /// </summary>
     /// <exception cref="SqlException">The function has failed.</exception>
     private static object? CallUserCode(string name, Func<object?> call)
@@ -126,9 +140,12 @@ internal static class AggregateReader
     {
         private readonly Func<object?, object?>[] _readers =
             [.. types.Select((type, index) => CreateReader(type, queryTypes[index]))];
-        private readonly Type? _tupleType = isTuple ? Type.GetType($"System.ValueTuple`{types.Length}")!.MakeGenericType(types) : null;
+        private readonly Type? _tupleType = isTuple
+            ? Type.GetType($"System.ValueTuple`{types.Length}")!.MakeGenericType(types)
+            : null;
 
-        public bool HasRequiredValues(object?[] row) => !types.Where((type, index) => row[index] is null && Nullable.GetUnderlyingType(type) is null).Any();
+        public bool HasRequiredValues(object?[] row) =>
+            !types.Where((type, index) => row[index] is null && Nullable.GetUnderlyingType(type) is null).Any();
 
         public object? Read(object?[] row)
         {

@@ -5,11 +5,15 @@ using Milena.Sql.Api;
 namespace Milena.Sql.Functions.Extensions;
 
 /// <summary>
-/// Loads the dependencies of one extension assembly from its own folder, so that extensions can use different versions of the same package.
+/// Loads the dependencies of one extension assembly from its own folder, so that extensions can use different versions
+/// of the same package.
 /// </summary>
-internal sealed class ExtensionContext(string assemblyPath) : AssemblyLoadContext(Path.GetFileNameWithoutExtension(assemblyPath))
+internal sealed class ExtensionContext(string assemblyPath)
+    : AssemblyLoadContext(Path.GetFileNameWithoutExtension(assemblyPath))
 {
-    /// <summary>The API assembly. It is shared, because extensions and this program must use the same classes.</summary>
+    /// <summary>
+    /// The API assembly. It is shared, because extensions and this program must use the same classes.
+    /// </summary>
     public static readonly Assembly Api = typeof(SqlFunctionAttribute).Assembly;
 
     private readonly AssemblyDependencyResolver _resolver = new(assemblyPath);

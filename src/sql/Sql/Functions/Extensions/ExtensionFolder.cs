@@ -11,8 +11,12 @@ internal static class ExtensionFolder
     /// <summary>The default folder for extensions: beside the program, as in ksqlDB.</summary>
     public static string Default => Path.Combine(AppContext.BaseDirectory, "ext");
 
-    /// <summary>Adds the functions in a folder to a catalog. Unusable functions are skipped, and never end the program.</summary>
-    /// <param name="report">Receives a message for each assembly and each problem. The flag is true for a problem.</param>
+    /// <summary>
+    /// Adds the functions in a folder to a catalog. Unusable functions are skipped, and never end the program.
+    /// </summary>
+    /// <param name="report">
+    /// Receives a message for each assembly and each problem. The flag is true for a problem.
+    /// </param>
     public static FunctionCatalog Add(FunctionCatalog catalog, string folder, Action<string, bool> report)
     {
         if (folder == Default && !Directory.Exists(folder))
@@ -81,7 +85,8 @@ internal static class ExtensionFolder
             return catalog.With(functions.Values, aggregates.Values);
         }
         catch (Exception e)
-            when (e is IOException or BadImageFormatException or TypeLoadException or ReflectionTypeLoadException or CustomAttributeFormatException)
+            when (e is IOException or BadImageFormatException or TypeLoadException or ReflectionTypeLoadException
+                or CustomAttributeFormatException)
         {
             report($"The functions of {file} cannot be loaded: {e.Message}", true);
             return catalog;
@@ -127,7 +132,10 @@ internal static class ExtensionFolder
     {
         var kind = attribute.MakesRows ? FunctionKind.Table : FunctionKind.Scalar;
         var existing = functions.GetValueOrDefault(name)
-            ?? new FunctionCatalog.Definition(name, attribute.Description, kind, attribute.Category) { Origin = origin };
+            ?? new FunctionCatalog.Definition(name, attribute.Description, kind, attribute.Category)
+            {
+                Origin = origin,
+            };
         if (existing.Kind != kind)
         {
             throw new NotSupportedException("its other forms differ in MakesRows");
@@ -137,17 +145,19 @@ internal static class ExtensionFolder
         functions[name] = existing.Form(signature, call, takesNull: true);
     }
 
-    private static IEnumerable<(MemberInfo Member, SqlFunctionAttribute Function)> FindAnnotatedMembers(Assembly assembly) =>
+    private static IEnumerable<(MemberInfo Member, SqlFunctionAttribute Function)> FindAnnotatedMembers(
+        Assembly assembly) =>
         from type in assembly.GetExportedTypes()
-        from member in type.GetMethods(BindingFlags.Public | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly)
+        from member in type.GetMethods(
+            BindingFlags.Public | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly)
             .Prepend<MemberInfo>(type)
         let function = member.GetCustomAttribute<SqlFunctionAttribute>(inherit: false)
         where function is not null
         select (member, function);
 
     /// <summary>
-    /// Whether an assembly references <c>Milena.Sql.Api</c>. It is inspected without being loaded, because the other assemblies
-    /// are only dependencies.
+    /// Whether an assembly references <c>Milena.Sql.Api</c>. It is inspected without being loaded, because the other
+    /// assemblies are only dependencies.
     /// </summary>
     private static bool ReferencesApi(string file)
     {
@@ -162,7 +172,8 @@ internal static class ExtensionFolder
 
             var metadata = assembly.GetMetadataReader();
             return metadata.AssemblyReferences.Any(reference =>
-                metadata.StringComparer.Equals(metadata.GetAssemblyReference(reference).Name, ExtensionContext.Api.GetName().Name!));
+                metadata.StringComparer.Equals(
+                    metadata.GetAssemblyReference(reference).Name, ExtensionContext.Api.GetName().Name!));
         }
         catch (BadImageFormatException)
         {

@@ -9,7 +9,8 @@ namespace Milena.Sql.Functions.Extensions;
 internal static class FunctionReader
 {
     /// <exception cref="NotSupportedException">The method cannot be called by SQL.</exception>
-    public static (Signature Signature, Func<object?[], SqlType, object?> Call) Read(MethodInfo method, SqlFunctionAttribute function)
+    public static (Signature Signature, Func<object?[], SqlType, object?> Call) Read(
+        MethodInfo method, SqlFunctionAttribute function)
     {
         if (!method.IsStatic || method.IsGenericMethodDefinition)
         {
@@ -26,10 +27,12 @@ internal static class FunctionReader
             arguments.Add(DescribeArgument(parameters[i], nullabilityContext.Create(parameters[i]), isParamsArray));
         }
 
-        var result = NetTypes.ToSqlType(method.ReturnType, method.ReturnParameter.GetCustomAttribute<SqlDecimalAttribute>());
+        var result = NetTypes.ToSqlType(
+            method.ReturnType, method.ReturnParameter.GetCustomAttribute<SqlDecimalAttribute>());
         if (HasAnyDecimal(result) && !arguments.Exists(argument => HasAnyDecimal(argument.Type)))
         {
-            throw new NotSupportedException("its result is a decimal, and needs [return: SqlDecimal(precision, scale)]");
+            throw new NotSupportedException(
+                "its result is a decimal, and needs [return: SqlDecimal(precision, scale)]");
         }
 
         if (function.MakesRows && result is not ArrayType)
@@ -38,11 +41,16 @@ internal static class FunctionReader
         }
 
         var signature = new Signature(
-            [.. parameters.Select(parameter => parameter.Name!)], [.. arguments.Select(argument => argument.Type)], result, isVariadic);
+            [.. parameters.Select(parameter => parameter.Name!)],
+            [.. arguments.Select(argument => argument.Type)],
+            result,
+            isVariadic);
         return (signature, CreateInvoker(CompileDelegate(method), arguments, isVariadic));
     }
 
-    /// <summary>Whether the type contains a decimal that takes its precision and scale from the call's arguments.</summary>
+    /// <summary>
+    /// Whether the type contains a decimal that takes its precision and scale from the call's arguments.
+    /// </summary>
     public static bool HasAnyDecimal(SqlType type) => type switch
     {
         AnyType => true,
@@ -68,7 +76,8 @@ internal static class FunctionReader
             type);
     }
 
-    private static Func<object?[], SqlType, object?> CreateInvoker(Func<object?[], object?> method, List<Argument> arguments, bool isVariadic) =>
+    private static Func<object?[], SqlType, object?> CreateInvoker(
+        Func<object?[], object?> method, List<Argument> arguments, bool isVariadic) =>
         (values, result) =>
         {
             Argument ArgumentAt(int index) => arguments[Math.Min(index, arguments.Count - 1)];
@@ -94,7 +103,8 @@ internal static class FunctionReader
             }
             catch (Exception e) when (!FailureClassifier.IsTransient(e))
             {
-                // User code may throw anything. Convert it to an exception that makes only this value null, as with built-in functions.
+                // User code may throw anything. Convert it to an exception that makes only this value null, as with
+                // built-in functions.
                 throw new ArgumentException(e.Message, e);
             }
         };

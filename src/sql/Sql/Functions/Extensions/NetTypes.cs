@@ -24,12 +24,22 @@ internal static class NetTypes
     };
 
     private static readonly Type[] ListTypes =
-        [typeof(List<>), typeof(IList<>), typeof(IReadOnlyList<>), typeof(ICollection<>), typeof(IReadOnlyCollection<>), typeof(IEnumerable<>)];
-    private static readonly Type[] MapTypes = [typeof(Dictionary<,>), typeof(IDictionary<,>), typeof(IReadOnlyDictionary<,>)];
+        [
+            typeof(List<>),
+            typeof(IList<>),
+            typeof(IReadOnlyList<>),
+            typeof(ICollection<>),
+            typeof(IReadOnlyCollection<>),
+            typeof(IEnumerable<>),
+        ];
+    private static readonly Type[] MapTypes =
+        [typeof(Dictionary<,>), typeof(IDictionary<,>), typeof(IReadOnlyDictionary<,>)];
     private static readonly ConcurrentDictionary<Type, Fields> FieldsByType = [];
 
     /// <param name="digits">The precision and scale of every decimal in the type; null for any DECIMAL.</param>
-    /// <param name="depth">The nesting depth so far. It is limited because a type that contains itself would recurse forever.</param>
+    /// <param name="depth">
+    /// The nesting depth so far. It is limited because a type that contains itself would recurse forever.
+    /// </param>
     /// <exception cref="NotSupportedException">SQL has no such type.</exception>
     public static SqlType ToSqlType(Type type, SqlDecimalAttribute? digits = null, int depth = 0)
     {
@@ -92,7 +102,9 @@ internal static class NetTypes
 
         if (type == typeof(decimal))
         {
-            return PropagateNull(value => value as decimal? ?? throw new OverflowException($"{value} has more digits than the function's decimal holds."));
+            return PropagateNull(
+                value => value as decimal?
+                    ?? throw new OverflowException($"{value} has more digits than the function's decimal holds."));
         }
 
         if (ScalarTypes.ContainsKey(type))
@@ -117,10 +129,14 @@ internal static class NetTypes
         TimeOnly time => (int)(time.Ticks / TimeSpan.TicksPerMillisecond),
         DateTimeOffset time => time.ToUnixTimeMilliseconds(),
         decimal number when type is DecimalType digits => Decimals.Fit(number, digits),
-        _ when type is ArrayType array => ((IEnumerable)value).Cast<object?>().Select(item => ToSql(item, array.Item)).ToList(),
+        _ when type is ArrayType array =>
+            ((IEnumerable)value).Cast<object?>().Select(item => ToSql(item, array.Item)).ToList(),
         _ when type is MapType map => ToSqlMap((IDictionary)value, map),
         _ when type is StructType fields =>
-            GetFields(value.GetType()).Read(value).Select((field, index) => ToSql(field, fields.Fields[index].Type)).ToArray(),
+            GetFields(value.GetType())
+                .Read(value)
+                .Select((field, index) => ToSql(field, fields.Fields[index].Type))
+                .ToArray(),
         _ => value,
     };
 
@@ -181,7 +197,8 @@ internal static class NetTypes
         });
     }
 
-    private static Func<object?, object?> PropagateNull(Func<object, object> read) => value => value is null ? null : read(value);
+    private static Func<object?, object?> PropagateNull(Func<object, object> read) =>
+        value => value is null ? null : read(value);
 
     /// <exception cref="ArgumentException">The type is not nullable.</exception>
     private static object? GetNullOrThrow(Type type)
@@ -204,19 +221,25 @@ internal static class NetTypes
         return IsConstructedFrom(type, ListTypes) ? type.GenericTypeArguments[0] : null;
     }
 
-    private static bool IsConstructedFrom(Type type, Type[] definitions) => type.IsGenericType && definitions.Contains(type.GetGenericTypeDefinition());
+    private static bool IsConstructedFrom(Type type, Type[] definitions) =>
+        type.IsGenericType && definitions.Contains(type.GetGenericTypeDefinition());
 
     private static Fields GetFields(Type type) => FieldsByType.GetOrAdd(type, Fields.Of);
 
-    /// <summary>The fields of a record or tuple. Each constructor parameter must have a property or field with the same name.</summary>
-    private sealed record Fields(ConstructorInfo Constructor, ParameterInfo[] Parameters, Func<object, object?>[] Getters)
+    /// <summary>
+    /// The fields of a record or tuple. Each constructor parameter must have a property or field with the same name.
+    /// </summary>
+    private sealed record Fields(
+        ConstructorInfo Constructor, ParameterInfo[] Parameters, Func<object, object?>[] Getters)
     {
         public static Fields Of(Type type)
         {
             var constructor = type.GetConstructors().MaxBy(info => info.GetParameters().Length);
             var isConstructible = !type.IsPrimitive && !type.IsAbstract && constructor is not null;
             var parameters = isConstructible ? constructor!.GetParameters() : [];
-            var getters = parameters.Select(parameter => FindGetter(type, parameter.Name!)).OfType<Func<object, object?>>().ToArray();
+            var getters = parameters.Select(parameter => FindGetter(type, parameter.Name!))
+                .OfType<Func<object, object?>>()
+                .ToArray();
             if (parameters.Length <= 0 || getters.Length != parameters.Length)
             {
                 throw new NotSupportedException($"{type} stands for no type of SQL.");
