@@ -31,7 +31,8 @@ internal sealed class Broker : IAsyncDisposable
         var address = FindFreeAddress();
         return new Broker("Milena", address, Start(Path.Combine(folder, "milena.log"), program,
         [
-            "start", "--data", Path.Combine(folder, "milena"), "--listen", address, "--cluster-listen", FindFreeAddress(),
+            "start", "--data", Path.Combine(folder, "milena"), "--listen", address, "--cluster-listen",
+            FindFreeAddress(),
             "--quorum-listen", FindFreeAddress(), "--roles", "broker", "--set", NoRebalanceDelay,
         ]));
     }
@@ -44,17 +45,28 @@ internal sealed class Broker : IAsyncDisposable
         var log = Path.Combine(folder, "kafka.log");
         await File.WriteAllLinesAsync(settings,
         [
-            "process.roles=broker,controller", "node.id=1", $"controller.quorum.voters=1@{controller}", "controller.listener.names=CONTROLLER",
-            $"listeners=PLAINTEXT://{address},CONTROLLER://{controller}", $"log.dirs={Path.Combine(folder, "kafka").Replace('\\', '/')}",
-            "offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
-            "log.segment.delete.delay.ms=1000", NoRebalanceDelay,
+            "process.roles=broker,controller",
+            "node.id=1",
+            $"controller.quorum.voters=1@{controller}",
+            "controller.listener.names=CONTROLLER",
+            $"listeners=PLAINTEXT://{address},CONTROLLER://{controller}",
+            $"log.dirs={Path.Combine(folder, "kafka").Replace('\\', '/')}",
+            "offsets.topic.replication.factor=1",
+            "transaction.state.log.replication.factor=1",
+            "transaction.state.log.min.isr=1",
+            "log.segment.delete.delay.ms=1000",
+            NoRebalanceDelay,
         ]);
         string[] java = ["-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-cp", Path.Combine(libraries, "*")];
-        using var format = Start(log, "java", [.. java, "kafka.tools.StorageTool", "format", "-t", "YmVuY2gtc3RyZWFtcy0wMQ", "-c", settings]);
+        using var format = Start(
+            log,
+            "java",
+            [.. java, "kafka.tools.StorageTool", "format", "-t", "YmVuY2gtc3RyZWFtcy0wMQ", "-c", settings]);
         await format.WaitForExitAsync();
         if (format.ExitCode != 0)
         {
-            throw new InvalidOperationException($"Kafka's folder cannot be formatted: {await File.ReadAllTextAsync(log)}");
+            throw new InvalidOperationException(
+                $"Kafka's folder cannot be formatted: {await File.ReadAllTextAsync(log)}");
         }
 
         return new Broker("Kafka", address, Start(log, "java", [.. java, "kafka.Kafka", settings]));

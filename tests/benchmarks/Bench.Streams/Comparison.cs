@@ -4,12 +4,17 @@ using System.Text.Json;
 
 namespace Milena.Bench.Streams;
 
-/// <summary>Measures rows with Milena.Streams and Kafka Streams in turns, on a broker of Milena and one of Kafka.</summary>
+/// <summary>
+/// Measures rows with Milena.Streams and Kafka Streams in turns, on a broker of Milena and one of Kafka.
+/// </summary>
 /// <param name="options">The command line's, by their names without dashes.</param>
 internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
 {
     public static readonly string[] Options =
-        ["milena", "kafka-libs", "rows", "brokers", "libraries", "turns", "warm-up", "scale", "exactly-once", "kafka-in-memory", "json"];
+        [
+            "milena", "kafka-libs", "rows", "brokers", "libraries", "turns", "warm-up", "scale", "exactly-once",
+            "kafka-in-memory", "json",
+        ];
 
     private const string Columns = "{0,-17}{1,-8}{2,-16}{3,9:0.00}{4,11:0}{5,11:0.00}{6,11:0}{7,9}{8,8:0.00}{9,8:0.00}";
 
@@ -25,10 +30,21 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         try
         {
             var rows = options.GetValueOrDefault("rows")?.Split(',').Select(name =>
-                Row.All.FirstOrDefault(row => row.Name == name) ?? throw new ArgumentException($"There is no row '{name}'.")).ToList() ?? Row.All;
-            if (IsSelected("brokers", "milena")) _brokers.Add(Broker.StartMilena(GetRequiredOption("milena"), _folder));
-            if (IsSelected("brokers", "kafka")) _brokers.Add(await Broker.StartKafkaAsync(GetRequiredOption("kafka-libs"), _folder));
-            Console.WriteLine(Columns, "row", "broker", "library", "seconds", "records/s", "CPU us/rec", "bytes/rec", "peak MB", "x speed", "x CPU");
+                Row.All.FirstOrDefault(row => row.Name == name)
+                    ?? throw new ArgumentException($"There is no row '{name}'.")).ToList() ?? Row.All;
+            if (IsSelected("brokers", "milena"))
+            {
+                _brokers.Add(Broker.StartMilena(GetRequiredOption("milena"), _folder));
+            }
+
+            if (IsSelected("brokers", "kafka"))
+            {
+                _brokers.Add(await Broker.StartKafkaAsync(GetRequiredOption("kafka-libs"), _folder));
+            }
+
+            Console.WriteLine(
+                Columns, "row", "broker", "library", "seconds", "records/s", "CPU us/rec", "bytes/rec", "peak MB",
+                "x speed", "x CPU");
             foreach (var row in rows)
             {
                 await MeasureAsync(row.Times(GetNumberOption("scale", 1)));
@@ -52,15 +68,19 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         var isOnce = options.ContainsKey("exactly-once");
         var isInMemory = options.ContainsKey("kafka-in-memory") && row.StateMegabytes == 0;
         using var milena = IsSelected("libraries", "milena") ? Library.StartMilena(row, isOnce) : null;
-        using var kafka = IsSelected("libraries", "kafka") ? Library.StartKafka(GetRequiredOption("kafka-libs"), _folder, row, isInMemory, isOnce) : null;
+        using var kafka = IsSelected("libraries", "kafka")
+            ? Library.StartKafka(GetRequiredOption("kafka-libs"), _folder, row, isInMemory, isOnce)
+            : null;
         List<Library> libraries = [.. new[] { milena, kafka }.OfType<Library>()];
         // Warm up with many small applications, so that the code of a start and of a commit is compiled too.
         var small = row.Times(row.IsRestore ? 0.05 : 0.5);
         var smallName = $"{row.Name}-warm";
-        await Task.WhenAll([FillAsync(_brokers[0], small, smallName), .. _brokers.Select(broker => FillAsync(broker, row, row.Name))]);
+        await Task.WhenAll(
+            [FillAsync(_brokers[0], small, smallName), .. _brokers.Select(broker => FillAsync(broker, row, row.Name))]);
         foreach (var library in libraries)
         {
-            for (var begun = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begun).TotalSeconds < GetNumberOption("warm-up", 7);)
+            for (var begun = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begun).TotalSeconds
+                < GetNumberOption("warm-up", 7);)
             {
                 await RunAsync(library, _brokers[0], small, smallName, isChecked: false);
             }
@@ -69,7 +89,8 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         var measured = new List<Measured>();
         for (var turn = 0; turn < GetNumberOption("turns", 1); turn++)
         {
-            foreach (var (broker, library) in _brokers.SelectMany(broker => libraries.Select(library => (broker, library))))
+            foreach (var (broker, library) in _brokers.SelectMany(
+                broker => libraries.Select(library => (broker, library))))
             {
                 measured.AddRange(await RunAsync(library, broker, row, row.Name, isChecked: true));
             }
@@ -94,7 +115,9 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
     });
 
     private static Task FillAsync(Broker broker, Row row, string name) =>
-        row.IsRestore ? Topics.FillChangelogAsync(broker.Client, name, row.Keys) : Topics.FillAsync(broker.Client, row, name);
+        row.IsRestore
+            ? Topics.FillChangelogAsync(broker.Client, name, row.Keys)
+            : Topics.FillAsync(broker.Client, row, name);
 
     private async Task<Measured[]> RunAsync(Library library, Broker broker, Row row, string name, bool isChecked)
     {
@@ -104,7 +127,11 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
                 new("restore", broker, library, await library.StartAsync(broker, name, row.Keys, state.FullName)),
                 new("start", broker, library, await library.StartAsync(broker, name, row.Keys, state.FullName)),
             ]
-            : [new(row.Name, broker, library, await library.ProcessAsync(broker, row, name, state.FullName, isChecked))];
+            :
+            [
+                new(row.Name, broker, library, await library.ProcessAsync(
+                    broker, row, name, state.FullName, isChecked)),
+            ];
         state.Delete(recursive: true);
         return measured;
     }
@@ -116,15 +143,26 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
             .OrderBy(cell => cell.Key.Row, StringComparer.Ordinal))
         {
             var medians = cell.GroupBy(sample => sample.Library, sample => sample.Pass)
-                .Select(passes => (Library: passes.Key, Pass: passes.OrderBy(pass => pass.Time).ElementAt(passes.Count() / 2))).ToList();
+                .Select(
+                    passes =>
+                        (Library: passes.Key, Pass: passes.OrderBy(pass => pass.Time).ElementAt(passes.Count() / 2)))
+                .ToList();
             foreach (var (library, pass) in medians)
             {
                 var peer = library.Name == Library.Milena ? medians.Find(other => other.Library != library).Pass : null;
                 Console.WriteLine(string.Format(
-                    CultureInfo.InvariantCulture, Columns, cell.Key.Row, cell.Key.Broker.Name, library.Name, pass.Time.TotalSeconds,
-                    records / pass.Time.TotalSeconds, pass.ProcessorTime.TotalMicroseconds / records,
-                    pass.AllocatedBytes > 0 ? pass.AllocatedBytes / records : null, library.PeakMegabytes,
-                    peer?.Time / pass.Time, peer?.ProcessorTime / pass.ProcessorTime).TrimEnd());
+                    CultureInfo.InvariantCulture,
+                    Columns,
+                    cell.Key.Row,
+                    cell.Key.Broker.Name,
+                    library.Name,
+                    pass.Time.TotalSeconds,
+                    records / pass.Time.TotalSeconds,
+                    pass.ProcessorTime.TotalMicroseconds / records,
+                    pass.AllocatedBytes > 0 ? pass.AllocatedBytes / records : null,
+                    library.PeakMegabytes,
+                    peer?.Time / pass.Time,
+                    peer?.ProcessorTime / pass.ProcessorTime).TrimEnd());
             }
         }
 
@@ -140,9 +178,11 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
         }
     }
 
-    private bool IsSelected(string option, string name) => !options.TryGetValue(option, out var names) || names.Split(',').Contains(name);
+    private bool IsSelected(string option, string name) =>
+        !options.TryGetValue(option, out var names) || names.Split(',').Contains(name);
 
-    private string GetRequiredOption(string option) => options.GetValueOrDefault(option) ?? throw new ArgumentException($"The option --{option} is missing.");
+    private string GetRequiredOption(string option) =>
+        options.GetValueOrDefault(option) ?? throw new ArgumentException($"The option --{option} is missing.");
 
     private double GetNumberOption(string option, double defaultValue) =>
         options.TryGetValue(option, out var text) ? double.Parse(text, CultureInfo.InvariantCulture) : defaultValue;

@@ -8,7 +8,10 @@ namespace Milena.Bench.Streams;
 /// <param name="AllocatedBytes">0 for Kafka Streams.</param>
 internal sealed record Pass(TimeSpan Time, TimeSpan ProcessorTime, long AllocatedBytes, string Result);
 
-/// <summary>The process in which one library runs the <see cref="Passes"/> of a row. Both libraries are timed here, in the same way.</summary>
+/// <summary>
+/// The process in which one library runs the <see cref="Passes"/> of a row. Both libraries are timed here, in the same
+/// way.
+/// </summary>
 internal sealed class Library(string name, Process process) : IDisposable
 {
     public const string Milena = "Milena.Streams";
@@ -25,7 +28,9 @@ internal sealed class Library(string name, Process process) : IDisposable
 
     /// <param name="libraries">The folder with Kafka's jars.</param>
     /// <param name="folder">A temporary folder, for the compiled classes.</param>
-    /// <param name="isInMemory">Whether in-memory stores replace RocksDB, which is the default of Kafka Streams.</param>
+    /// <param name="isInMemory">
+    /// Whether in-memory stores replace RocksDB, which is the default of Kafka Streams.
+    /// </param>
     public static Library StartKafka(string libraries, string folder, Row row, bool isInMemory, bool isOnce)
     {
         var jars = Path.Combine(libraries, "*");
@@ -39,22 +44,28 @@ internal sealed class Library(string name, Process process) : IDisposable
         return Start(Kafka, "java", ["-Xmx2g", "-cp", classPath, "Passes", row.Topology, $"{isInMemory}", $"{isOnce}"]);
     }
 
-    /// <summary>Times a new application from its first record until the broker has the commit of its last one.</summary>
+    /// <summary>
+    /// Times a new application from its first record until the broker has the commit of its last one.
+    /// </summary>
     /// <param name="isChecked">Whether to read the output for <see cref="Pass.Result"/>.</param>
     public async Task<Pass> ProcessAsync(Broker broker, Row row, string input, string folder, bool isChecked)
     {
         var application = $"{input}-{Guid.NewGuid():N}";
         var records = row.Records + row.Others;
         await broker.Client.Admin.CreateTopicAsync($"{application}-out", Topics.Partitions);
-        var pass = await RunAsync($"{broker.Address} {application} {input} {records} {folder}", async cancellationToken =>
-        {
-            while ((await broker.Client.Admin.ListGroupOffsetsAsync(application, cancellationToken)).Values.Sum(position =>
-                position.Offset) < records)
+        var pass = await RunAsync(
+            $"{broker.Address} {application} {input} {records} {folder}", async cancellationToken =>
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(10), cancellationToken);
-            }
-        });
-        return isChecked ? pass with { Result = await Topics.SummarizeAsync(broker.Client, $"{application}-out", row.IsTable) } : pass;
+                while ((await broker.Client.Admin.ListGroupOffsetsAsync(application, cancellationToken))
+                    .Values.Sum(position =>
+                    position.Offset) < records)
+                {
+                    await Task.Delay(TimeSpan.FromMilliseconds(10), cancellationToken);
+                }
+            });
+        return isChecked
+            ? pass with { Result = await Topics.SummarizeAsync(broker.Client, $"{application}-out", row.IsTable) }
+            : pass;
     }
 
     /// <summary>Times an application from its start until it runs, with whatever state lies in the folder.</summary>
@@ -64,7 +75,11 @@ internal sealed class Library(string name, Process process) : IDisposable
     public void Dispose()
     {
         process.StandardInput.Close();
-        if (!process.WaitForExit(TimeSpan.FromSeconds(5))) process.Kill();
+        if (!process.WaitForExit(TimeSpan.FromSeconds(5)))
+        {
+            process.Kill();
+        }
+
         process.Dispose();
     }
 
@@ -81,7 +96,8 @@ internal sealed class Library(string name, Process process) : IDisposable
     }
 
     private static Library Start(string name, string program, string[] arguments) =>
-        new(name, Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!);
+        new(name, Process.Start(
+            new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!);
 
     private async Task<Pass> RunAsync(string line, Func<CancellationToken, Task> finish)
     {
@@ -110,7 +126,11 @@ internal sealed class Library(string name, Process process) : IDisposable
         while (await process.StandardOutput.ReadLineAsync(cancellationToken) is { } line)
         {
             var words = line.Split(' ');
-            if (words[0] == word) return words;
+            if (words[0] == word)
+            {
+                return words;
+            }
+
             await Console.Error.WriteLineAsync(line);
         }
 

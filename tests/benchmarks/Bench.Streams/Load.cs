@@ -11,15 +11,25 @@ internal static class Load
     private static readonly Dictionary<string, Action<StreamsBuilder>> Topologies = new()
     {
         ["filter"] = builder =>
-            builder.Stream<string, string>("load").Filter((_, value) => value.StartsWith("RED", StringComparison.Ordinal)).To("load-out"),
+            builder.Stream<string, string>("load")
+                .Filter((_, value) => value.StartsWith("RED", StringComparison.Ordinal))
+                .To("load-out"),
         ["count"] = builder => builder.Stream<string, string>("load").GroupByKey().Count("counts"),
-        ["copy"] = builder => builder.Stream<byte[], byte[]>("load").Process(() => new Origins()).Repartition(name: "copied").To("load-out"),
-        ["totals"] = builder => builder.Stream<string, string>("load").GroupBy((key, _) => key[..5]).Count("totals").ToStream().To("load-out"),
+        ["copy"] = builder => builder.Stream<byte[], byte[]>("load")
+            .Process(() => new Origins())
+            .Repartition(name: "copied")
+            .To("load-out"),
+        ["totals"] = builder => builder.Stream<string, string>("load")
+            .GroupBy((key, _) => key[..5])
+            .Count("totals")
+            .ToStream()
+            .To("load-out"),
         ["join"] = builder => builder.Stream<string, string>("load")
             .Join(builder.Table<string, string>("load-table"), (value, other) => value[..8] + other).To("load-out"),
     };
 
-    public static async Task<int> RunAsync(string address, string application, string topology, string? folder, bool isOnce)
+    public static async Task<int> RunAsync(
+        string address, string application, string topology, string? folder, bool isOnce)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
@@ -38,7 +48,11 @@ internal static class Load
             PurgeInterval = TimeSpan.FromSeconds(1),
             StandbyReplicas = 1,
             // The other instances must notice soon that this one was killed.
-            Consumer = new ConsumerOptions { SessionTimeout = TimeSpan.FromSeconds(6), HeartbeatInterval = TimeSpan.FromSeconds(1) },
+            Consumer = new ConsumerOptions
+            {
+                SessionTimeout = TimeSpan.FromSeconds(6),
+                HeartbeatInterval = TimeSpan.FromSeconds(1),
+            },
             Disk = folder is null ? null : new RocksDisk(folder),
             StateMemoryBytes = 1 << 20,
         };

@@ -4,8 +4,8 @@ using Milena.Streams;
 namespace Milena.Bench.Streams;
 
 /// <summary>
-/// Gives each record the number of the partition that it comes from as its key, so that the records of a partition stay together and can be told
-/// apart in a copy.
+/// Gives each record the number of the partition that it comes from as its key, so that the records of a partition stay
+/// together and can be told apart in a copy.
 /// </summary>
 internal sealed class Origins : Processor<byte[], byte[], string, byte[]>
 {

@@ -5,10 +5,13 @@ using Milena.Streams.Disk;
 
 namespace Milena.Bench.Streams;
 
-/// <summary>Runs a new application for each line of the standard input. <c>Passes.java</c> does the same with Kafka Streams.</summary>
+/// <summary>
+/// Runs a new application for each line of the standard input. <c>Passes.java</c> does the same with Kafka Streams.
+/// </summary>
 /// <remarks>
-/// A line has the broker's address, the application's id, the input topic, the number of input records, and the folder for state. The response is
-/// three lines: "begun", "done", and after the application has closed, "closed" with a checksum of a restored store and the allocated bytes.
+/// A line has the broker's address, the application's id, the input topic, the number of input records, and the folder
+/// for state. The response is three lines: "begun", "done", and after the application has closed, "closed" with a
+/// checksum of a restored store and the allocated bytes.
 /// </remarks>
 internal static class Passes
 {
@@ -27,8 +30,15 @@ internal static class Passes
             var builder = Build(topology, input, $"{application}-out", (_, _) =>
             {
                 seen++;
-                if (seen == 1) Console.WriteLine("begun");
-                if (seen == records) done.SetResult();
+                if (seen == 1)
+                {
+                    Console.WriteLine("begun");
+                }
+
+                if (seen == records)
+                {
+                    done.SetResult();
+                }
             });
             var options = new StreamsOptions
             {
@@ -39,7 +49,11 @@ internal static class Passes
                 Disk = stateMegabytes > 0 ? new RocksDisk(folder) : null,
                 StateMemoryBytes = (long)stateMegabytes << 20,
             };
-            if (topology == "restore") Console.WriteLine("begun");
+            if (topology == "restore")
+            {
+                Console.WriteLine("begun");
+            }
+
             await using (var client = MilenaClient.Connect(address))
             await using (var app = builder.Start(client, application, options))
             {
@@ -48,7 +62,9 @@ internal static class Passes
                 allocated = GC.GetTotalAllocatedBytes() - allocated;
                 for (var key = 0; topology == "restore" && key < records; key += SampleEvery)
                 {
-                    checksum += app.KeyValueStore<string, long>("counts").TryGet($"key-{key}", out var value) ? value : -1;
+                    checksum += app.KeyValueStore<string, long>("counts").TryGet($"key-{key}", out var value)
+                        ? value
+                        : -1;
                 }
             }
 
@@ -80,7 +96,10 @@ internal static class Passes
                 break;
             case "window":
                 records.GroupByKey().WindowedBy(TimeWindows.Tumbling(TimeSpan.FromSeconds(10)))
-                    .Aggregate(() => 0L, (_, value, sum) => sum + long.Parse(value.AsSpan(4, 4), CultureInfo.InvariantCulture), "sums")
+                    .Aggregate(
+                        () => 0L,
+                        (_, value, sum) => sum + long.Parse(value.AsSpan(4, 4), CultureInfo.InvariantCulture),
+                        "sums")
                     .ToStream((window, _) => $"{window.Key}@{window.Window.Start.ToUnixTimeMilliseconds()}").To(output);
                 break;
             default:

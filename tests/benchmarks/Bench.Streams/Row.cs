@@ -2,8 +2,11 @@ namespace Milena.Bench.Streams;
 
 /// <summary>One measurement: a topology of <see cref="Passes"/> and its input.</summary>
 /// <param name="Others">The records of the second input of a join.</param>
-/// <param name="StateMegabytes">The memory that Milena.Streams may use before it writes to RocksDB; 0 keeps its state in memory.</param>
-internal sealed record Row(string Name, string Topology, int ValueBytes, int Records, int Keys, int Others = 0, int StateMegabytes = 0)
+/// <param name="StateMegabytes">
+/// The memory that Milena.Streams may use before it writes to RocksDB; 0 keeps its state in memory.
+/// </param>
+internal sealed record Row(
+    string Name, string Topology, int ValueBytes, int Records, int Keys, int Others = 0, int StateMegabytes = 0)
 {
     public static IReadOnlyList<Row> All { get; } =
     [
@@ -22,11 +25,17 @@ internal sealed record Row(string Name, string Topology, int ValueBytes, int Rec
         new("restore", "restore", sizeof(long), 5_000_000, 5_000_000, StateMegabytes: 256),
     ];
 
-    /// <summary>Whether the input is a changelog. Such a row has two results: restoring the store, and starting again with it on the disk.</summary>
+    /// <summary>
+    /// Whether the input is a changelog. Such a row has two results: restoring the store, and starting again with it on
+    /// the disk.
+    /// </summary>
     public bool IsRestore => Topology == "restore";
 
-    /// <summary>Whether the output is the changes of a table, of which only the last one of each key has to be the same.</summary>
+    /// <summary>
+    /// Whether the output is the changes of a table, of which only the last one of each key has to be the same.
+    /// </summary>
     public bool IsTable => Topology is "count" or "window";
 
-    public Row Times(double scale) => this with { Records = (int)(Records * scale), Keys = (int)(Keys * scale), Others = (int)(Others * scale) };
+    public Row Times(double scale) =>
+        this with { Records = (int)(Records * scale), Keys = (int)(Keys * scale), Others = (int)(Others * scale) };
 }

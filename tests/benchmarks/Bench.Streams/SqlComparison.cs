@@ -10,7 +10,9 @@ using Milena.Streams;
 
 namespace Milena.Bench.Streams;
 
-/// <summary>The processor time of a persistent query beside that of the same topology in C#, with the same records and results.</summary>
+/// <summary>
+/// The processor time of a persistent query beside that of the same topology in C#, with the same records and results.
+/// </summary>
 internal static class SqlComparison
 {
     private const string Input = "load-json";
@@ -75,18 +77,22 @@ internal static class SqlComparison
 
             var ofHand = hand.Order().ElementAt(Turns / 2);
             var ofSql = sql.Order().ElementAt(Turns / 2);
-            Console.WriteLine(string.Format(CultureInfo.InvariantCulture, Columns, name, ofHand, ofSql, ofHand / ofSql, expected));
+            Console.WriteLine(
+                string.Format(CultureInfo.InvariantCulture, Columns, name, ofHand, ofSql, ofHand / ofSql, expected));
         }
 
         return 0;
     }
 
-    private static IEnumerable<string> Outputs() => BuildHandWrittenTopologies().Keys.SelectMany(name => new[] { $"{name}-hand", $"{name}-sql" });
+    private static IEnumerable<string> Outputs() =>
+        BuildHandWrittenTopologies().Keys.SelectMany(name => new[] { $"{name}-hand", $"{name}-sql" });
 
     private static Dictionary<string, Topology> BuildHandWrittenTopologies()
     {
         var filter = new StreamsBuilder();
-        filter.Stream(Input, Serdes.For<string>(), Json.Orders).Filter((_, order) => order.Color == "RED").To("filter-hand", values: Json.Orders);
+        filter.Stream(Input, Serdes.For<string>(), Json.Orders)
+            .Filter((_, order) => order.Color == "RED")
+            .To("filter-hand", values: Json.Orders);
         var count = new StreamsBuilder();
         // SQL keeps windows open for a day from their start.
         var windows = TimeWindows.Tumbling(TimeSpan.FromMinutes(1), TimeSpan.FromDays(1) - TimeSpan.FromMinutes(1));
@@ -106,14 +112,17 @@ internal static class SqlComparison
         return engine.Queries.ToDictionary(query => query.Sink.Name.ToLowerInvariant(), query => query.Topology);
     }
 
-    /// <returns>The seconds of processor time that this process has taken until all records were processed and committed.</returns>
+    /// <returns>
+    /// The seconds of processor time that this process has taken until all records were processed and committed.
+    /// </returns>
     private static async Task<double> MeasureAsync(MilenaClient client, Topology topology, int records)
     {
         using var process = Process.GetCurrentProcess();
         GC.Collect();
         var before = process.TotalProcessorTime;
         var application = $"load-{Guid.NewGuid():N}";
-        await using (topology.Start(client, application, new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
+        await using (topology.Start(
+            client, application, new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
         {
             using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
             do
@@ -152,7 +161,8 @@ internal static class SqlComparison
 
         public int? PartitionsOf(string topic) => Partitions;
 
-        public void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) =>
+        public void CreateTopic(
+            string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings) =>
             throw new NotSupportedException();
 
         public void DeleteTopic(string topic) => throw new NotSupportedException();
@@ -167,7 +177,8 @@ internal static class SqlComparison
 
         public void Resume(Plan plan) => throw new NotSupportedException();
 
-        public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) => throw new NotSupportedException();
+        public void Write(string topic, byte[]? key, byte[]? value, long timestampMs) =>
+            throw new NotSupportedException();
     }
 }
 

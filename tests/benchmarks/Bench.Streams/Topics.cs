@@ -4,14 +4,19 @@ using Milena.Model;
 
 namespace Milena.Bench.Streams;
 
-/// <summary>Writes the input of a row, and reads what a library has made of it. Every broker gets the same records.</summary>
+/// <summary>
+/// Writes the input of a row, and reads what a library has made of it. Every broker gets the same records.
+/// </summary>
 internal static class Topics
 {
     public const int Partitions = 4;
 
     private const int RecordsPerMillisecond = 10;
 
-    /// <summary>Recent enough for the retention of topics, and the same for a day, so that the checksums of two runs can be compared.</summary>
+    /// <summary>
+    /// Recent enough for the retention of topics, and the same for a day, so that the checksums of two runs can be
+    /// compared.
+    /// </summary>
     private static readonly DateTimeOffset Start = new(DateTime.UtcNow.AddHours(-1).Date);
 
     public static async Task FillAsync(MilenaClient client, Row row, string input)
@@ -30,19 +35,24 @@ internal static class Topics
 
         for (var i = 0; i < row.Records; i++)
         {
-            await client.PostAsync(input, $"key-{random.Next(row.Keys)}", ValueOf(i, row.ValueBytes), timestamp: TimeOf(i));
+            await client.PostAsync(
+                input, $"key-{random.Next(row.Keys)}", ValueOf(i, row.ValueBytes), timestamp: TimeOf(i));
         }
 
         await client.Producer.FlushAsync();
     }
 
-    /// <summary>Writes the changelog that an application would have left with a count for each key. Its input is empty, and has its name.</summary>
+    /// <summary>
+    /// Writes the changelog that an application would have left with a count for each key. Its input is empty, and has
+    /// its name.
+    /// </summary>
     public static async Task FillChangelogAsync(MilenaClient client, string application, int keys)
     {
         var changelog = $"{application}-counts-changelog";
         await client.Admin.CreateTopicAsync(application, Partitions);
         await client.Admin.CreateTopicAsync($"{application}-out", Partitions);
-        await client.Admin.CreateTopicAsync(changelog, Partitions, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        await client.Admin.CreateTopicAsync(
+            changelog, Partitions, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         for (var i = 0L; i < keys; i++)
         {
             // A prime step visits each key once, and not in their order, which RocksDB would write faster.
@@ -57,8 +67,10 @@ internal static class Topics
     /// <param name="isTable">Whether only the last record of each key counts.</param>
     public static async Task<string> SummarizeAsync(MilenaClient client, string topic, bool isTable)
     {
-        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, new ConsumerOptions { ReadCommitted = true });
-        var ends = await consumer.EndOffsetsAsync(Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(topic, partition)));
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(
+            null, new ConsumerOptions { ReadCommitted = true });
+        var ends = await consumer.EndOffsetsAsync(
+            Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(topic, partition)));
         consumer.Assign(ends.ToDictionary(end => end.Key, _ => 0L));
         var hashes = new Dictionary<ulong, ulong>();
         while (ends.Any(end => consumer.Position(end.Key) < end.Value))
@@ -84,9 +96,14 @@ internal static class Topics
 
     /// <summary>Deletes all topics of a row.</summary>
     public static async Task DeleteAsync(MilenaClient client, string prefix) => await client.Admin.DeleteTopicsAsync(
-        [.. (await client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Where(name => name.StartsWith(prefix, StringComparison.Ordinal))]);
+        [
+            .. (await client.Admin.ListTopicsAsync())
+                .Select(topic => topic.Name)
+                .Where(name => name.StartsWith(prefix, StringComparison.Ordinal)),
+        ]);
 
     private static DateTimeOffset TimeOf(int record) => Start.AddMilliseconds(record / RecordsPerMillisecond);
 
-    private static string ValueOf(int record, int bytes) => $"{(record % 5 == 0 ? "RED" : "BLU")}:{record % 10_000:0000}".PadRight(bytes, 'x');
+    private static string ValueOf(int record, int bytes) =>
+        $"{(record % 5 == 0 ? "RED" : "BLU")}:{record % 10_000:0000}".PadRight(bytes, 'x');
 }

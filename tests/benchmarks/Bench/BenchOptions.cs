@@ -118,10 +118,16 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
 
     public bool Json { get; init; }
 
-    /// <exception cref="BenchException">The arguments are not understood; the message says which, in one line.</exception>
+    /// <exception cref="BenchException">
+    /// The arguments are not understood; the message says which, in one line.
+    /// </exception>
     public static BenchOptions Parse(IReadOnlyList<string> arguments)
     {
-        if (arguments.Count == 0 || arguments.Any(argument => argument is "--help" or "-h" or "help")) return new BenchOptions(Command.Help, "");
+        if (arguments.Count == 0 || arguments.Any(argument => argument is "--help" or "-h" or "help"))
+        {
+            return new BenchOptions(Command.Help, "");
+        }
+
         var command = arguments[0] switch
         {
             "produce" => Command.Produce,
@@ -158,7 +164,11 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
     {
         "--bootstrap" => this with { Bootstrap = ParseAddresses(value) },
         "--sizes" => this with { Sizes = ParseList(value, item => ParseInteger(name, item, 1, MaxRecordBytes)) },
-        "--partitions" => this with { Partitions = ParseList(value, item => ParseInteger(name, item, Command == Command.Idle ? 0 : 1, MaxPartitions)) },
+        "--partitions" => this with
+        {
+            Partitions = ParseList(
+                value, item => ParseInteger(name, item, Command == Command.Idle ? 0 : 1, MaxPartitions)),
+        },
         "--codecs" => this with { Codecs = ParseList(value, ParseCodec) },
         "--acks" => this with { Acks = ParseAcks(value) },
         "--seconds" => this with { Duration = ParseSeconds(name, value, 0.1) },
@@ -180,12 +190,21 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
 
     private BenchOptions Validate()
     {
-        if (Bootstrap.Length == 0 && Command is not (Command.Idle or Command.Clients)) throw CreateUsageError("--bootstrap HOST:PORT is missing.");
-        if (Command == Command.Compact && !Directory.Exists(Data)) throw CreateUsageError(
-            Data.Length == 0 ? "--data DIR is missing." : $"There is no folder '{Data}'.");
+        if (Bootstrap.Length == 0 && Command is not (Command.Idle or Command.Clients))
+        {
+            throw CreateUsageError("--bootstrap HOST:PORT is missing.");
+        }
+
+        if (Command == Command.Compact && !Directory.Exists(Data))
+        {
+            throw CreateUsageError(
+                Data.Length == 0 ? "--data DIR is missing." : $"There is no folder '{Data}'.");
+        }
+
         if (Command is Command.Latency or Command.All && Sizes.Min() < Payloads.StampBytes)
         {
-            throw CreateUsageError($"A latency run writes the time into the record: --sizes must be {Payloads.StampBytes} or more, not {Sizes.Min()}.");
+            throw CreateUsageError(
+                $"A latency run writes the time into the record: --sizes must be {Payloads.StampBytes} or more, not {Sizes.Min()}.");
         }
         return this;
     }
@@ -193,9 +212,17 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
     internal static (string Name, string Value) Split(IReadOnlyList<string> arguments, ref int position)
     {
         var argument = arguments[position];
-        if (!argument.StartsWith("--", StringComparison.Ordinal)) throw CreateUsageError($"'{argument}' is no option.");
+        if (!argument.StartsWith("--", StringComparison.Ordinal))
+        {
+            throw CreateUsageError($"'{argument}' is no option.");
+        }
+
         var equals = argument.IndexOf('=');
-        if (equals > 0) return (argument[..equals], argument[(equals + 1)..]);
+        if (equals > 0)
+        {
+            return (argument[..equals], argument[(equals + 1)..]);
+        }
+
         position++;
         if (position >= arguments.Count)
         {
@@ -210,7 +237,10 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
         foreach (var address in value.Split(','))
         {
             var colon = address.LastIndexOf(':');
-            if (colon <= 0 || !ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) || port == 0)
+            if (colon <= 0
+                || !ushort.TryParse(
+                    address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+                || port == 0)
             {
                 throw CreateUsageError($"--bootstrap takes HOST:PORT, not '{address}'.");
             }
@@ -239,11 +269,14 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
         _ => throw CreateUsageError($"--acks takes 0, 1 or all, not '{value}'."),
     };
 
-    internal static TimeSpan ParseSeconds(string name, string value, double min) => TimeSpan.FromSeconds(ParseNumber(name, value, min, MaxSeconds));
+    internal static TimeSpan ParseSeconds(string name, string value, double min) =>
+        TimeSpan.FromSeconds(ParseNumber(name, value, min, MaxSeconds));
 
     internal static int ParseInteger(string name, string value, int min, int max)
     {
-        if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
+        if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            || number < min
+            || number > max)
         {
             throw CreateUsageError($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
         }
@@ -253,13 +286,15 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
 
     internal static double ParseNumber(string name, string value, double min, double max)
     {
-        var isNumber = double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number);
+        var isNumber = double.TryParse(
+            value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number);
         if (isNumber && number >= min && number <= max)
         {
             return number;
         }
 
-        throw CreateUsageError(string.Create(CultureInfo.InvariantCulture, $"{name} takes a number from {min} to {max}, not '{value}'."));
+        throw CreateUsageError(
+            string.Create(CultureInfo.InvariantCulture, $"{name} takes a number from {min} to {max}, not '{value}'."));
     }
 
     private static KeyValuePair<string, string> ParseSetting(string text)
@@ -273,5 +308,6 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
         return new(text[..equals].Trim(), text[(equals + 1)..].Trim());
     }
 
-    internal static BenchException CreateUsageError(string message) => new($"{message} Try: bench --help", BenchException.Unusable);
+    internal static BenchException CreateUsageError(string message) =>
+        new($"{message} Try: bench --help", BenchException.Unusable);
 }

@@ -21,10 +21,12 @@ internal sealed class Broker : IDisposable
     public static async Task<Broker> ConnectAsync(BenchOptions options)
     {
         var lastError = "";
-        var admin = ClientSettings.Build(() => new AdminClientBuilder(ClientSettings.Common(new AdminClientConfig(), options))
-            .SetLogHandler((_, _) => { })
-            .SetErrorHandler((_, error) => lastError = error.Code == ErrorCode.Local_AllBrokersDown ? lastError : error.Reason)
-            .Build());
+        var admin = ClientSettings.Build(
+            () => new AdminClientBuilder(ClientSettings.Common(new AdminClientConfig(), options))
+                .SetLogHandler((_, _) => { })
+                .SetErrorHandler(
+                    (_, error) => lastError = error.Code == ErrorCode.Local_AllBrokersDown ? lastError : error.Reason)
+                .Build());
         try
         {
             await admin.DescribeClusterAsync(new DescribeClusterOptions { RequestTimeout = options.Timeout });
@@ -35,13 +37,15 @@ internal sealed class Broker : IDisposable
             admin.Dispose();
             var reason = lastError.Length > 0 ? lastError : error.Error.Reason;
             throw new BenchException(
-                $"No broker responds at {options.Bootstrap} within {options.Timeout.TotalSeconds:0.#} s: {OneLine(reason)}", BenchException.Unusable);
+                $"No broker responds at {options.Bootstrap} within {options.Timeout.TotalSeconds:0.#} s: {OneLine(reason)}",
+                BenchException.Unusable);
         }
     }
 
     /// <summary>Makes a topic that nobody else has, lets it be used, and deletes it whatever happens.</summary>
     /// <param name="settings">Of the topic; null for the broker's.</param>
-    public async Task WithTopicAsync(int partitions, Func<string, Task> use, Dictionary<string, string>? settings = null)
+    public async Task WithTopicAsync(
+        int partitions, Func<string, Task> use, Dictionary<string, string>? settings = null)
     {
         var topic = $"{TopicPrefix}{Guid.NewGuid():N}";
         await CreateAsync(topic, partitions, settings);
@@ -60,7 +64,8 @@ internal sealed class Broker : IDisposable
     {
         var resource = new ConfigResource { Type = ResourceType.Topic, Name = topic };
         var entry = new ConfigEntry { Name = name, Value = value, IncrementalOperation = AlterConfigOpType.Set };
-        await _admin.IncrementalAlterConfigsAsync(new Dictionary<ConfigResource, List<ConfigEntry>> { [resource] = [entry] });
+        await _admin.IncrementalAlterConfigsAsync(
+            new Dictionary<ConfigResource, List<ConfigEntry>> { [resource] = [entry] });
     }
 
     /// <summary>A group whose members have left.</summary>
@@ -72,14 +77,16 @@ internal sealed class Broker : IDisposable
         }
         catch (KafkaException error)
         {
-            await Console.Error.WriteLineAsync($"bench: The group {group} is left behind: {OneLine(error.Error.Reason)}");
+            await Console.Error.WriteLineAsync(
+                $"bench: The group {group} is left behind: {OneLine(error.Error.Reason)}");
         }
     }
 
     public void Dispose() => _admin.Dispose();
 
     public static string OneLine(string text) =>
-        string.Join(' ', text.Split(['\n', '\r'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
+        string.Join(
+            ' ', text.Split(['\n', '\r'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
 
     private async Task CreateAsync(string topic, int partitions, Dictionary<string, string>? settings)
     {
@@ -92,12 +99,17 @@ internal sealed class Broker : IDisposable
         };
         try
         {
-            var timeouts = new CreateTopicsOptions { RequestTimeout = _options.Timeout, OperationTimeout = _options.Timeout };
+            var timeouts = new CreateTopicsOptions
+            {
+                RequestTimeout = _options.Timeout,
+                OperationTimeout = _options.Timeout,
+            };
             await _admin.CreateTopicsAsync([specification], timeouts);
         }
         catch (KafkaException error)
         {
-            throw new BenchException($"The topic {topic} could not be created: {DescribeError(error)}", BenchException.Failed);
+            throw new BenchException(
+                $"The topic {topic} could not be created: {DescribeError(error)}", BenchException.Failed);
         }
     }
 
@@ -106,7 +118,11 @@ internal sealed class Broker : IDisposable
     {
         try
         {
-            var timeouts = new DeleteTopicsOptions { RequestTimeout = _options.Timeout, OperationTimeout = _options.Timeout };
+            var timeouts = new DeleteTopicsOptions
+            {
+                RequestTimeout = _options.Timeout,
+                OperationTimeout = _options.Timeout,
+            };
             await _admin.DeleteTopicsAsync([topic], timeouts);
         }
         catch (KafkaException error)
@@ -115,7 +131,8 @@ internal sealed class Broker : IDisposable
         }
     }
 
-    private static string DescribeError(KafkaException error) => OneLine(error is CreateTopicsException { Results: [var result, ..] }
-        ? result.Error.Reason
-        : error.Error.Reason);
+    private static string DescribeError(KafkaException error) =>
+        OneLine(error is CreateTopicsException { Results: [var result, ..] }
+            ? result.Error.Reason
+            : error.Error.Reason);
 }

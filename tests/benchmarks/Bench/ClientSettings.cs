@@ -10,7 +10,11 @@ internal static class ClientSettings
     {
         config.BootstrapServers = options.Bootstrap;
         config.ClientId = "bench";
-        foreach (var (key, value) in options.Settings) config.Set(key, value);
+        foreach (var (key, value) in options.Settings)
+        {
+            config.Set(key, value);
+        }
+
         return config;
     }
 
@@ -23,7 +27,8 @@ internal static class ClientSettings
         }
         catch (Exception error) when (error is InvalidOperationException or ArgumentException)
         {
-            throw new BenchException($"The client refuses its settings: {Broker.OneLine(error.Message)}", BenchException.Unusable);
+            throw new BenchException(
+                $"The client refuses its settings: {Broker.OneLine(error.Message)}", BenchException.Unusable);
         }
     }
 }

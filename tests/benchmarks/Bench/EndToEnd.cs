@@ -1,6 +1,9 @@
 namespace Milena.Bench;
 
-/// <summary>Sends stamped records at a rate and reads them back beside it: the time from when each was due until a consumer has it.</summary>
+/// <summary>
+/// Sends stamped records at a rate and reads them back beside it: the time from when each was due until a consumer has
+/// it.
+/// </summary>
 /// <remarks>Both ends are in this process, so that one clock measures both.</remarks>
 internal sealed class EndToEnd(BenchOptions options, Workload workload, string topic, double rate)
 {
@@ -19,9 +22,14 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var read = RunOnDedicatedThread(() => Read(reader, reading.Token));
         var sent = RunOnDedicatedThread(() => Send(warmUp, limit, stop));
-        // Both are waited for, however they end: the reader releases the consumer before it is disposed, and a sender that failed says why.
+        // Both are waited for, however they end: the reader releases the consumer before it is disposed, and a sender
+        // that failed says why.
         await sent.ContinueWith(_ => { }, TaskScheduler.Default);
-        if (!sent.IsCompletedSuccessfully) await reading.CancelAsync();
+        if (!sent.IsCompletedSuccessfully)
+        {
+            await reading.CancelAsync();
+        }
+
         await read.ContinueWith(_ => { }, TaskScheduler.Default);
         var (start, result) = await sent;
         var elapsed = Clock.GetElapsedTime(start, await read);
@@ -38,7 +46,8 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
         var start = Clock.GetTimestamp();
         Volatile.Write(ref _measuredFrom, start);
         var sent = producer.Send(limit, stamped: true, stop);
-        Volatile.Write(ref _givenUpAt, Clock.GetTimestamp() + (long)(options.Timeout.TotalSeconds * Clock.TimestampFrequency));
+        Volatile.Write(
+            ref _givenUpAt, Clock.GetTimestamp() + (long)(options.Timeout.TotalSeconds * Clock.TimestampFrequency));
         Volatile.Write(ref _expected, sent.Records);
         return (start, sent);
     }
@@ -54,11 +63,19 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
             var now = Clock.GetTimestamp();
             if (value is null)
             {
-                if (now > Volatile.Read(ref _givenUpAt)) throw CreateMissingRecordsError();
+                if (now > Volatile.Read(ref _givenUpAt))
+                {
+                    throw CreateMissingRecordsError();
+                }
+
                 continue;
             }
             var due = Payloads.ReadStamp(value);
-            if (due < Volatile.Read(ref _measuredFrom)) continue;
+            if (due < Volatile.Read(ref _measuredFrom))
+            {
+                continue;
+            }
+
             _latency.Record(due, now);
             last = now;
         }

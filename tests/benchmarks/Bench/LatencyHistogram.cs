@@ -5,7 +5,9 @@ namespace Milena.Bench;
 /// <summary>Milliseconds.</summary>
 public sealed record Percentiles(double P50, double P95, double P99, double P999, double Max);
 
-/// <summary>Counts durations in buckets that grow with the value: a fixed few hundred KB, and an error below 0.1 % at any size.</summary>
+/// <summary>
+/// Counts durations in buckets that grow with the value: a fixed few hundred KB, and an error below 0.1 % at any size.
+/// </summary>
 /// <remarks>One thread at a time. What took longer than an hour counts as an hour.</remarks>
 public sealed class LatencyHistogram(TimeProvider clock)
 {

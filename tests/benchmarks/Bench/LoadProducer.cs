@@ -63,16 +63,37 @@ internal sealed class LoadProducer : IDisposable
         while ((max is { } count ? records < count : Clock.GetTimestamp() < end) && limit.IsOver?.Invoke() is not true)
         {
             stop.ThrowIfCancellationRequested();
-            if (!_inFlight.TryEnter(2 * _timeout)) throw CreateAckTimeoutError();
+            if (!_inFlight.TryEnter(2 * _timeout))
+            {
+                throw CreateAckTimeoutError();
+            }
+
             var due = pacer.Next();
-            if (_rate is not null) lag.Record(due, Clock.GetTimestamp());
+            if (_rate is not null)
+            {
+                lag.Record(due, Clock.GetTimestamp());
+            }
+
             Produce(_values[records++ % _values.Length], due, stamped);
-            if (Volatile.Read(ref _failures) > 0) break;
+            if (Volatile.Read(ref _failures) > 0)
+            {
+                break;
+            }
         }
         // The client gives a record up after the timeout, so that each is accounted for before twice that.
-        if (!_inFlight.WaitUntilEmpty(2 * _timeout)) throw CreateAckTimeoutError();
-        if (_failures > 0) throw new BenchException($"{_failures} of {records} records were not taken: {_firstFailure}", BenchException.Failed);
-        return new Sent(records, Clock.GetElapsedTime(start, _lastAcknowledged), _acknowledged.Summary(), lag.Summary());
+        if (!_inFlight.WaitUntilEmpty(2 * _timeout))
+        {
+            throw CreateAckTimeoutError();
+        }
+
+        if (_failures > 0)
+        {
+            throw new BenchException(
+                $"{_failures} of {records} records were not taken: {_firstFailure}", BenchException.Failed);
+        }
+
+        return new Sent(
+            records, Clock.GetElapsedTime(start, _lastAcknowledged), _acknowledged.Summary(), lag.Summary());
     }
 
     public void Dispose()
@@ -81,44 +102,60 @@ internal sealed class LoadProducer : IDisposable
         _inFlight.Dispose();
     }
 
-    private static ProducerConfig Settings(BenchOptions options, Workload workload, double? rate) => ClientSettings.Common(
-        new ProducerConfig
-        {
-            Acks = options.Acks,
-            CompressionType = workload.Codec,
-            LingerMs = options.LingerMs ?? (rate is null ? DefaultLingerMs : 0),
-            BatchSize = options.BatchBytes,
-            MessageMaxBytes = Math.Max(DefaultMaxMessageBytes, workload.RecordBytes + RecordOverheadBytes),
-            MessageTimeoutMs = (int)options.Timeout.TotalMilliseconds,
-            // The bound is kept here: the client's own would respond with an error instead of waiting.
-            QueueBufferingMaxMessages = 2 * MaxInFlightRecords,
-            QueueBufferingMaxKbytes = 1 << 20,
-            DeliveryReportFields = "value",
-        },
-        options);
+    private static ProducerConfig Settings(BenchOptions options, Workload workload, double? rate) =>
+        ClientSettings.Common(
+            new ProducerConfig
+            {
+                Acks = options.Acks,
+                CompressionType = workload.Codec,
+                LingerMs = options.LingerMs ?? (rate is null ? DefaultLingerMs : 0),
+                BatchSize = options.BatchBytes,
+                MessageMaxBytes = Math.Max(DefaultMaxMessageBytes, workload.RecordBytes + RecordOverheadBytes),
+                MessageTimeoutMs = (int)options.Timeout.TotalMilliseconds,
+                // The bound is kept here: the client's own would respond with an error instead of waiting.
+                QueueBufferingMaxMessages = 2 * MaxInFlightRecords,
+                QueueBufferingMaxKbytes = 1 << 20,
+                DeliveryReportFields = "value",
+            },
+            options);
 
     private void Produce(byte[] value, long due, bool stamped)
     {
         // The client copies the value before it returns.
-        if (stamped) Payloads.Stamp(value, due);
+        if (stamped)
+        {
+            Payloads.Stamp(value, due);
+        }
+
         try
         {
             _producer.Produce(
-                _topic, new Message<byte[]?, Outgoing> { Key = _keys?[_random.Next(_keys.Length)], Value = new Outgoing(value, due) }, _delivered);
+                _topic,
+                new Message<byte[]?, Outgoing>
+                {
+                    Key = _keys?[_random.Next(_keys.Length)],
+                    Value = new Outgoing(value, due),
+                },
+                _delivered);
         }
         catch (ProduceException<byte[]?, Outgoing> error)
         {
             var reason = Broker.OneLine(error.Error.Reason);
-            throw new BenchException($"The client refused a record of {value.Length} bytes: {reason}", BenchException.Failed);
+            throw new BenchException(
+                $"The client refused a record of {value.Length} bytes: {reason}", BenchException.Failed);
         }
     }
 
-    // On the client's one thread for acknowledgements. Leaving comes last: it tells the sender that the rest is written.
+    // On the client's one thread for acknowledgements. Leaving comes last: it tells the sender that the rest is
+    // written.
     private void OnDeliveryReport(DeliveryReport<byte[]?, Outgoing> report)
     {
         if (report.Error.IsError)
         {
-            if (Interlocked.Increment(ref _failures) == 1) _firstFailure = Broker.OneLine(report.Error.Reason);
+            if (Interlocked.Increment(ref _failures) == 1)
+            {
+                _firstFailure = Broker.OneLine(report.Error.Reason);
+            }
         }
         else
         {
@@ -128,7 +165,8 @@ internal sealed class LoadProducer : IDisposable
         _inFlight.Leave();
     }
 
-    private BenchException CreateAckTimeoutError() => new($"Records were not acknowledged within {2 * _timeout.TotalSeconds:0.#} s.", BenchException.Failed);
+    private BenchException CreateAckTimeoutError() =>
+        new($"Records were not acknowledged within {2 * _timeout.TotalSeconds:0.#} s.", BenchException.Failed);
 
     private sealed record Outgoing(byte[] Value, long Due);
 

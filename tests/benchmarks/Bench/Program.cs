@@ -32,7 +32,9 @@ try
         return 0;
     }
 
-    await (options.Command == Command.Idle ? CheckIdleNodesAsync(options, stop.Token) : LoadBrokerAsync(options, stop.Token));
+    await (options.Command == Command.Idle
+        ? CheckIdleNodesAsync(options, stop.Token)
+        : LoadBrokerAsync(options, stop.Token));
     return 0;
 
     // Topics and nodes are taken away on the way out.
@@ -80,23 +82,39 @@ static async Task LoadBrokerAsync(BenchOptions options, CancellationToken stop)
 
     var results = new List<RunResult>();
     var table = new TableReport(Console.Out);
-    if (!options.Json) table.Begin(options);
+    if (!options.Json)
+    {
+        table.Begin(options);
+    }
+
     await new Suite(options, broker, options.Json ? results.Add : table.Add, stop).RunAsync();
-    if (options.Json) Console.WriteLine(JsonReport.Write(options, results));
+    if (options.Json)
+    {
+        Console.WriteLine(JsonReport.Write(options, results));
+    }
 }
 
 static async Task CheckIdleNodesAsync(BenchOptions options, CancellationToken stop)
 {
     var results = new List<IdleResult>();
     var table = new IdleTable(Console.Out);
-    if (!options.Json) table.Begin(options);
+    if (!options.Json)
+    {
+        table.Begin(options);
+    }
+
     try
     {
         await new IdleRuns(options, options.Json ? results.Add : table.Add, stop).RunAsync();
     }
-    catch (Exception error) when (error is TimeoutException or InvalidOperationException or IOException or SocketException)
+    catch (Exception error)
+        when (error is TimeoutException or InvalidOperationException or IOException or SocketException)
     {
-        throw new BenchException($"The nodes are not as they should be: {Broker.OneLine(error.Message)}", BenchException.Failed);
+        throw new BenchException(
+            $"The nodes are not as they should be: {Broker.OneLine(error.Message)}", BenchException.Failed);
     }
-    if (options.Json) Console.WriteLine(IdleJson.Write(options, results));
+    if (options.Json)
+    {
+        Console.WriteLine(IdleJson.Write(options, results));
+    }
 }

@@ -7,14 +7,16 @@ namespace Milena.Bench;
 /// <summary>One line for each run, as it ends.</summary>
 public sealed class TableReport(TextWriter output)
 {
-    private const string Layout = "{0,-8}{1,9}{2,7}{3,8}{4,10}{5,11}{6,12}{7,9}{8,10}{9,10}{10,10}{11,10}{12,10}{13,11}";
+    private const string Layout =
+        "{0,-8}{1,9}{2,7}{3,8}{4,10}{5,11}{6,12}{7,9}{8,10}{9,10}{10,10}{11,10}{12,10}{13,11}";
 
     public void Begin(BenchOptions options)
     {
         var client = $"librdkafka {Library.VersionString}, {Environment.ProcessorCount} processors";
         output.WriteLine($"{options.Bootstrap}, acks {AcksText(options.Acks)}, {client}; latencies in ms");
         output.WriteLine(
-            Layout, "run", "bytes", "parts", "codec", "rate/s", "records", "records/s", "MB/s", "p50", "p95", "p99", "p99.9", "max", "late p99");
+            Layout, "run", "bytes", "parts", "codec", "rate/s", "records", "records/s", "MB/s", "p50", "p95", "p99",
+            "p99.9", "max", "late p99");
     }
 
     public void Add(RunResult result)
@@ -86,5 +88,7 @@ public static class JsonReport
     };
 
     private static object? Values(Percentiles? values) =>
-        values is null ? null : new { p50 = values.P50, p95 = values.P95, p99 = values.P99, p999 = values.P999, max = values.Max };
+        values is null
+            ? null
+            : new { p50 = values.P50, p95 = values.P95, p99 = values.P99, p999 = values.P999, max = values.Max };
 }

@@ -15,7 +15,13 @@ public sealed record Limit(long? Records, TimeSpan Duration, Func<bool>? IsOver 
 /// <param name="Latency">Until the acknowledgement, or until a consumer had the record; null for reading.</param>
 /// <param name="SendLag">How late the sender handed records to the client; null without a rate.</param>
 public sealed record RunResult(
-    string Run, Workload Workload, double? Rate, long Records, TimeSpan Elapsed, Percentiles? Latency, Percentiles? SendLag)
+    string Run,
+    Workload Workload,
+    double? Rate,
+    long Records,
+    TimeSpan Elapsed,
+    Percentiles? Latency,
+    Percentiles? SendLag)
 {
     private const double BytesPerMegabyte = 1e6;
 

@@ -3,7 +3,8 @@ using Milena.Client;
 namespace Milena.Bench;
 
 /// <summary>
-/// Has the members of a share group read and accept a whole topic together. They are Milena.Client's: Confluent.Kafka has no share consumer.
+/// Has the members of a share group read and accept a whole topic together. They are Milena.Client's: Confluent.Kafka
+/// has no share consumer.
 /// </summary>
 internal sealed class SharedReading(BenchOptions options, Workload workload, string topic)
 {
@@ -18,20 +19,29 @@ internal sealed class SharedReading(BenchOptions options, Workload workload, str
         await using var client = MilenaClient.Connect(options.Bootstrap);
         if (options.WarmUp > TimeSpan.Zero)
         {
-            await WithGroupAsync(client, $"{topic}-warm-up", members => ReadAsync(members, written, options.WarmUp, stop), stop);
+            await WithGroupAsync(
+                client, $"{topic}-warm-up", members => ReadAsync(members, written, options.WarmUp, stop), stop);
         }
 
-        var (records, elapsed) = await WithGroupAsync(client, topic, members => ReadAsync(members, written, TimeSpan.MaxValue, stop), stop);
+        var (records, elapsed) = await WithGroupAsync(
+            client, topic, members => ReadAsync(members, written, TimeSpan.MaxValue, stop), stop);
         return new RunResult("share", workload, null, records, elapsed, null, null);
     }
 
-    /// <summary>Waits until all members have partitions, lets them be used, and takes the group away whatever happens.</summary>
+    /// <summary>
+    /// Waits until all members have partitions, lets them be used, and takes the group away whatever happens.
+    /// </summary>
     private async Task<T> WithGroupAsync<T>(
-        MilenaClient client, string group, Func<IReadOnlyList<ShareConsumer<byte[], byte[]>>, Task<T>> use, CancellationToken stop)
+        MilenaClient client,
+        string group,
+        Func<IReadOnlyList<ShareConsumer<byte[], byte[]>>, Task<T>> use,
+        CancellationToken stop)
     {
         const string reset = "share.auto.offset.reset";
         await client.Admin.AlterConfigAsync(ConfigResource.Group(group), reset, "earliest", stop);
-        var members = Enumerable.Range(0, options.Members).Select(_ => client.CreateShareConsumer<byte[], byte[]>([topic], group)).ToList();
+        var members = Enumerable.Range(0, options.Members)
+            .Select(_ => client.CreateShareConsumer<byte[], byte[]>([topic], group))
+            .ToList();
         try
         {
             var joining = Clock.GetTimestamp();
@@ -40,7 +50,8 @@ internal sealed class SharedReading(BenchOptions options, Workload workload, str
                 if (Clock.GetElapsedTime(joining) > MaxJoin)
                 {
                     throw new BenchException(
-                        $"Not every member of the share group was given partitions within {MaxJoin.TotalSeconds:0} s.", BenchException.Failed);
+                        $"Not every member of the share group was given partitions within {MaxJoin.TotalSeconds:0} s.",
+                        BenchException.Failed);
                 }
 
                 await Task.Delay(CheckInterval, stop);
@@ -58,12 +69,14 @@ internal sealed class SharedReading(BenchOptions options, Workload workload, str
             try
             {
                 await client.Admin.DeleteGroupAsync(group, CancellationToken.None);
-                await client.Admin.AlterConfigsAsync(ConfigResource.Group(group), [ConfigChange.Reset(reset)], CancellationToken.None);
+                await client.Admin.AlterConfigsAsync(
+                    ConfigResource.Group(group), [ConfigChange.Reset(reset)], CancellationToken.None);
             }
             catch (ClientException error)
             {
                 // Only printed: an exception would hide why the run failed.
-                await Console.Error.WriteLineAsync($"bench: The share group {group} is left behind: {Broker.OneLine(error.Message)}");
+                await Console.Error.WriteLineAsync(
+                    $"bench: The share group {group} is left behind: {Broker.OneLine(error.Message)}");
             }
         }
     }

@@ -19,7 +19,11 @@ internal sealed class TopicReader : IDisposable
     {
         _topic = topic;
         _timeout = options.Timeout;
-        _beginning = [.. Enumerable.Range(0, workload.Partitions).Select(partition => new TopicPartitionOffset(topic, partition, 0))];
+        _beginning =
+        [
+            .. Enumerable.Range(0, workload.Partitions)
+                .Select(partition => new TopicPartitionOffset(topic, partition, 0)),
+        ];
         var config = new ConsumerConfig
         {
             GroupId = topic,
@@ -29,12 +33,14 @@ internal sealed class TopicReader : IDisposable
             EnablePartitionEof = true,
             // Timestamps and headers would be copied out of every record, and nobody looks at them.
             ConsumeResultFields = "none",
-            // With enough records at hand the client stops asking, by default for a whole second, in which small records run out.
+            // With enough records at hand the client stops asking, by default for a whole second, in which small
+            // records run out.
             FetchQueueBackoffMs = FetchQueueBackoffMs,
         };
-        _consumer = ClientSettings.Build(() => new ConsumerBuilder<Ignore, byte[]>(ClientSettings.Common(config, options))
-            .SetLogHandler((_, _) => { })
-            .Build());
+        _consumer = ClientSettings.Build(
+            () => new ConsumerBuilder<Ignore, byte[]>(ClientSettings.Common(config, options))
+                .SetLogHandler((_, _) => { })
+                .Build());
     }
 
     /// <summary>Reads from the first record to the last one, or until the time is up.</summary>
@@ -75,10 +81,15 @@ internal sealed class TopicReader : IDisposable
         while (true)
         {
             stop.ThrowIfCancellationRequested();
-            if (Consume() is { } result) return result;
+            if (Consume() is { } result)
+            {
+                return result;
+            }
+
             if (Clock.GetElapsedTime(since) > _timeout)
             {
-                throw new BenchException($"No record of {_topic} came within {_timeout.TotalSeconds:0.#} s.", BenchException.Failed);
+                throw new BenchException(
+                    $"No record of {_topic} came within {_timeout.TotalSeconds:0.#} s.", BenchException.Failed);
             }
         }
     }
@@ -91,7 +102,8 @@ internal sealed class TopicReader : IDisposable
         }
         catch (ConsumeException error)
         {
-            throw new BenchException($"{_topic} cannot be read: {Broker.OneLine(error.Error.Reason)}", BenchException.Failed);
+            throw new BenchException(
+                $"{_topic} cannot be read: {Broker.OneLine(error.Error.Reason)}", BenchException.Failed);
         }
     }
 }

@@ -12,8 +12,8 @@ using Milena.Testing;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// One order written and read with its schema's id: by Confluent's serializers from a class of avrogen's shape, and by ours from a plain class with
-/// the same schema.
+/// One order written and read with its schema's id: by Confluent's serializers from a class of avrogen's shape, and by
+/// ours from a plain class with the same schema.
 /// Both know the schema already: the registry is gone when the measurement begins.
 /// </summary>
 [MemoryDiagnoser]
@@ -43,7 +43,10 @@ public class AvroBenchmarks
     {
         var address = $"127.0.0.1:{FreePorts.One()}";
         await using var broker = await MilenaTestBroker.StartAsync(
-            new TestBrokerOptions { Settings = new Dictionary<string, string> { ["milena.registry.listen"] = address } });
+            new TestBrokerOptions
+            {
+                Settings = new Dictionary<string, string> { ["milena.registry.listen"] = address },
+            });
         var confluent = new CachedSchemaRegistryClient(new SchemaRegistryConfig { Url = $"http://{address}" });
         // Named, so that its default strategy does not look for the subject in the registry.
         _serializer = new(confluent, new AvroSerializerConfig { SubjectNameStrategy = SubjectNameStrategy.Topic });

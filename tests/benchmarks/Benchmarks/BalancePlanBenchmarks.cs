@@ -6,8 +6,8 @@ using Milena.Protocol;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Plans for 100,000 partitions with three replicas each, in topics of 100 on <see cref="Brokers"/> brokers of three racks. One operation is one
-/// plan: a broker came, one is to be emptied, or there is nothing to do.
+/// Plans for 100,000 partitions with three replicas each, in topics of 100 on <see cref="Brokers"/> brokers of three
+/// racks. One operation is one plan: a broker came, one is to be emptied, or there is nothing to do.
 /// </summary>
 [MemoryDiagnoser]
 public class BalancePlanBenchmarks
@@ -70,5 +70,6 @@ public class BalancePlanBenchmarks
         };
     }
 
-    private static RegisterBrokerRecord Broker(int id) => new() { BrokerId = id, Rack = $"rack{id % Racks}", Fenced = false };
+    private static RegisterBrokerRecord Broker(int id) =>
+        new() { BrokerId = id, Rack = $"rack{id % Racks}", Fenced = false };
 }

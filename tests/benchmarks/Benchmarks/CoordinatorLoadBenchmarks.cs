@@ -9,8 +9,9 @@ using Milena.Storage;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// What a coordinator does before it responds, when it takes a partition of the offsets topic over: it reads the whole log. The log is that of a day
-/// in which <see cref="Members"/> members each committed every 5 s, compacted as in a running node.
+/// What a coordinator does before it responds, when it takes a partition of the offsets topic over: it reads the whole
+/// log. The log is that of a day in which <see cref="Members"/> members each committed every 5 s, compacted as in a
+/// running node.
 /// </summary>
 [MemoryDiagnoser]
 public class CoordinatorLoadBenchmarks : IDiskErrorSink
@@ -18,7 +19,11 @@ public class CoordinatorLoadBenchmarks : IDiskErrorSink
     private const int CommitsOfADay = 24 * 60 * 60 / 5;
 
     // offsets.topic.segment.bytes
-    private static readonly LogSettings Settings = new() { CleanupPolicy = CleanupPolicies.Compact, SegmentBytes = 100 << 20 };
+    private static readonly LogSettings Settings = new()
+    {
+        CleanupPolicy = CleanupPolicies.Compact,
+        SegmentBytes = 100 << 20,
+    };
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-benchmark-");
     private LogDirectory? _directory;
     private Log? _log;
@@ -30,9 +35,14 @@ public class CoordinatorLoadBenchmarks : IDiskErrorSink
     public void SetUp()
     {
         var environment = new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), this);
-        if (!LogDirectory.TryOpen(_folder.FullName, "benchmark", 1, environment, out _directory, out var problem)) throw new InvalidOperationException(problem);
+        if (!LogDirectory.TryOpen(_folder.FullName, "benchmark", 1, environment, out _directory, out var problem))
+        {
+            throw new InvalidOperationException(problem);
+        }
+
         _log = _directory!.OpenLog(new TopicPartition(TopicNames.ConsumerOffsets, 0), Settings);
-        using var cleaner = new LogCleaner(() => [_directory], () => new CleanerSettings(), TimeProvider.System, NullLogger.Instance);
+        using var cleaner =
+            new LogCleaner(() => [_directory], () => new CleanerSettings(), TimeProvider.System, NullLogger.Instance);
         var coordinator = CreateCoordinator();
         var effects = new CoordinatorEffects();
         var segments = _log.SegmentCount;
@@ -40,12 +50,20 @@ public class CoordinatorLoadBenchmarks : IDiskErrorSink
         {
             for (var member = 0; member < Members; member++)
             {
-                coordinator.Handle(new CoordinatorRequest(Commit(member, commit), 8, "client", "/10.0.0.1", this), DateTimeOffset.UtcNow, effects);
-                _log.Append(CoordinatorRecords.ToBatch(effects.Records, 0, CompressionCodec.None), 0, AppendOrigin.Coordinator);
+                coordinator.Handle(
+                    new CoordinatorRequest(Commit(member, commit), 8, "client", "/10.0.0.1", this),
+                    DateTimeOffset.UtcNow,
+                    effects);
+                _log.Append(
+                    CoordinatorRecords.ToBatch(effects.Records, 0, CompressionCodec.None), 0, AppendOrigin.Coordinator);
                 effects.Clear();
             }
 
-            if (_log.SegmentCount == segments) continue;
+            if (_log.SegmentCount == segments)
+            {
+                continue;
+            }
+
             _log.OnHighWatermark(_log.LogEndOffset);
             while (cleaner.CleanNext())
             {
@@ -54,7 +72,8 @@ public class CoordinatorLoadBenchmarks : IDiskErrorSink
             segments = _log.SegmentCount;
         }
 
-        Console.WriteLine($"// {_log.LogEndOffset} commits; the log has {_log.SegmentCount} segments and {_log.SizeInBytes} bytes.");
+        Console.WriteLine(
+            $"// {_log.LogEndOffset} commits; the log has {_log.SegmentCount} segments and {_log.SizeInBytes} bytes.");
     }
 
     [GlobalCleanup]
@@ -65,9 +84,11 @@ public class CoordinatorLoadBenchmarks : IDiskErrorSink
     }
 
     [Benchmark]
-    public long Load() => CoordinatorRecords.Replay(_log!, _log!.LogStartOffset, _log.LogEndOffset, CreateCoordinator());
+    public long Load() =>
+        CoordinatorRecords.Replay(_log!, _log!.LogStartOffset, _log.LogEndOffset, CreateCoordinator());
 
-    public void DiskFailed(string logDirectory, Exception error) => Console.Error.WriteLine($"The disk under {logDirectory} failed: {error.Message}");
+    public void DiskFailed(string logDirectory, Exception error) =>
+        Console.Error.WriteLine($"The disk under {logDirectory} failed: {error.Message}");
 
     private static GroupCoordinator CreateCoordinator() => new(new GroupSettings(), Guid.NewGuid);
 
@@ -75,6 +96,13 @@ public class CoordinatorLoadBenchmarks : IDiskErrorSink
     {
         GroupId = "payments",
         GenerationIdOrMemberEpoch = -1,
-        Topics = [new() { Name = "orders", Partitions = [new() { PartitionIndex = member, CommittedOffset = offset, CommittedMetadata = "" }] }],
+        Topics =
+        [
+            new()
+            {
+                Name = "orders",
+                Partitions = [new() { PartitionIndex = member, CommittedOffset = offset, CommittedMetadata = "" }],
+            },
+        ],
     };
 }

@@ -3,7 +3,10 @@ using Milena.Model;
 
 namespace Milena.Benchmarks;
 
-/// <summary>CRC-32C, computed once over every produced batch. One operation is one checksum of <see cref="Bytes"/> bytes: read MB/s.</summary>
+/// <summary>
+/// CRC-32C, computed once over every produced batch. One operation is one checksum of <see cref="Bytes"/> bytes: read
+/// MB/s.
+/// </summary>
 public class Crc32CBenchmarks
 {
     private byte[] _bytes = [];

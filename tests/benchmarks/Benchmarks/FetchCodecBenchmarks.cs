@@ -4,8 +4,9 @@ using Milena.Protocol;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Fetch in the newest version, of <see cref="Partitions"/> partitions of one topic. One operation is one message. A broker reads requests and
-/// writes responses, in which the records are a stretch of a file that is only pointed at; a client does the two others, with records at hand.
+/// Fetch in the newest version, of <see cref="Partitions"/> partitions of one topic. One operation is one message. A
+/// broker reads requests and writes responses, in which the records are a stretch of a file that is only pointed at; a
+/// client does the two others, with records at hand.
 /// </summary>
 [MemoryDiagnoser]
 public class FetchCodecBenchmarks
@@ -73,7 +74,8 @@ public class FetchCodecBenchmarks
     {
         public int Length => RecordsBytes;
 
-        public int Read(int position, Span<byte> destination) => throw new InvalidOperationException("Writing a message reads no file.");
+        public int Read(int position, Span<byte> destination) =>
+            throw new InvalidOperationException("Writing a message reads no file.");
 
         public void Dispose()
         {

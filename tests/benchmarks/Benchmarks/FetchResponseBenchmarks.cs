@@ -10,8 +10,8 @@ using Milena.Storage;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// A fetch over the loopback whose response has <see cref="Bytes"/> bytes of records, sent from their file or copied. One operation is one request and
-/// its response, read whole; the client is the same process.
+/// A fetch over the loopback whose response has <see cref="Bytes"/> bytes of records, sent from their file or copied.
+/// One operation is one request and its response, read whole; the client is the same process.
 /// </summary>
 [MemoryDiagnoser]
 public class FetchResponseBenchmarks : IRequestDispatcher
@@ -39,12 +39,23 @@ public class FetchResponseBenchmarks : IRequestDispatcher
     {
         _sample = new SampleLog(new LogSettings());
         var batch = SampleBatches.Build(BatchBytes, recordBytes: 100);
-        for (var i = 0; i < Batches; i++) _sample.Log.Append(batch, leaderEpoch: 0);
+        for (var i = 0; i < Batches; i++)
+        {
+            _sample.Log.Append(batch, leaderEpoch: 0);
+        }
+
         _lastOffset = (int)(_sample.Log.LogEndOffset * 0.9);
         var settings = new NetworkSettings();
         _listener = await KafkaListener.BindAsync(
-            "BENCH", new IPEndPoint(IPAddress.Loopback, 0), this, settings, new ConnectionQuota(TimeProvider.System),
-            new ByteBudget(settings.MaxInFlightBytes), new DiskThreads("bench", max: 2).RunAsync, TimeProvider.System, NullLoggerFactory.Instance);
+            "BENCH",
+            new IPEndPoint(IPAddress.Loopback, 0),
+            this,
+            settings,
+            new ConnectionQuota(TimeProvider.System),
+            new ByteBudget(settings.MaxInFlightBytes),
+            new DiskThreads("bench", max: 2).RunAsync,
+            TimeProvider.System,
+            NullLoggerFactory.Instance);
         _listener.Open();
         _client = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         await _client.ConnectAsync(_listener.EndPoint);
@@ -88,7 +99,14 @@ public class FetchResponseBenchmarks : IRequestDispatcher
         var slice = _sample!.Log.Read(_random.Next(_lastOffset), long.MaxValue, Bytes, atLeastOneBatch: false, out _)!;
         return new(new FetchResponse
         {
-            Responses = [new() { Topic = "orders", Partitions = [new() { Records = new Records(FromFile ? slice : new WithoutFile(slice)) }] }],
+            Responses =
+            [
+                new()
+                {
+                    Topic = "orders",
+                    Partitions = [new() { Records = new Records(FromFile ? slice : new WithoutFile(slice)) }],
+                },
+            ],
         });
     }
 

@@ -6,7 +6,10 @@ using System.Text;
 
 namespace Milena.Benchmarks;
 
-/// <summary>Keeps one request open on each connection. One thread visits them in turn, so a request costs it little but two system calls.</summary>
+/// <summary>
+/// Keeps one request open on each connection. One thread visits them in turn, so a request costs it little but two
+/// system calls.
+/// </summary>
 internal sealed class HttpLoad(int port, int connections, Func<byte[]> request) : IDisposable
 {
     private readonly List<Socket> _sockets = [.. Enumerable.Range(0, connections).Select(_ => Connect(port))];
@@ -56,7 +59,9 @@ internal sealed class HttpLoad(int port, int connections, Func<byte[]> request) 
 
         // The proxy reports a record's error in the body, as a message.
         var response = _response.AsSpan(0, length);
-        if (!response.StartsWith("HTTP/1.1 200"u8) || response.IndexOf("\"message\":"u8) >= 0 || response.IndexOf("\"error\":\""u8) >= 0)
+        if (!response.StartsWith("HTTP/1.1 200"u8)
+            || response.IndexOf("\"message\":"u8) >= 0
+            || response.IndexOf("\"error\":\""u8) >= 0)
         {
             throw new InvalidOperationException(Encoding.UTF8.GetString(response));
         }

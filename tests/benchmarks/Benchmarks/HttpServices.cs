@@ -12,8 +12,12 @@ using Milena.Support;
 
 namespace Milena.Benchmarks;
 
-/// <summary>Loads a node's schema registry and REST proxy, and an endpoint of the same web server that does nothing.</summary>
-/// <remarks>Each server has its own process. The rows take turns, so that a change in the machine's speed affects all of them.</remarks>
+/// <summary>
+/// Loads a node's schema registry and REST proxy, and an endpoint of the same web server that does nothing.
+/// </summary>
+/// <remarks>
+/// Each server has its own process. The rows take turns, so that a change in the machine's speed affects all of them.
+/// </remarks>
 internal static class HttpServices
 {
     public const string Name = "http-services";
@@ -23,19 +27,23 @@ internal static class HttpServices
     private const string Json = "application/json";
     private const int Turns = 7;
 
-    /// <param name="arguments">Seconds for each row, after as many to warm up; connections; a part of the names of the wanted rows.</param>
+    /// <param name="arguments">
+    /// Seconds for each row, after as many to warm up; connections; a part of the names of the wanted rows.
+    /// </param>
     public static async Task RunAsync(string[] arguments)
     {
-        var time = TimeSpan.FromSeconds(double.Parse(arguments.ElementAtOrDefault(0) ?? "4", CultureInfo.InvariantCulture));
+        var time = TimeSpan.FromSeconds(
+            double.Parse(arguments.ElementAtOrDefault(0) ?? "4", CultureInfo.InvariantCulture));
         var connections = int.Parse(arguments.ElementAtOrDefault(1) ?? "32", CultureInfo.InvariantCulture);
         var nothing = FreePorts.One();
         var registry = FreePorts.One();
         var proxy = FreePorts.One();
-        using var empty = new RunningProgram(new ProcessStartInfo("dotnet", [typeof(HttpServices).Assembly.Location, EmptyEndpoint, $"{nothing}"])
-        {
-            // As in a node. Spinning threads would count as the endpoint's CPU time, and take a core from the load.
-            Environment = { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0", ["DOTNET_TieredPGO"] = "1" },
-        });
+        using var empty = new RunningProgram(
+            new ProcessStartInfo("dotnet", [typeof(HttpServices).Assembly.Location, EmptyEndpoint, $"{nothing}"])
+            {
+                // As in a node. Spinning threads would count as the endpoint's CPU time, and take a core from the load.
+                Environment = { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0", ["DOTNET_TieredPGO"] = "1" },
+            });
         using var node = new NodeProcess();
         node.Start("--registry-listen", $"127.0.0.1:{registry}", "--rest-listen", $"127.0.0.1:{proxy}");
         empty.AwaitOutput(EmptyEndpoint);
@@ -51,9 +59,14 @@ internal static class HttpServices
             new("registry: lookup", registry, RepeatRequest("/subjects/s0", Schema(0))),
             new("registry: latest version", registry, RepeatRequest("/subjects/s0/versions/latest")),
             new("proxy: one record, v2", proxy,
-                RepeatRequest("/topics/records", $$"""{"records":[{"value":"{{value}}"}]}""", "application/vnd.kafka.json.v2+json")),
+                RepeatRequest(
+                    "/topics/records",
+                    $$"""{"records":[{"value":"{{value}}"}]}""",
+                    "application/vnd.kafka.json.v2+json")),
             new("proxy: one record, v3", proxy,
-                RepeatRequest($"/v3/clusters/{cluster}/topics/records/records", $$$"""{"value":{"type":"JSON","data":"{{{value}}}"}}""")),
+                RepeatRequest(
+                    $"/v3/clusters/{cluster}/topics/records/records",
+                    $$$"""{"value":{"type":"JSON","data":"{{{value}}}"}}""")),
             new("registry: new schema", registry, () => Registration(++schemas)),
         ];
         using var first = new HttpLoad(registry, connections: 1, () => Registration(0));
@@ -71,7 +84,8 @@ internal static class HttpServices
         foreach (var row in rows)
         {
             Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture, $"{row.Name,-26}{row.Rate,12:N0}{row.Rate / baseline.Rate,10:F2}{row.CpuMicroseconds,17:F1}"));
+                CultureInfo.InvariantCulture,
+                $"{row.Name,-26}{row.Rate,12:N0}{row.Rate / baseline.Rate,10:F2}{row.CpuMicroseconds,17:F1}"));
         }
     }
 
@@ -79,7 +93,8 @@ internal static class HttpServices
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore()
-            .ConfigureKestrel(options => options.Listen(IPAddress.Loopback, int.Parse(port, CultureInfo.InvariantCulture)));
+            .ConfigureKestrel(
+                options => options.Listen(IPAddress.Loopback, int.Parse(port, CultureInfo.InvariantCulture)));
         await using var empty = builder.Build();
         empty.Run(context =>
         {
@@ -97,7 +112,8 @@ internal static class HttpServices
         return () => request;
     }
 
-    private static byte[] Registration(int number) => EncodeRequest($"/subjects/s{number}/versions", Schema(number), Json);
+    private static byte[] Registration(int number) =>
+        EncodeRequest($"/subjects/s{number}/versions", Schema(number), Json);
 
     private static string Schema(int number)
     {

@@ -5,14 +5,19 @@ using Milena.Support;
 
 namespace Milena.Benchmarks;
 
-/// <summary>Measures paced producers on a node with a heap of 512 MiB: idle, beside each heavy load of the services, and beside all.</summary>
+/// <summary>
+/// Measures paced producers on a node with a heap of 512 MiB: idle, beside each heavy load of the services, and beside
+/// all.
+/// </summary>
 internal static class Isolation
 {
     public const string Name = "isolation";
 
     private const double MaxRatio = 3;
 
-    /// <param name="arguments"><c>--seconds</c> for all phases together, and <c>--only</c> with the names of loads.</param>
+    /// <param name="arguments">
+    /// <c>--seconds</c> for all phases together, and <c>--only</c> with the names of loads.
+    /// </param>
     /// <returns>Whether each load did work. If the node ends, the run fails.</returns>
     public static async Task<bool> RunAsync(string[] arguments)
     {
@@ -25,14 +30,16 @@ internal static class Isolation
         using var node = new NodeProcess();
         node.Variables["DOTNET_GCHeapHardLimit"] = "0x20000000";
         node.Start(
-            "--sql-listen", $"127.0.0.1:{sql}", "--postgres-listen", $"127.0.0.1:{postgres}", "--connect-listen", $"127.0.0.1:{connect}",
+            "--sql-listen", $"127.0.0.1:{sql}", "--postgres-listen", $"127.0.0.1:{postgres}", "--connect-listen",
+            $"127.0.0.1:{connect}",
             "--metrics-listen", $"127.0.0.1:{metrics}", "--set", "group.initial.rebalance.delay.ms=0");
         using var http = new HttpClient();
         await using var client = MilenaClient.Connect(node.Address);
         await client.Admin.CreateTopicAsync(PacedProducer.Topic, 1);
         using var loads = new IsolationLoads(client, http, sql, postgres, connect);
         await loads.PrepareAsync();
-        var phases = loads.All.Select(load => (load.Name, Loads: (IsolationLoad[])[load])).Append((Name: "all", Loads: loads.All))
+        var phases = loads.All.Select(load => (load.Name, Loads: (IsolationLoad[])[load]))
+            .Append((Name: "all", Loads: loads.All))
             .Where(phase => options.GetValueOrDefault("--only")?.Split(',').Contains(phase.Name) ?? true).ToList();
         var length = TimeSpan.FromSeconds(seconds / (phases.Count + 2));
         await using var usual = new PacedProducer(node.Address, new ProducerOptions());
@@ -54,7 +61,8 @@ internal static class Isolation
                 var began = Stopwatch.GetTimestamp();
                 var working = Task.WhenAll(running.Select(load => Task.Run(() => load.RunAsync(ending.Token))));
                 var p99 = await MeasureAsync();
-                var paused = (await ReadPauseSecondsAsync(http, metrics) - pausedBefore) / Stopwatch.GetElapsedTime(began).TotalSeconds;
+                var paused = (await ReadPauseSecondsAsync(http, metrics) - pausedBefore)
+                    / Stopwatch.GetElapsedTime(began).TotalSeconds;
                 await ending.CancelAsync();
                 var work = await working;
                 idle ??= p99;

@@ -17,7 +17,8 @@ internal readonly record struct IsolationWork(long Count, string Unit, int Refus
 }
 
 /// <summary>The heavy loads of <see cref="Isolation"/>.</summary>
-internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int sqlPort, int postgresPort, int connectPort) : IDisposable
+internal sealed class IsolationLoads(
+    MilenaClient client, HttpClient http, int sqlPort, int postgresPort, int connectPort) : IDisposable
 {
     private const int Rows = 200_000;
     private const int Partitions = 4;
@@ -38,7 +39,8 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
             "functions",
             "SELECT cardinality(string_to_array(repeat('a,', 500000), ','))",
             "SELECT cardinality(string_to_array(repeat('a,', 8000000), ','))"),
-        new("inserts", ending => RepeatAsync("inserts", round => TryPostAsync(_inserts[round % _inserts.Length]), ending)),
+        new("inserts", ending =>
+            RepeatAsync("inserts", round => TryPostAsync(_inserts[round % _inserts.Length]), ending)),
         new("persistent", RunPersistentQueryAsync),
         new("connectors", RunConnectorsAsync),
     ];
@@ -49,7 +51,8 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
     {
         var random = new Random(1);
         var rows = Enumerable.Range(0, Rows)
-            .Select(id => $$"""{"id":{{id}},"part":{{random.Next(Rows)}},"price":{{random.Next(10_000)}},"remark":"item {{random.Next()}}"}""")
+            .Select(
+                id => $$"""{"id":{{id}},"part":{{random.Next(Rows)}},"price":{{random.Next(10_000)}},"remark":"item {{random.Next()}}"}""")
             .ToList();
         await client.Admin.CreateTopicAsync("items", Partitions);
         foreach (var (index, row) in rows.Index())
@@ -59,8 +62,10 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
 
         await client.Producer.FlushAsync();
         File.WriteAllLines(InputFile, Enumerable.Repeat(rows, 20).SelectMany(copy => copy));
-        await ExecuteAsync("CREATE STREAM items (id INT, part INT, price INT, remark VARCHAR) WITH (KAFKA_TOPIC='items', VALUE_FORMAT='JSON');");
-        await ExecuteAsync("CREATE STREAM lists (words ARRAY<VARCHAR>) WITH (KAFKA_TOPIC='lists', PARTITIONS=1, VALUE_FORMAT='JSON');");
+        await ExecuteAsync(
+            "CREATE STREAM items (id INT, part INT, price INT, remark VARCHAR) WITH (KAFKA_TOPIC='items', VALUE_FORMAT='JSON');");
+        await ExecuteAsync(
+            "CREATE STREAM lists (words ARRAY<VARCHAR>) WITH (KAFKA_TOPIC='lists', PARTITIONS=1, VALUE_FORMAT='JSON');");
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -69,9 +74,11 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
         {"ksql":"{{{ksql}}}","streamsProperties":{"auto.offset.reset":"earliest"}}
         """);
 
-    private static byte[] InsertOf(int values) => BodyOf($"INSERT INTO lists VALUES (ARRAY[{string.Join(',', Enumerable.Repeat("'a'", values))}]);");
+    private static byte[] InsertOf(int values) =>
+        BodyOf($"INSERT INTO lists VALUES (ARRAY[{string.Join(',', Enumerable.Repeat("'a'", values))}]);");
 
-    private static async Task<IsolationWork> RepeatAsync(string unit, Func<int, Task<bool>> tryRun, CancellationToken ending)
+    private static async Task<IsolationWork> RepeatAsync(
+        string unit, Func<int, Task<bool>> tryRun, CancellationToken ending)
     {
         var rounds = 0;
         var refused = 0;
@@ -139,7 +146,8 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
     private async Task<IsolationWork> RunPersistentQueryAsync(CancellationToken ending)
     {
         var name = $"COPIES{Interlocked.Increment(ref _runs)}";
-        await ExecuteAsync($"CREATE STREAM {name} AS SELECT id, UCASE(remark) AS remark, EXPLODE(GENERATE_SERIES(1, 100)) AS n FROM items;");
+        await ExecuteAsync(
+            $"CREATE STREAM {name} AS SELECT id, UCASE(remark) AS remark, EXPLODE(GENERATE_SERIES(1, 100)) AS n FROM items;");
         await WaitForCancellationAsync(ending);
         await ExecuteAsync("TERMINATE ALL;");
         return new IsolationWork(await CountAsync(name, Partitions), "rows");
@@ -154,8 +162,14 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
             [("FileStreamSource", "topic", InputFile), ("FileStreamSink", "topics", Path.Combine(_folder, topic))];
         foreach (var (type, topicKey, file) in connectors)
         {
-            var config = new Dictionary<string, string> { ["connector.class"] = type, [topicKey] = topic, ["file"] = file };
-            using var created = await http.PutAsJsonAsync($"{url}-{type}/config", config, JsonSerializerOptions.Default, CancellationToken.None);
+            var config = new Dictionary<string, string>
+            {
+                ["connector.class"] = type,
+                [topicKey] = topic,
+                ["file"] = file,
+            };
+            using var created = await http.PutAsJsonAsync(
+                $"{url}-{type}/config", config, JsonSerializerOptions.Default, CancellationToken.None);
             created.EnsureSuccessStatusCode();
         }
 
@@ -171,7 +185,8 @@ internal sealed class IsolationLoads(MilenaClient client, HttpClient http, int s
 
     private async Task<long> CountAsync(string topic, int partitions)
     {
-        var wanted = Enumerable.Range(0, partitions).ToDictionary(partition => new TopicPartition(topic, partition), _ => OffsetSpec.Latest);
+        var wanted = Enumerable.Range(0, partitions)
+            .ToDictionary(partition => new TopicPartition(topic, partition), _ => OffsetSpec.Latest);
         return (await client.Admin.ListOffsetsAsync(wanted)).Values.Sum(end => end.Value.Offset ?? 0);
     }
 }

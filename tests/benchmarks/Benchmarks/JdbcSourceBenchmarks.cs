@@ -8,8 +8,8 @@ using Npgsql;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// The same table read by a plain SELECT, and by the connector as its worker calls it. One operation is one row. <c>connect-jdbc.sh</c> brings the
-/// database.
+/// The same table read by a plain SELECT, and by the connector as its worker calls it. One operation is one row.
+/// <c>connect-jdbc.sh</c> brings the database.
 /// </summary>
 public class JdbcSourceBenchmarks
 {
@@ -21,7 +21,8 @@ public class JdbcSourceBenchmarks
     [Benchmark(Baseline = true, OperationsPerInvoke = Rows)]
     public async Task Select()
     {
-        await using var connection = new NpgsqlConnection($"Host=127.0.0.1;Port={Port};Username=postgres;Database=postgres");
+        await using var connection =
+            new NpgsqlConnection($"Host=127.0.0.1;Port={Port};Username=postgres;Database=postgres");
         await connection.OpenAsync();
         await using var command = new NpgsqlCommand("SELECT * FROM orders ORDER BY id", connection);
         await using var rows = await command.ExecuteReaderAsync();
@@ -85,6 +86,7 @@ public class JdbcSourceBenchmarks
         public void Fail(Exception cause) => throw cause;
 
         public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
-            IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new((IReadOnlyDictionary<string, object?>?)null);
+            IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+                new((IReadOnlyDictionary<string, object?>?)null);
     }
 }

@@ -5,8 +5,9 @@ using Milena.Storage;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Appending one validated batch of about <see cref="Bytes"/> bytes as the leader, without fsync: the system call, the indexes, the offsets. One
-/// operation is one batch, into the page cache; what the disk does with it later is not in the number.
+/// Appending one validated batch of about <see cref="Bytes"/> bytes as the leader, without fsync: the system call, the
+/// indexes, the offsets. One operation is one batch, into the page cache; what the disk does with it later is not in
+/// the number.
 /// </summary>
 [MemoryDiagnoser]
 [InvocationCount(AppendsPerIteration)]

@@ -4,9 +4,10 @@ using Milena.Storage;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Looking up a random offset or timestamp among a million records of 100 bytes, through the sparse indexes and the batch headers behind them; no
-/// record bytes are copied for an offset, one batch is for a timestamp. One operation is one lookup. One segment is the active one, whose newest
-/// index entries are in memory; of sixteen, fifteen are sealed. All other entries are read from the indexes' files.
+/// Looking up a random offset or timestamp among a million records of 100 bytes, through the sparse indexes and the
+/// batch headers behind them; no record bytes are copied for an offset, one batch is for a timestamp. One operation is
+/// one lookup. One segment is the active one, whose newest index entries are in memory; of sixteen, fifteen are sealed.
+/// All other entries are read from the indexes' files.
 /// </summary>
 [MemoryDiagnoser]
 public class LogLookupBenchmarks
@@ -23,7 +24,8 @@ public class LogLookupBenchmarks
     [GlobalSetup]
     public void SetUp()
     {
-        _sample = new SampleLog(new LogSettings { SegmentBytes = Segments == 1 ? 1 << 30 : Batches * BatchBytes / Segments });
+        _sample = new SampleLog(
+            new LogSettings { SegmentBytes = Segments == 1 ? 1 << 30 : Batches * BatchBytes / Segments });
         long timestamp = SampleBatches.NowMs;
         for (var i = 0; i < Batches; i++)
         {
@@ -40,10 +42,12 @@ public class LogLookupBenchmarks
     [Benchmark]
     public long Offset()
     {
-        using var slice = _sample!.Log.Read(_random.Next(_endOffset), long.MaxValue, maxBytes: 1, atLeastOneBatch: true, out var info);
+        using var slice = _sample!.Log.Read(
+            _random.Next(_endOffset), long.MaxValue, maxBytes: 1, atLeastOneBatch: true, out var info);
         return info.Start.Position;
     }
 
     [Benchmark]
-    public long Timestamp() => _sample!.Log.FindByTimestamp(SampleBatches.NowMs + _random.Next(_endOffset), long.MaxValue).Offset;
+    public long Timestamp() =>
+        _sample!.Log.FindByTimestamp(SampleBatches.NowMs + _random.Next(_endOffset), long.MaxValue).Offset;
 }

@@ -4,8 +4,8 @@ using Milena.Storage;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Finding a random offset in a segment of 128 MB and copying <see cref="Bytes"/> bytes from there, out of the page cache. One operation is one read,
-/// as one partition of a fetch: read MB/s, and for the smallest size the time.
+/// Finding a random offset in a segment of 128 MB and copying <see cref="Bytes"/> bytes from there, out of the page
+/// cache. One operation is one read, as one partition of a fetch: read MB/s, and for the smallest size the time.
 /// </summary>
 [MemoryDiagnoser]
 public class LogReadBenchmarks
@@ -25,7 +25,11 @@ public class LogReadBenchmarks
     {
         _sample = new SampleLog(new LogSettings());
         var batch = SampleBatches.Build(BatchBytes, recordBytes: 100);
-        for (var i = 0; i < Batches; i++) _sample.Log.Append(batch, leaderEpoch: 0);
+        for (var i = 0; i < Batches; i++)
+        {
+            _sample.Log.Append(batch, leaderEpoch: 0);
+        }
+
         // Every read gets all of its bytes: it begins well before the end of the only segment.
         _lastOffset = (int)(_sample.Log.LogEndOffset * 0.9);
         _buffer = new byte[Bytes];
@@ -37,7 +41,8 @@ public class LogReadBenchmarks
     [Benchmark]
     public int Read()
     {
-        using var slice = _sample!.Log.Read(_random.Next(_lastOffset), long.MaxValue, Bytes, atLeastOneBatch: false, out _);
+        using var slice = _sample!.Log.Read(
+            _random.Next(_lastOffset), long.MaxValue, Bytes, atLeastOneBatch: false, out _);
         return slice!.Read(0, _buffer);
     }
 }

@@ -4,8 +4,8 @@ using Milena.Protocol;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Metadata in the newest version: three brokers and a topic of <see cref="Partitions"/> partitions with three replicas each. One operation is
-/// one message. A broker reads requests and writes responses; a client does the two others.
+/// Metadata in the newest version: three brokers and a topic of <see cref="Partitions"/> partitions with three replicas
+/// each. One operation is one message. A broker reads requests and writes responses; a client does the two others.
 /// </summary>
 [MemoryDiagnoser]
 public class MetadataCodecBenchmarks
@@ -55,5 +55,6 @@ public class MetadataCodecBenchmarks
     [Benchmark]
     public bool ReadResponse() => MetadataResponse.TryRead(_responseBytes, Version, out _);
 
-    private static MetadataResponse.MetadataResponseBroker Broker(int id) => new() { NodeId = id, Host = $"broker-{id}.example.org", Port = 9092 };
+    private static MetadataResponse.MetadataResponseBroker Broker(int id) =>
+        new() { NodeId = id, Host = $"broker-{id}.example.org", Port = 9092 };
 }

@@ -3,7 +3,10 @@ using Milena.Client;
 
 namespace Milena.Benchmarks;
 
-/// <summary>Sends a record every 2 ms on its own connection. It waits for no response, so a broker's pause counts for each record in it.</summary>
+/// <summary>
+/// Sends a record every 2 ms on its own connection. It waits for no response, so a broker's pause counts for each
+/// record in it.
+/// </summary>
 internal sealed class PacedProducer(string address, ProducerOptions options) : IAsyncDisposable
 {
     public const string Topic = "paced";
@@ -16,7 +19,8 @@ internal sealed class PacedProducer(string address, ProducerOptions options) : I
     /// <returns>Milliseconds from the call to the acknowledgement.</returns>
     public async Task<double> MeasureP99Async(TimeSpan length)
     {
-        var sent = await Task.Factory.StartNew(() => Send(length), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        var sent = await Task.Factory.StartNew(
+            () => Send(length), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         var latencies = await Task.WhenAll(sent);
         Array.Sort(latencies);
         return latencies[latencies.Length * 99 / 100];

@@ -4,8 +4,9 @@ using Milena.Protocol;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Produce in the newest version, with a batch of 1 KiB for each of <see cref="Partitions"/> partitions of one topic. One operation is one
-/// message. A broker reads requests, whose batches stay where they are, and writes responses; a client does the two others.
+/// Produce in the newest version, with a batch of 1 KiB for each of <see cref="Partitions"/> partitions of one topic.
+/// One operation is one message. A broker reads requests, whose batches stay where they are, and writes responses; a
+/// client does the two others.
 /// </summary>
 [MemoryDiagnoser]
 public class ProduceCodecBenchmarks
@@ -25,15 +26,20 @@ public class ProduceCodecBenchmarks
     {
         var batch = SampleBatches.Build(BatchBytes, recordBytes: 100);
         var partitions = Enumerable.Range(0, Partitions).ToList();
-        var produced = partitions.Select(index => new ProduceRequest.PartitionProduceData { Index = index, Records = new Records(batch) });
-        var responded = partitions.Select(index => new ProduceResponse.PartitionProduceResponse { Index = index, BaseOffset = 1_000_000 });
+        var produced = partitions.Select(
+            index => new ProduceRequest.PartitionProduceData { Index = index, Records = new Records(batch) });
+        var responded = partitions.Select(
+            index => new ProduceResponse.PartitionProduceResponse { Index = index, BaseOffset = 1_000_000 });
         _request = new ProduceRequest
         {
             Acks = -1,
             TimeoutMs = 30_000,
             TopicData = [new() { TopicId = SampleTopic.Id, PartitionData = [.. produced] }],
         };
-        _response = new ProduceResponse { Responses = [new() { TopicId = SampleTopic.Id, PartitionResponses = [.. responded] }] };
+        _response = new ProduceResponse
+        {
+            Responses = [new() { TopicId = SampleTopic.Id, PartitionResponses = [.. responded] }],
+        };
         _requestBytes = MessageBytes.Of(_request, Version);
         _responseBytes = MessageBytes.Of(_response, Version);
     }

@@ -11,7 +11,9 @@ using Milena.Testing;
 
 namespace Milena.Benchmarks;
 
-/// <summary>What consumers ask a schema registry for, beside an endpoint of the same web server that does nothing.</summary>
+/// <summary>
+/// What consumers ask a schema registry for, beside an endpoint of the same web server that does nothing.
+/// </summary>
 public class RegistryBenchmarks
 {
     /// <summary>Requests that are sent at once, so that the client costs little of the time.</summary>
@@ -40,7 +42,9 @@ public class RegistryBenchmarks
         _client = _broker.CreateClient();
         _registry = await RegistryServer.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), _client);
         var schema = await _registry.Schemas.RegisterAsync(
-            "users", new SchemaDefinition(SchemaFormat.Avro, """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}"""));
+            "users",
+            new SchemaDefinition(
+                SchemaFormat.Avro, """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}"""));
         _toNothing = new Pipeline(new Uri(_nothing.Urls.First()), "/");
         _toRegistry = new Pipeline(_registry.Address, $"/schemas/ids/{schema.Id}");
     }

@@ -8,7 +8,10 @@ using Milena.Testing;
 
 namespace Milena.Benchmarks;
 
-/// <summary>The same records sent with the .NET client, and as one stream over HTTP through the proxy. One operation is one record.</summary>
+/// <summary>
+/// The same records sent with the .NET client, and as one stream over HTTP through the proxy. One operation is one
+/// record.
+/// </summary>
 public class RestProduceBenchmarks
 {
     private const int Records = 20_000;
@@ -34,7 +37,11 @@ public class RestProduceBenchmarks
             [
                 new TestTopic(Topic, Partitions: 4)
                 {
-                    Settings = new Dictionary<string, string> { ["retention.bytes"] = "100000000", ["segment.bytes"] = "100000000" }
+                    Settings = new Dictionary<string, string>
+                    {
+                        ["retention.bytes"] = "100000000",
+                        ["segment.bytes"] = "100000000",
+                    }
                 }
             ],
             Settings = new Dictionary<string, string> { ["log.retention.check.interval.ms"] = "1000" },
@@ -43,11 +50,14 @@ public class RestProduceBenchmarks
         _proxy = await RestServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
         _proxy.Open(_client, new NoSchemas());
         _http = new HttpClient();
-        _url = new Uri(_proxy.Address, $"/v3/clusters/{(await _client.Admin.DescribeClusterAsync()).Id}/topics/{Topic}/records");
+        _url = new Uri(
+            _proxy.Address, $"/v3/clusters/{(await _client.Admin.DescribeClusterAsync()).Id}/topics/{Topic}/records");
         _value = new byte[ValueBytes];
         new Random(1).NextBytes(_value);
         _body = Encoding.UTF8.GetBytes(
-            string.Concat(Enumerable.Repeat($$$"""{"value":{"type":"BINARY","data":"{{{Convert.ToBase64String(_value)}}}"}}""", Records)));
+            string.Concat(
+                Enumerable.Repeat(
+                    $$$"""{"value":{"type":"BINARY","data":"{{{Convert.ToBase64String(_value)}}}"}}""", Records)));
     }
 
     [Benchmark(Baseline = true, OperationsPerInvoke = Records)]
@@ -97,18 +107,27 @@ public class RestProduceBenchmarks
     /// <summary>The records have none.</summary>
     private sealed class NoSchemas : ISchemaRegistry
     {
-        public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) => throw Unknown();
+        public ValueTask<RegisteredSchema> GetAsync(
+            int id, string? subject = null, CancellationToken cancellation = default) => throw Unknown();
 
-        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => throw Unknown();
+        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
+            throw Unknown();
 
-        public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+        public ValueTask<RegisteredSchema> GetVersionAsync(
+            string subject, int? version = null, CancellationToken cancellation = default) =>
             throw Unknown();
 
         public ValueTask<RegisteredSchema> FindAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => throw Unknown();
+            string subject,
+            SchemaDefinition schema,
+            bool normalize = false,
+            CancellationToken cancellation = default) => throw Unknown();
 
         public ValueTask<RegisteredSchema> RegisterAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => throw Unknown();
+            string subject,
+            SchemaDefinition schema,
+            bool normalize = false,
+            CancellationToken cancellation = default) => throw Unknown();
 
         private static RegistryException Unknown() => new(40403, "There is no schema.");
     }

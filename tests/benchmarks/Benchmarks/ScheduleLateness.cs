@@ -7,7 +7,10 @@ using Milena.Support;
 
 namespace Milena.Benchmarks;
 
-/// <summary>Measures a node's memory while schedules pile up, and then how late further ones reach a consumer of committed records.</summary>
+/// <summary>
+/// Measures a node's memory while schedules pile up, and then how late further ones reach a consumer of committed
+/// records.
+/// </summary>
 internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, string> consumer, int partitions)
 {
     public const string Name = "schedules";
@@ -25,12 +28,21 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(string[] arguments)
     {
-        var options = new Dictionary<string, int> { ["--waiting"] = 1_000_000, ["--rate"] = 1000, ["--seconds"] = 20, ["--partitions"] = 1 };
+        var options = new Dictionary<string, int>
+        {
+            ["--waiting"] = 1_000_000,
+            ["--rate"] = 1000,
+            ["--seconds"] = 20,
+            ["--partitions"] = 1,
+        };
         foreach (var pair in arguments.Chunk(2))
         {
-            if (!options.ContainsKey(pair[0]) || !int.TryParse(pair[^1], CultureInfo.InvariantCulture, out var value) || value <= 0)
+            if (!options.ContainsKey(pair[0])
+                || !int.TryParse(pair[^1], CultureInfo.InvariantCulture, out var value)
+                || value <= 0)
             {
-                Console.Error.WriteLine("Usage: Benchmarks schedules [--waiting N] [--rate N] [--seconds N] [--partitions N], with numbers above 0");
+                Console.Error.WriteLine(
+                    "Usage: Benchmarks schedules [--waiting N] [--rate N] [--seconds N] [--partitions N], with numbers above 0");
                 return 2;
             }
 
@@ -42,8 +54,15 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
         var partitions = options["--partitions"];
         await client.Admin.CreateTopicAsync(Target, partitions);
         await client.Admin.CreateTopicAsync(
-            Topic, partitions, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["milena.schedule.target"] = Target });
-        await using var consumer = client.CreateConsumer<string, string>([Target], group: null, new ConsumerOptions { ReadCommitted = true });
+            Topic,
+            partitions,
+            configs: new Dictionary<string, string>
+            {
+                ["cleanup.policy"] = "compact",
+                ["milena.schedule.target"] = Target,
+            });
+        await using var consumer = client.CreateConsumer<string, string>(
+            [Target], group: null, new ConsumerOptions { ReadCommitted = true });
         var run = new ScheduleLateness(client, consumer, partitions);
         await run.MeasureAsync(options["--rate"], WarmUpSeconds);
         Console.WriteLine($"{"waiting",10} {"RSS MiB",8} {"added/s",8}\n{0,10} {node.MemoryBytes >> 20,8}");
@@ -52,12 +71,14 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
         {
             var began = Stopwatch.GetTimestamp();
             await run.AddWaitingAsync(step);
-            Console.WriteLine($"{done * step,10} {node.MemoryBytes >> 20,8} {step / Stopwatch.GetElapsedTime(began).TotalSeconds,8:F0}");
+            Console.WriteLine(
+                $"{done * step,10} {node.MemoryBytes >> 20,8} {step / Stopwatch.GetElapsedTime(began).TotalSeconds,8:F0}");
         }
 
         var late = await run.MeasureAsync(options["--rate"], options["--seconds"]);
-        Console.WriteLine($"Lateness of {late.Length} records in ms: least {late[0]:F1}, p50 {late[late.Length / 2]:F1}, "
-            + $"p99 {late[(int)(late.Length * 0.99)]:F1} (target: under 100), most {late[^1]:F1}");
+        Console.WriteLine(
+            $"Lateness of {late.Length} records in ms: least {late[0]:F1}, p50 {late[late.Length / 2]:F1}, "
+                + $"p99 {late[(int)(late.Length * 0.99)]:F1} (target: under 100), most {late[^1]:F1}");
 
         node.Stop();
         node.Start([.. NodeProcess.SmallCoordinators]);
@@ -72,7 +93,9 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
         return late[0] >= 0 ? 0 : 1;
     }
 
-    /// <summary>Adds schedules with random keys that are due within the next month, and waits until the scheduler has read them.</summary>
+    /// <summary>
+    /// Adds schedules with random keys that are due within the next month, and waits until the scheduler has read them.
+    /// </summary>
     private async Task AddWaitingAsync(int count)
     {
         for (var added = 0; added < count; added++)
@@ -128,6 +151,7 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
     private ValueTask PostAsync(string key, long dueMs)
     {
         var due = dueMs.ToString(CultureInfo.InvariantCulture);
-        return client.PostAsync(Topic, key, due.PadRight(ValueLength), [new("milena.deliver.at", Encoding.ASCII.GetBytes(due))]);
+        return client.PostAsync(
+            Topic, key, due.PadRight(ValueLength), [new("milena.deliver.at", Encoding.ASCII.GetBytes(due))]);
     }
 }

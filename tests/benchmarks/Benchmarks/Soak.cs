@@ -5,14 +5,19 @@ using Milena.Support;
 
 namespace Milena.Benchmarks;
 
-/// <summary>Keeps a node under a steady load while retention deletes and consumers lag, and compares the end of the run with its start.</summary>
+/// <summary>
+/// Keeps a node under a steady load while retention deletes and consumers lag, and compares the end of the run with its
+/// start.
+/// </summary>
 internal sealed class Soak(NodeProcess node, SoakProducers producers, SoakConsumer[] consumers, int rate)
 {
     public const string Name = "soak";
     public const string Topic = "soak";
     public const int Partitions = 8;
 
-    /// <summary>Of each partition. A burst fits into it, so retention cannot overtake the consumers that keep up.</summary>
+    /// <summary>
+    /// Of each partition. A burst fits into it, so retention cannot overtake the consumers that keep up.
+    /// </summary>
     private const int RetentionBytes = 64 << 20;
     private const int BurstRecords = 200_000;
     private const int Bursts = 5;
@@ -33,9 +38,17 @@ internal sealed class Soak(NodeProcess node, SoakProducers producers, SoakConsum
 
     private sealed record Column(string Title, Func<Line, double> Of);
 
-    /// <param name="Cores">What the node and the clients use together. The other resources are the node's alone.</param>
+    /// <param name="Cores">
+    /// What the node and the clients use together. The other resources are the node's alone.
+    /// </param>
     private sealed record Line(
-        double RecordsPerSecond, double P99Ms, double CpuMicroseconds, long MemoryBytes, int OpenFiles, long DiskBytes, double Cores);
+        double RecordsPerSecond,
+        double P99Ms,
+        double CpuMicroseconds,
+        long MemoryBytes,
+        int OpenFiles,
+        long DiskBytes,
+        double Cores);
 
     /// <param name="arguments"><c>--minutes</c> of steady load, and its <c>--rate</c> in records a second.</param>
     /// <returns>The exit code.</returns>
@@ -44,9 +57,12 @@ internal sealed class Soak(NodeProcess node, SoakProducers producers, SoakConsum
         var options = new Dictionary<string, double> { ["--minutes"] = 30, ["--rate"] = 2000 };
         foreach (var pair in arguments.Chunk(2))
         {
-            if (!options.ContainsKey(pair[0]) || !double.TryParse(pair[^1], CultureInfo.InvariantCulture, out var value) || value <= 0)
+            if (!options.ContainsKey(pair[0])
+                || !double.TryParse(pair[^1], CultureInfo.InvariantCulture, out var value)
+                || value <= 0)
             {
-                Console.Error.WriteLine("Usage: Benchmarks soak [--minutes N] [--rate RECORDS-PER-SECOND], with numbers above 0");
+                Console.Error.WriteLine(
+                    "Usage: Benchmarks soak [--minutes N] [--rate RECORDS-PER-SECOND], with numbers above 0");
                 return 2;
             }
 
@@ -62,7 +78,8 @@ internal sealed class Soak(NodeProcess node, SoakProducers producers, SoakConsum
         }
         catch (Exception e) when (e is ClientException or InvalidDataException or TimeoutException)
         {
-            Console.WriteLine($"FAILED: {e.Message}\nThe end of the node's log:\n{string.Join('\n', node.Output.Split('\n').TakeLast(30))}");
+            Console.WriteLine(
+                $"FAILED: {e.Message}\nThe end of the node's log:\n{string.Join('\n', node.Output.Split('\n').TakeLast(30))}");
             return 1;
         }
     }
@@ -151,11 +168,15 @@ internal sealed class Soak(NodeProcess node, SoakProducers producers, SoakConsum
             nodeCpu.TotalMicroseconds / records,
             process.WorkingSet64,
             process.HandleCount,
-            new DirectoryInfo(node.Data).EnumerateFiles("*", SearchOption.AllDirectories).Where(file => file.Exists).Sum(file => file.Length),
+            new DirectoryInfo(node.Data)
+                .EnumerateFiles("*", SearchOption.AllDirectories)
+                .Where(file => file.Exists)
+                .Sum(file => file.Length),
             (nodeCpu + Environment.CpuUsage.TotalTime - ownCpuBefore) / elapsed);
     }
 
-    private static double Median(List<Line> lines, Column column) => lines.Select(column.Of).Order().ElementAt(lines.Count / 2);
+    private static double Median(List<Line> lines, Column column) =>
+        lines.Select(column.Of).Order().ElementAt(lines.Count / 2);
 
     private static void Print(string title, Func<Column, string> cell) =>
         Console.WriteLine($"{title,-12}{string.Concat(Columns.Select(column => $"{cell(column),15}"))}");

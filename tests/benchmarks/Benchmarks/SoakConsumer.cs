@@ -5,7 +5,9 @@ using Milena.Model;
 
 namespace Milena.Benchmarks;
 
-/// <summary>A consumer group of <see cref="Soak"/>. Checks that the records of each key come once and in order.</summary>
+/// <summary>
+/// A consumer group of <see cref="Soak"/>. Checks that the records of each key come once and in order.
+/// </summary>
 /// <remarks>Only a lagging consumer may miss records, and only those below the log start offset.</remarks>
 internal sealed class SoakConsumer : IAsyncDisposable
 {
@@ -38,7 +40,10 @@ internal sealed class SoakConsumer : IAsyncDisposable
 
     private bool IsLagging => _maxRate is not null && !_isFinishing;
 
-    /// <summary>Throws what the consumer has found. Unless it lags on purpose, waits until it has passed all records that were sent.</summary>
+    /// <summary>
+    /// Throws what the consumer has found. Unless it lags on purpose, waits until it has passed all records that were
+    /// sent.
+    /// </summary>
     public async Task CheckAsync(long sent)
     {
         using var timeout = new CancellationTokenSource(CatchUpTimeout);
@@ -105,7 +110,8 @@ internal sealed class SoakConsumer : IAsyncDisposable
         var start = (await _consumer.BeginningOffsetsAsync([partition], _stopping.Token))[partition];
         if (_maxRate is null || offset < expected || offset > start)
         {
-            throw new InvalidDataException($"{_group} got offset {offset} of {partition} instead of {expected}. The log starts at {start}.");
+            throw new InvalidDataException(
+                $"{_group} got offset {offset} of {partition} instead of {expected}. The log starts at {start}.");
         }
 
         _allowedGaps[partition.Partition] += offset - expected;
@@ -128,7 +134,8 @@ internal sealed class SoakConsumer : IAsyncDisposable
 
     private sealed class StampSerde : ISerde<SoakStamp>
     {
-        public void Write(SoakStamp value, IBufferWriter<byte> destination) => destination.Write(MemoryMarshal.AsBytes([value]));
+        public void Write(SoakStamp value, IBufferWriter<byte> destination) =>
+            destination.Write(MemoryMarshal.AsBytes([value]));
 
         public SoakStamp Read(ReadOnlySpan<byte> bytes) => MemoryMarshal.Read<SoakStamp>(bytes);
     }

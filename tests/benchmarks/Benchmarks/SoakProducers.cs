@@ -20,13 +20,17 @@ internal sealed class SoakProducers(string address) : IAsyncDisposable
     /// <summary>How many records a producer sends at a time.</summary>
     private const int SteadyRound = 20, UnthrottledRound = 250;
 
-    private readonly MilenaClient[] _clients = [.. Enumerable.Range(0, Count).Select(_ => MilenaClient.Connect(address))];
-    private readonly byte[][] _keys = [.. Enumerable.Range(0, Keys).Select(key => Encoding.UTF8.GetBytes($"key-{key}"))];
+    private readonly MilenaClient[] _clients =
+        [.. Enumerable.Range(0, Count).Select(_ => MilenaClient.Connect(address))];
+    private readonly byte[][] _keys =
+        [.. Enumerable.Range(0, Keys).Select(key => Encoding.UTF8.GetBytes($"key-{key}"))];
     private readonly long[] _sent = new long[Count];
 
     public long Sent => _sent.Sum();
 
-    /// <summary>The producers take turns. None waits for a response, so a broker's pause counts for each round in it.</summary>
+    /// <summary>
+    /// The producers take turns. None waits for a response, so a broker's pause counts for each round in it.
+    /// </summary>
     /// <returns>For each round, the milliseconds until its last acknowledgement.</returns>
     public async Task<double[]> SendSteadilyAsync(int rate, TimeSpan length)
     {
@@ -62,7 +66,8 @@ internal sealed class SoakProducers(string address) : IAsyncDisposable
         return latencies;
     }
 
-    public async ValueTask DisposeAsync() => await Task.WhenAll(_clients.Select(client => client.DisposeAsync().AsTask()));
+    public async ValueTask DisposeAsync() =>
+        await Task.WhenAll(_clients.Select(client => client.DisposeAsync().AsTask()));
 
     private async Task<double> SendRoundAsync(int producer, int records)
     {
@@ -71,7 +76,8 @@ internal sealed class SoakProducers(string address) : IAsyncDisposable
         for (var i = 0; i < records; i++)
         {
             var number = _sent[producer]++;
-            var stamp = new SoakStamp((producer * KeysPerProducer) + (int)(number % KeysPerProducer), number / KeysPerProducer);
+            var stamp =
+                new SoakStamp((producer * KeysPerProducer) + (int)(number % KeysPerProducer), number / KeysPerProducer);
             var value = new byte[ValueBytes];
             MemoryMarshal.Write(value, stamp);
             sends[i] = _clients[producer].Producer.SendAsync(Soak.Topic, _keys[stamp.Key], value).AsTask();

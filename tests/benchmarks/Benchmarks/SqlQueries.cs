@@ -4,7 +4,9 @@ using Milena.Client.Sql;
 
 namespace Milena.Benchmarks;
 
-/// <summary>Asks a server of SQL for one key of a table, a thousand times a second, and tells how long the responses take.</summary>
+/// <summary>
+/// Asks a server of SQL for one key of a table, a thousand times a second, and tells how long the responses take.
+/// </summary>
 internal static class SqlQueries
 {
     public const string Name = "sql-questions";
@@ -21,7 +23,8 @@ internal static class SqlQueries
         using var client = new SqlClient(server);
         await client.ExecuteAsync(
             "CREATE STREAM IF NOT EXISTS questions (id STRING KEY, v INT) WITH (KAFKA_TOPIC='questions', VALUE_FORMAT='JSON', PARTITIONS=1);");
-        await client.ExecuteAsync("CREATE TABLE IF NOT EXISTS questions_counted AS SELECT id, COUNT(*) AS n FROM questions GROUP BY id;");
+        await client.ExecuteAsync(
+            "CREATE TABLE IF NOT EXISTS questions_counted AS SELECT id, COUNT(*) AS n FROM questions GROUP BY id;");
         for (var key = 0; key < Keys; key++)
         {
             await client.ExecuteAsync($"INSERT INTO questions VALUES ({$"k{key}"}, {key});");
@@ -55,7 +58,8 @@ internal static class SqlQueries
     private static async Task<double> QueryAsync(SqlClient client)
     {
         var asked = Stopwatch.GetTimestamp();
-        await foreach (var _ in client.QueryAsync($"SELECT * FROM questions_counted WHERE id = {$"k{Random.Shared.Next(Keys)}"};"))
+        await foreach (var _ in client.QueryAsync(
+            $"SELECT * FROM questions_counted WHERE id = {$"k{Random.Shared.Next(Keys)}"};"))
         {
         }
 

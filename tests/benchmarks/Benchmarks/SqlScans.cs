@@ -7,10 +7,14 @@ using Npgsql;
 
 namespace Milena.Benchmarks;
 
-/// <summary>Sends a node and a PostgreSQL server the same queries about the same rows, compares the responses, and prints the times.</summary>
+/// <summary>
+/// Sends a node and a PostgreSQL server the same queries about the same rows, compares the responses, and prints the
+/// times.
+/// </summary>
 /// <remarks>
-/// The rows resemble those of TPC-H, and the queries its simpler ones and those of ClickBench. Neither side has an index, and both read files that
-/// the operating system has cached. The streams are declared again before each query, so that its first run finds no cached column or summary.
+/// The rows resemble those of TPC-H, and the queries its simpler ones and those of ClickBench. Neither side has an
+/// index, and both read files that the operating system has cached. The streams are declared again before each query,
+/// so that its first run finds no cached column or summary.
 /// </remarks>
 internal static class SqlScans
 {
@@ -20,13 +24,17 @@ internal static class SqlScans
     private const int Runs = 3;
     private const int ItemsPerOrder = 4;
 
-    /// <summary>The items are spread evenly over 2024. They are shipped and paid up to a minute before their records are written.</summary>
+    /// <summary>
+    /// The items are spread evenly over 2024. They are shipped and paid up to a minute before their records are
+    /// written.
+    /// </summary>
     private static readonly DateTime Begin = new(2024, 1, 1, 0, 0, 0, DateTimeKind.Utc);
     private static readonly TimeSpan Year = TimeSpan.FromDays(366);
 
     private static readonly string[] Modes = ["AIR", "FOB", "MAIL", "RAIL", "SHIP", "TRUCK"];
     private static readonly string[] Priorities = ["1-URGENT", "2-HIGH", "3-MEDIUM", "4-LOW"];
-    private static readonly string[] Words = ["quick", "final", "special", "pending", "regular", "express", "careful", "silent"];
+    private static readonly string[] Words =
+        ["quick", "final", "special", "pending", "regular", "express", "careful", "silent"];
 
     private static readonly Dictionary<string, string> Columns = new()
     {
@@ -52,18 +60,23 @@ internal static class SqlScans
             WHERE id = order_id AND mode IN ('MAIL', 'SHIP') GROUP BY mode ORDER BY mode
             """),
         ("distinct values", "SELECT count(DISTINCT part) FROM items"),
-        ("top of 200,000 groups", "SELECT part, count(*), sum(quantity) FROM items GROUP BY part ORDER BY 3 DESC, 1 LIMIT 10"),
+        ("top of 200,000 groups",
+            "SELECT part, count(*), sum(quantity) FROM items GROUP BY part ORDER BY 3 DESC, 1 LIMIT 10"),
         ("LIKE", "SELECT count(*) FROM items WHERE remark LIKE '%special pending%'"),
         ("ten largest", "SELECT order_id, part, price FROM items ORDER BY price DESC, order_id, part LIMIT 10"),
         ("running total by day", """
             SELECT date_trunc('day', shipped) AS day, sum(sum(price)) OVER (ORDER BY date_trunc('day', shipped)) FROM items GROUP BY 1 ORDER BY 1
             """),
-        ("last day by rowtime", "SELECT mode, count(*) FROM items WHERE rowtime >= '2024-12-31' GROUP BY mode ORDER BY 2 DESC, 1"),
-        ("last day by a column", "SELECT mode, count(*) FROM items WHERE paid >= '2024-12-31' GROUP BY mode ORDER BY 2 DESC, 1"),
+        ("last day by rowtime",
+            "SELECT mode, count(*) FROM items WHERE rowtime >= '2024-12-31' GROUP BY mode ORDER BY 2 DESC, 1"),
+        ("last day by a column",
+            "SELECT mode, count(*) FROM items WHERE paid >= '2024-12-31' GROUP BY mode ORDER BY 2 DESC, 1"),
         ("one order", "SELECT part, quantity FROM items WHERE order_id = 12345 ORDER BY 1, 2"),
     ];
 
-    /// <param name="arguments">The number of items, ten million without it; then parts of the names of queries, to run only these.</param>
+    /// <param name="arguments">
+    /// The number of items, ten million without it; then parts of the names of queries, to run only these.
+    /// </param>
     /// <returns>Whether all responses are equal.</returns>
     public static async Task<bool> RunAsync(string[] arguments)
     {
@@ -77,11 +90,14 @@ internal static class SqlScans
         await FillAsync(count, node.Address, ours, theirs);
         await ExecuteAsync(theirs, "CREATE SCHEMA topics; CREATE VIEW topics.items AS SELECT * FROM public.items");
 
-        Console.WriteLine($"{count} items, {count / ItemsPerOrder} orders. Seconds, and their ratio to the fastest of PostgreSQL's {Runs} runs.");
-        Console.WriteLine($"{"",-32}{"PostgreSQL",10}{"first",9}{"ratio",7}{"CPU",7}{"repeated",10}{"ratio",7}{"CPU",7}  responses");
+        Console.WriteLine(
+            $"{count} items, {count / ItemsPerOrder} orders. Seconds, and their ratio to the fastest of PostgreSQL's {Runs} runs.");
+        Console.WriteLine(
+            $"{"",-32}{"PostgreSQL",10}{"first",9}{"ratio",7}{"CPU",7}{"repeated",10}{"ratio",7}{"CPU",7}  responses");
         using var process = Process.GetProcessById(node.ProcessId);
         var areEqual = true;
-        foreach (var (name, sql) in Queries.Where(query => arguments.Length < 2 || arguments[1..].Any(query.Name.Contains)))
+        foreach (var (name, sql) in Queries.Where(
+            query => arguments.Length < 2 || arguments[1..].Any(query.Name.Contains)))
         {
             foreach (var stream in Columns.Keys)
             {
@@ -97,8 +113,10 @@ internal static class SqlScans
             var wrong = own.Select(run => run.Response).FirstOrDefault(response => response != other[0].Response);
             areEqual &= wrong is null;
             Console.WriteLine(
-                FormattableString.Invariant($"{name,-32}{best,10:F2}{first.Seconds,9:F2}{first.Seconds / best,7:F2}{first.NodeCpuSeconds,7:F2}")
-                + FormattableString.Invariant($"{repeated.Seconds,10:F3}{repeated.Seconds / best,7:F2}{repeated.NodeCpuSeconds,7:F2}  ")
+                FormattableString.Invariant(
+                    $"{name,-32}{best,10:F2}{first.Seconds,9:F2}{first.Seconds / best,7:F2}{first.NodeCpuSeconds,7:F2}")
+                + FormattableString.Invariant(
+                    $"{repeated.Seconds,10:F3}{repeated.Seconds / best,7:F2}{repeated.NodeCpuSeconds,7:F2}  ")
                 + (wrong is null ? "equal" : $"DIFFER\nMilena:\n{wrong}PostgreSQL:\n{other[0].Response}"));
         }
 
@@ -133,7 +151,9 @@ internal static class SqlScans
 
             var elapsed = Stopwatch.GetElapsedTime(began);
             node.Refresh();
-            runs.Add(new Measurement(elapsed.TotalSeconds, (node.TotalProcessorTime - cpu).TotalSeconds, response.ToString()));
+            runs.Add(
+                new Measurement(
+                    elapsed.TotalSeconds, (node.TotalProcessorTime - cpu).TotalSeconds, response.ToString()));
         }
 
         return runs;
@@ -146,21 +166,30 @@ internal static class SqlScans
     }
 
     private static Task DeclareAsync(NpgsqlConnection connection, string name) =>
-        ExecuteAsync(connection, $"CREATE STREAM {name} ({Columns[name]}) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON')");
+        ExecuteAsync(
+            connection, $"CREATE STREAM {name} ({Columns[name]}) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON')");
 
     private static async Task FillAsync(int count, string broker, NpgsqlConnection ours, NpgsqlConnection theirs)
     {
         var random = new Random(1);
         await using var client = MilenaClient.Connect(broker);
         await using var producer = client.CreateProducer(new ProducerOptions());
-        await LoadAsync("orders", count / ItemsPerOrder, (number, _) => [number, random.Next(100_000), Pick(Priorities)]);
+        await LoadAsync(
+            "orders", count / ItemsPerOrder, (number, _) => [number, random.Next(100_000), Pick(Priorities)]);
         await LoadAsync(
             "items",
             count,
             (number, time) =>
             [
-                number / ItemsPerOrder, random.Next(200_000), random.Next(1, 51), random.Next(100, 10_000_000) * 0.01m, random.Next(11) * 0.01m,
-                Pick(["A", "N", "R"]), Pick(Modes), time.AddSeconds(-random.Next(60)), time.AddSeconds(-random.Next(60)),
+                number / ItemsPerOrder,
+                random.Next(200_000),
+                random.Next(1, 51),
+                random.Next(100, 10_000_000) * 0.01m,
+                random.Next(11) * 0.01m,
+                Pick(["A", "N", "R"]),
+                Pick(Modes),
+                time.AddSeconds(-random.Next(60)),
+                time.AddSeconds(-random.Next(60)),
                 $"{Pick(Words)} {Pick(Words)} {Pick(Words)}",
             ]);
 
@@ -169,7 +198,8 @@ internal static class SqlScans
         async Task LoadAsync(string name, int rows, Func<int, DateTime, object[]> rowOf)
         {
             var columns = Columns[name];
-            await client.Admin.CreateTopicAsync(name, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+            await client.Admin.CreateTopicAsync(
+                name, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
             await DeclareAsync(ours, name);
             await ExecuteAsync(theirs, $"CREATE UNLOGGED TABLE {name} ({columns}, rowtime timestamptz)");
             var fields = columns.Split(", ").Select(column => column.Split(' ')[0]).ToArray();
@@ -179,8 +209,10 @@ internal static class SqlScans
                 {
                     var time = Begin.AddMilliseconds((long)Year.TotalMilliseconds * number / rows);
                     var row = rowOf(number, time);
-                    var json = $"{{{string.Join(',', fields.Zip(row, (field, value) => $"\"{field}\":{JsonOf(value)}"))}}}";
-                    await producer.PostAsync(name, null, Encoding.UTF8.GetBytes(json), partition: number % Partitions, timestamp: time);
+                    var json =
+                        $"{{{string.Join(',', fields.Zip(row, (field, value) => $"\"{field}\":{JsonOf(value)}"))}}}";
+                    await producer.PostAsync(
+                        name, null, Encoding.UTF8.GetBytes(json), partition: number % Partitions, timestamp: time);
                     await copy.WriteAsync(string.Join('\t', row.Append(time).Select(TextOf)) + "\n");
                 }
             }
@@ -191,7 +223,9 @@ internal static class SqlScans
     }
 
     private static string TextOf(object value) =>
-        value is DateTime time ? time.ToString("O", CultureInfo.InvariantCulture) : Convert.ToString(value, CultureInfo.InvariantCulture)!;
+        value is DateTime time
+            ? time.ToString("O", CultureInfo.InvariantCulture)
+            : Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
     private static string JsonOf(object value) => value switch
     {

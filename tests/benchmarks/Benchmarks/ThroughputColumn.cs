@@ -5,7 +5,10 @@ using BenchmarkDotNet.Running;
 
 namespace Milena.Benchmarks;
 
-/// <summary>Bytes that one operation handles, which a class says in its parameter <c>Bytes</c>, over the mean: in MB (10^6) a second.</summary>
+/// <summary>
+/// Bytes that one operation handles, which a class says in its parameter <c>Bytes</c>, over the mean: in MB (10^6) a
+/// second.
+/// </summary>
 internal sealed class ThroughputColumn : IColumn
 {
     private const string Parameter = "Bytes";
@@ -24,7 +27,8 @@ internal sealed class ThroughputColumn : IColumn
 
     public bool IsDefault(Summary summary, BenchmarkCase benchmarkCase) => false;
 
-    public string GetValue(Summary summary, BenchmarkCase benchmarkCase) => GetValue(summary, benchmarkCase, summary.Style);
+    public string GetValue(Summary summary, BenchmarkCase benchmarkCase) =>
+        GetValue(summary, benchmarkCase, summary.Style);
 
     public string GetValue(Summary summary, BenchmarkCase benchmarkCase, SummaryStyle style) =>
         BytesOf(benchmarkCase) is { } bytes && summary[benchmarkCase]?.ResultStatistics is { Mean: > 0 } statistics

@@ -9,7 +9,10 @@ using Milena.Tier;
 
 namespace Milena.Benchmarks;
 
-/// <summary>Fetches records that are only in the tiered storage, and reads the same objects from the store alone, each by one request.</summary>
+/// <summary>
+/// Fetches records that are only in the tiered storage, and reads the same objects from the store alone, each by one
+/// request.
+/// </summary>
 internal static class TieredReads
 {
     public const string Name = "tiered-reads";
@@ -21,7 +24,9 @@ internal static class TieredReads
     /// <summary>Four times the node's cache, so that no turn finds what the turn before has read.</summary>
     private const int Records = (256 << 20) / RecordBytes;
 
-    /// <param name="arguments">The URL of an S3 server and an empty bucket there; without them, a temporary folder is the store.</param>
+    /// <param name="arguments">
+    /// The URL of an S3 server and an empty bucket there; without them, a temporary folder is the store.
+    /// </param>
     public static async Task RunAsync(string[] arguments)
     {
         var folder = Directory.CreateTempSubdirectory("milena-tier-");
@@ -39,7 +44,8 @@ internal static class TieredReads
 
         using ITierStore store = arguments is [var url, var bucket]
             ? new BucketTierStore(new S3Bucket(
-                new S3Settings { Bucket = bucket, Prefix = "", Url = url }, new S3SettingNames("BUCKET", "URL", "AWS_REGION", "set AWS_PROFILE")))
+                new S3Settings { Bucket = bucket, Prefix = "", Url = url },
+                new S3SettingNames("BUCKET", "URL", "AWS_REGION", "set AWS_PROFILE")))
             : new FolderTierStore(folder.FullName);
         try
         {
@@ -60,11 +66,17 @@ internal static class TieredReads
             ["segment.bytes"] = $"{SegmentBytes}",
         };
         await using var broker = await MilenaTestBroker.StartAsync(
-            new TestBrokerOptions { Settings = settings, Topics = [new TestTopic(Topic, Partitions: 1) { Settings = topic }] });
+            new TestBrokerOptions
+            {
+                Settings = settings,
+                Topics = [new TestTopic(Topic, Partitions: 1) { Settings = topic }],
+            });
         var value = new byte[RecordBytes];
-        await Task.WhenAll(Enumerable.Range(0, Records).Select(_ => broker.Client.SendAsync(Topic, "", value).AsTask()));
+        await Task.WhenAll(
+            Enumerable.Range(0, Records).Select(_ => broker.Client.SendAsync(Topic, "", value).AsTask()));
         broker.Clock.Advance(TimeSpan.FromHours(2));
-        using var client = new WireClient("127.0.0.1", int.Parse(broker.BootstrapServers.Split(':')[^1], CultureInfo.InvariantCulture));
+        using var client = new WireClient(
+            "127.0.0.1", int.Parse(broker.BootstrapServers.Split(':')[^1], CultureInfo.InvariantCulture));
         Wait.Until(() => ReadLocalLogStartOffset(client) == Records, () => "all records to leave the node's disk");
         var objects = (await store.ListAsync("", CancellationToken.None))
             .Where(storedObject => storedObject.Name.EndsWith(".log", StringComparison.Ordinal)).ToList();
@@ -76,7 +88,8 @@ internal static class TieredReads
             var watch = Stopwatch.StartNew();
             foreach (var storedObject in objects)
             {
-                await store.ReadAsync(storedObject.Name, 0, buffer.AsMemory(0, (int)storedObject.Size), CancellationToken.None);
+                await store.ReadAsync(
+                    storedObject.Name, 0, buffer.AsMemory(0, (int)storedObject.Size), CancellationToken.None);
             }
 
             var bare = megabytes / watch.Elapsed.TotalSeconds;
@@ -87,7 +100,8 @@ internal static class TieredReads
             }
 
             var fetched = megabytes / watch.Elapsed.TotalSeconds;
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{bare,12:N0}{fetched,12:N0}{fetched / bare,8:F2}"));
+            Console.WriteLine(
+                string.Create(CultureInfo.InvariantCulture, $"{bare,12:N0}{fetched,12:N0}{fetched / bare,8:F2}"));
         }
     }
 
@@ -100,7 +114,14 @@ internal static class TieredReads
             MaxWaitMs = 500,
             MinBytes = 1,
             MaxBytes = 50 << 20,
-            Topics = [new() { Topic = Topic, Partitions = [new() { CurrentLeaderEpoch = -1, FetchOffset = offset, PartitionMaxBytes = 1 << 20 }] }],
+            Topics =
+            [
+                new()
+                {
+                    Topic = Topic,
+                    Partitions = [new() { CurrentLeaderEpoch = -1, FetchOffset = offset, PartitionMaxBytes = 1 << 20 }],
+                },
+            ],
         };
         var response = ((FetchResponse)client.Ask(ApiKey.Fetch, 11, request)!).Responses[0].Partitions[0];
         if (response.ErrorCode != ErrorCode.None)
@@ -109,7 +130,8 @@ internal static class TieredReads
         }
 
         var batches = response.Records.Memory.Span;
-        while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length)
+        while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None
+            && header.SizeInBytes <= batches.Length)
         {
             offset = header.NextOffset;
             batches = batches[header.SizeInBytes..];
@@ -124,7 +146,10 @@ internal static class TieredReads
         var request = new ListOffsetsRequest
         {
             ReplicaId = -1,
-            Topics = [new() { Name = Topic, Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = earliestLocal }] }],
+            Topics =
+            [
+                new() { Name = Topic, Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = earliestLocal }] },
+            ],
         };
         return ((ListOffsetsResponse)client.Ask(ApiKey.ListOffsets, 8, request)!).Topics[0].Partitions[0].Offset;
     }

@@ -44,27 +44,31 @@ internal sealed class Application(IHost host, string topic) : IAsyncDisposable
         Action<AkkaPersistenceJournalBuilder>? journal = null, string hocon = "")
     {
         topic ??= NewTopic();
-        return StartAsync(topic, akka => akka.AddHocon(hocon, HoconAddMode.Prepend).WithMilenaClient(client).WithMilenaPersistence(
-            topic,
-            options =>
-            {
-                options.Partitions = 3;
-                options.RefreshInterval = TimeSpan.FromMilliseconds(10);
-                options.AddJson<Booked>().AddJson<Unwritable>();
-                configure?.Invoke(options);
-            },
-            journal));
+        return StartAsync(
+            topic, akka => akka.AddHocon(hocon, HoconAddMode.Prepend).WithMilenaClient(client).WithMilenaPersistence(
+                topic,
+                options =>
+                {
+                    options.Partitions = 3;
+                    options.RefreshInterval = TimeSpan.FromMilliseconds(10);
+                    options.AddJson<Booked>().AddJson<Unwritable>();
+                    configure?.Invoke(options);
+                },
+                journal));
     }
 
     public static async Task<Application> StartAsync(string topic, Action<AkkaConfigurationBuilder> configure)
     {
         var host = new HostBuilder()
-            .ConfigureServices(services => services.AddAkka("test", akka => configure(akka.AddHocon(Settings, HoconAddMode.Prepend)))).Build();
+            .ConfigureServices(
+                services => services.AddAkka("test", akka => configure(akka.AddHocon(Settings, HoconAddMode.Prepend))))
+            .Build();
         await host.StartAsync(Wait.Token());
         return new Application(host, topic);
     }
 
-    public Task<Incarnation> RecoverAsync(string persistenceId, Recovery? recovery = null) => Incarnation.StartAsync(System, persistenceId, recovery);
+    public Task<Incarnation> RecoverAsync(string persistenceId, Recovery? recovery = null) =>
+        Incarnation.StartAsync(System, persistenceId, recovery);
 
     /// <summary>Stores each event by itself.</summary>
     public async Task<Incarnation> WriteAsync(string persistenceId, params IEnumerable<object> events)

@@ -28,8 +28,11 @@ public sealed class AuthorizationTests
         await using var laterClient = Connect("later");
         await using var first = await Application.StartAsync(firstClient);
         await using var later = await Application.StartAsync(laterClient, first.Topic);
-        Assert.Equal(ErrorCode.TopicAuthorizationFailed, (await Assert.ThrowsAsync<ClientException>(() => first.RecoverAsync("a"))).Code);
-        await AllowAsync("first", AclOperation.Read, AclOperation.Write, AclOperation.DescribeConfigs, AclOperation.Create);
+        Assert.Equal(
+            ErrorCode.TopicAuthorizationFailed,
+            (await Assert.ThrowsAsync<ClientException>(() => first.RecoverAsync("a"))).Code);
+        await AllowAsync(
+            "first", AclOperation.Read, AclOperation.Write, AclOperation.DescribeConfigs, AclOperation.Create);
         await AllowAsync("later", AclOperation.Read, AclOperation.Write, AclOperation.DescribeConfigs);
 
         await (await first.WriteAsync("a", new Booked(1))).SaveSnapshotAsync("replaced");
@@ -41,16 +44,23 @@ public sealed class AuthorizationTests
         var recovered = await later.RecoverAsync("a");
         Assert.Equal("one", recovered.Snapshot?.Snapshot);
         Assert.Equal([new Booked(2)], recovered.Replayed);
-        Assert.Equal(JournalTests.Events(1, 2), (await later.ToListAsync(later.Queries.CurrentAllEvents())).Select(envelope => envelope.Event));
+        Assert.Equal(
+            JournalTests.Events(1, 2),
+            (await later.ToListAsync(later.Queries.CurrentAllEvents())).Select(envelope => envelope.Event));
 
         MilenaClient Connect(string user) => MilenaClient.Connect(
             broker.BootstrapServers,
-            new ClientOptions { Security = new() { Sasl = new SaslOptions { Mechanism = "PLAIN", User = user, Password = "secret" } } });
+            new ClientOptions
+            {
+                Security = new() { Sasl = new SaslOptions { Mechanism = "PLAIN", User = user, Password = "secret" } },
+            });
 
         async Task AllowAsync(string user, params AclOperation[] operations)
         {
             string[] topics = [first.Topic, $"{first.Topic}-state"];
-            var rules = topics.SelectMany(_ => operations, (topic, allowed) => new AclRule(AclResourceType.Topic, topic, $"User:{user}", allowed));
+            var rules = topics.SelectMany(
+                _ => operations,
+                (topic, allowed) => new AclRule(AclResourceType.Topic, topic, $"User:{user}", allowed));
             (await admin.Admin.CreateAclsAsync(rules)).ThrowIfFailed();
             await broker.WaitForMetadataAsync();
         }

@@ -22,7 +22,8 @@ public sealed class FailoverTests
         for (var round = 1; round <= Rounds; round++)
         {
             var writers = await Task.WhenAll(ids.Select(id => app.RecoverAsync(id)));
-            var writing = Task.WhenAll(ids.Zip(writers, (id, writer) => WriteUpToAsync(app, id, writer, round * EventsPerRound)));
+            var writing = Task.WhenAll(
+                ids.Zip(writers, (id, writer) => WriteUpToAsync(app, id, writer, round * EventsPerRound)));
             await cluster.KillAsync(round);
             await writing;
             await cluster.RestartAsync(round);
@@ -32,7 +33,9 @@ public sealed class FailoverTests
         foreach (var id in ids)
         {
             Assert.Equal(expected, (await app.RecoverAsync(id)).Replayed);
-            Assert.Equal(expected, (await followed).Where(envelope => envelope.PersistenceId == id).Select(envelope => envelope.Event));
+            Assert.Equal(
+                expected,
+                (await followed).Where(envelope => envelope.PersistenceId == id).Select(envelope => envelope.Event));
         }
     }
 

@@ -25,10 +25,12 @@ public sealed class FencingTests(MilenaFixture milena)
         List<object> stored = [];
         for (var round = 0; round < 20; round++)
         {
-            var rivals = await Task.WhenAll(new[] { first, first, second, second }.Select(app => app.RecoverAsync("a")));
+            var rivals =
+                await Task.WhenAll(new[] { first, first, second, second }.Select(app => app.RecoverAsync("a")));
             Assert.All(rivals, rival => Assert.Equal(stored, rival.Replayed));
 
-            var outcomes = await Task.WhenAll(rivals.Select((rival, index) => rival.PersistAtomicallyAsync(new Booked(index), new Booked(index))));
+            var outcomes = await Task.WhenAll(
+                rivals.Select((rival, index) => rival.PersistAtomicallyAsync(new Booked(index), new Booked(index))));
 
             var winner = Assert.Single(outcomes.Index(), outcome => outcome.Item is Stored).Index;
             Assert.Equal(3, outcomes.Count(outcome => outcome is Failed { Cause: FencedException }));
@@ -74,7 +76,9 @@ public sealed class FencingTests(MilenaFixture milena)
         // After a restart, an actor can send its next write before it hears that the one with event 2 has failed.
         foreach (var (number, response) in new[] { (1, typeof(WriteMessageSuccess)), (3, typeof(WriteMessageFailure)) })
         {
-            journal.Tell(new WriteMessages([new AtomicWrite(new Persistent(new Booked(number), number, "a"))], actor.Receiver, 1));
+            journal.Tell(
+                new WriteMessages(
+                    [new AtomicWrite(new Persistent(new Booked(number), number, "a"))], actor.Receiver, 1));
             await actor.ReceiveAsync(Wait.Timeout);
             Assert.IsType(response, await actor.ReceiveAsync(Wait.Timeout));
         }
@@ -175,7 +179,9 @@ public sealed class FencingTests(MilenaFixture milena)
         var writer = await app.WriteAsync("a", new Booked(1));
         var rival = await app.RecoverAsync("a");
 
-        loss = isRetried ? new IOException("The connection is lost.") : new InvalidOperationException("The client gives up.");
+        loss = isRetried
+            ? new IOException("The connection is lost.")
+            : new InvalidOperationException("The client gives up.");
         Assert.IsType(isRetried ? typeof(Stored) : typeof(Failed), await writer.PersistAtomicallyAsync(new Booked(2)));
 
         Assert.IsType<FencedException>(Assert.IsType<Failed>(await rival.PersistAtomicallyAsync(new Booked(-2))).Cause);
@@ -242,7 +248,10 @@ public sealed class FencingTests(MilenaFixture milena)
         {
             var actor = await app.RecoverAsync(persistenceId);
             Assert.Equal(_snapshot, actor.Snapshot?.Metadata.SequenceNr ?? 0);
-            Assert.Equal(Events.Where(stored => stored.SequenceNr > Math.Max(_snapshot, _deleted)).Select(stored => stored.Event), actor.Replayed);
+            Assert.Equal(
+                Events.Where(stored => stored.SequenceNr > Math.Max(_snapshot, _deleted))
+                    .Select(stored => stored.Event),
+                actor.Replayed);
             Assert.Equal(Highest, actor.RecoveredSequenceNr);
             Live.Add(new Writer(actor, Events.Count));
         }
@@ -276,7 +285,9 @@ public sealed class FencingTests(MilenaFixture milena)
         {
             var accepted = events.Select((each, index) => (SequenceNr: writer.SequenceNr + 1 + index, Event: each))
                 .Where(each => each.Event is Booked && (!isAtomic || !events.OfType<Unwritable>().Any())).ToList();
-            var last = isAtomic ? await writer.Actor.PersistAtomicallyAsync(events) : (await writer.Actor.PersistEachAsync(events))[^1];
+            var last = isAtomic
+                ? await writer.Actor.PersistAtomicallyAsync(events)
+                : (await writer.Actor.PersistEachAsync(events))[^1];
             writer.SequenceNr += events.Length;
             if (accepted.Count > 0 && writer.SeenEvents < Events.Count)
             {
@@ -285,7 +296,8 @@ public sealed class FencingTests(MilenaFixture milena)
                 return;
             }
 
-            Assert.IsType(accepted.LastOrDefault().SequenceNr == writer.SequenceNr ? typeof(Stored) : typeof(Rejected), last);
+            Assert.IsType(
+                accepted.LastOrDefault().SequenceNr == writer.SequenceNr ? typeof(Stored) : typeof(Rejected), last);
             Events.AddRange(accepted);
             writer.SeenEvents += accepted.Count;
         }

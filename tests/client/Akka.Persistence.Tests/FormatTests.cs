@@ -23,7 +23,8 @@ public sealed class FormatTests(MilenaFixture milena)
     public async Task The_topic_has_only_events_as_plain_json_with_the_rest_in_headers()
     {
         await using var app = await Application.StartAsync(Client, configure: options => options.AddJson<IDoorEvent>());
-        var writer = await app.WriteAsync("door", new Opened("Ann"), new Tagged(new Closed(), Enumerable.Repeat("late", 1)));
+        var writer =
+            await app.WriteAsync("door", new Opened("Ann"), new Tagged(new Closed(), Enumerable.Repeat("late", 1)));
         var saved = await writer.SaveSnapshotAsync(new Booked(7));
         await writer.DeleteEventsAsync(1);
 
@@ -36,8 +37,12 @@ public sealed class FormatTests(MilenaFixture milena)
         Assert.Equal(["1 milena.append.id"], await ReadAsync($"{app.Topic}-state", "deleted/door"));
         var list = Assert.Single(await ReadAsync($"{app.Topic}-state", "snapshots/door"));
         var id = list.Split('"')[7];
-        Assert.Equal($$"""[{"sequenceNr":2,"ticks":{{saved.Timestamp.Ticks}},"id":"{{id}}","parts":1}] milena.append.id""", list);
-        Assert.Equal(["""{"amount":7} akka.type=Booked milena.append.id"""], await ReadAsync($"{app.Topic}-state", $"part/{Guid.Parse(id):N}/0"));
+        Assert.Equal(
+            $$"""[{"sequenceNr":2,"ticks":{{saved.Timestamp.Ticks}},"id":"{{id}}","parts":1}] milena.append.id""",
+            list);
+        Assert.Equal(
+            ["""{"amount":7} akka.type=Booked milena.append.id"""],
+            await ReadAsync($"{app.Topic}-state", $"part/{Guid.Parse(id):N}/0"));
     }
 
     [Fact]
@@ -58,33 +63,44 @@ public sealed class FormatTests(MilenaFixture milena)
     [Fact]
     public async Task Serdes_with_headers_and_the_serializers_of_akka_give_their_events_back()
     {
-        await using var app = await Application.StartAsync(Client, configure: options => options.Add(new UnitInHeader(), "length"));
-        object[] events = [new Length(3, "m"), new Opened("Ann"), "text", 5, new Greeted(app.System.ActorOf(Props.Empty))];
+        await using var app =
+            await Application.StartAsync(Client, configure: options => options.Add(new UnitInHeader(), "length"));
+        object[] events =
+            [new Length(3, "m"), new Opened("Ann"), "text", 5, new Greeted(app.System.ActorOf(Props.Empty))];
 
         await app.WriteAsync("a", events);
 
         Assert.Equal(events, (await app.RecoverAsync("a")).Replayed);
-        Assert.StartsWith("3 akka.sequence.nr=1 akka.type=length unit=m ", (await ReadAsync(app.Topic, "a"))[0], StringComparison.Ordinal);
+        Assert.StartsWith(
+            "3 akka.sequence.nr=1 akka.type=length unit=m ",
+            (await ReadAsync(app.Topic, "a"))[0],
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_serde_that_cannot_prepare_fails_the_write()
     {
         var outage = new IOException("The registry is down.");
-        await using var app = await Application.StartAsync(Client, configure: options => options.Add(new UnitInHeader(outage), "length"));
+        await using var app =
+            await Application.StartAsync(Client, configure: options => options.Add(new UnitInHeader(outage), "length"));
 
-        Assert.Equal(new Failed(outage), await (await app.RecoverAsync("a")).PersistAtomicallyAsync(new Length(3, "m")));
+        Assert.Equal(
+            new Failed(outage), await (await app.RecoverAsync("a")).PersistAtomicallyAsync(new Length(3, "m")));
     }
 
     [Theory]
-    [InlineData("akka.type", "System.Text.StringBuilder", "No type was added to the options as 'System.Text.StringBuilder'")]
+    [InlineData(
+        "akka.type", "System.Text.StringBuilder", "No type was added to the options as 'System.Text.StringBuilder'")]
     [InlineData("akka.serializer.id", "1", "Akka's serialization, which is off")]
     [InlineData("other", "", "neither the header akka.type nor akka.serializer.id")]
-    public async Task Without_the_serialization_of_akka_only_added_types_are_written_and_read(string header, string value, string problem)
+    public async Task Without_the_serialization_of_akka_only_added_types_are_written_and_read(
+        string header, string value, string problem)
     {
-        await using var app = await Application.StartAsync(Client, configure: options => options.AkkaSerialization = false);
+        await using var app =
+            await Application.StartAsync(Client, configure: options => options.AkkaSerialization = false);
         Assert.IsType<Rejected>(await (await app.RecoverAsync("a")).PersistAtomicallyAsync(new Closed()));
-        KeyRecord<string>[] foreign = [new("{}", [new("akka.sequence.nr", "1"u8.ToArray()), new(header, Encoding.UTF8.GetBytes(value))])];
+        KeyRecord<string>[] foreign =
+            [new("{}", [new("akka.sequence.nr", "1"u8.ToArray()), new(header, Encoding.UTF8.GetBytes(value))])];
         await Client.Keys.AppendRecordsAsync(app.Topic, "a", KeyVersion.None, foreign);
 
         var error = await Assert.ThrowsAsync<SerializationException>(() => app.RecoverAsync("a"));
@@ -111,11 +127,12 @@ public sealed class FormatTests(MilenaFixture milena)
     /// <summary>Each record's value and headers, without the random values.</summary>
     private async Task<List<string>> ReadAsync(string topic, string key) =>
     [
-        .. (await Client.Keys.ReadPageAsync<string, string>(topic, key)).Records.Select(record => string.Join(' ', record.Headers
-            .Select(header => header.Key is "akka.writer" or KeyIndexes.AppendIdHeader
-                ? header.Key
-                : $"{header.Key}={Encoding.UTF8.GetString(header.Value!)}")
-            .Prepend(record.Value))),
+        .. (await Client.Keys.ReadPageAsync<string, string>(topic, key)).Records.Select(
+            record => string.Join(' ', record.Headers
+                .Select(header => header.Key is "akka.writer" or KeyIndexes.AppendIdHeader
+                    ? header.Key
+                    : $"{header.Key}={Encoding.UTF8.GetString(header.Value!)}")
+                .Prepend(record.Value))),
     ];
 
     private sealed record Opened(string By) : IDoorEvent;
@@ -158,7 +175,8 @@ public sealed class FormatTests(MilenaFixture milena)
         public ValueTask PrepareToWriteAsync(Length value, RecordPart part, CancellationToken cancellation = default) =>
             outage is null ? default : ValueTask.FromException(outage);
 
-        public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default) => default;
+        public ValueTask PrepareToReadAsync(
+            ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default) => default;
 
         public void Write(Length value, IBufferWriter<byte> destination, ref RecordPart part)
         {

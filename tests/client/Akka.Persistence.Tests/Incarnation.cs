@@ -28,7 +28,8 @@ internal sealed class Incarnation
 
     /// <summary>Throws the cause of a failed recovery.</summary>
     /// <param name="plugin">The journal; empty for the default one.</param>
-    public static async Task<Incarnation> StartAsync(ActorSystem system, string persistenceId, Recovery? recovery = null, string plugin = "")
+    public static async Task<Incarnation> StartAsync(
+        ActorSystem system, string persistenceId, Recovery? recovery = null, string plugin = "")
     {
         var incarnation = new Incarnation(system, persistenceId, recovery ?? Recovery.Default, plugin);
         while (true)
@@ -56,14 +57,17 @@ internal sealed class Incarnation
 
     /// <summary>Gives the journal one batch with an atomic write for each event.</summary>
     public Task<List<object>> PersistEachAsync(params object[] events) =>
-        RunAsync(actor => Array.ForEach(events, each => actor.PersistAsync(each, _ => actor.ReportStored())), events.Length);
+        RunAsync(
+            actor => Array.ForEach(events, each => actor.PersistAsync(each, _ => actor.ReportStored())), events.Length);
 
     public async Task<SnapshotMetadata> SaveSnapshotAsync(object snapshot) =>
         (await AskAsync<SaveSnapshotSuccess>(actor => actor.SaveSnapshot(snapshot))).Metadata;
 
-    public Task DeleteEventsAsync(long toSequenceNr) => AskAsync<DeleteMessagesSuccess>(actor => actor.DeleteMessages(toSequenceNr));
+    public Task DeleteEventsAsync(long toSequenceNr) =>
+        AskAsync<DeleteMessagesSuccess>(actor => actor.DeleteMessages(toSequenceNr));
 
-    public async Task<T> AskAsync<T>(Action<Eventsourced> command) => Assert.IsType<T>((await RunAsync(command, outcomes: 1))[0]);
+    public async Task<T> AskAsync<T>(Action<Eventsourced> command) =>
+        Assert.IsType<T>((await RunAsync(command, outcomes: 1))[0]);
 
     /// <returns>Fewer outcomes after a failure, which stops the actor.</returns>
     private async Task<List<object>> RunAsync(Action<Puppet> command, int outcomes)
@@ -98,7 +102,8 @@ internal sealed class Incarnation
 
         public void ReportStored() => _seen.TryWrite(new Stored(LastSequenceNr));
 
-        protected override void OnRecover(object message) => _seen.TryWrite(message is RecoveryCompleted ? new Stored(LastSequenceNr) : message);
+        protected override void OnRecover(object message) =>
+            _seen.TryWrite(message is RecoveryCompleted ? new Stored(LastSequenceNr) : message);
 
         protected override void OnCommand(object message)
         {
@@ -112,10 +117,13 @@ internal sealed class Incarnation
             }
         }
 
-        protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) => _seen.TryWrite(new Rejected(cause));
+        protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) =>
+            _seen.TryWrite(new Rejected(cause));
 
-        protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => _seen.TryWrite(new Failed(cause));
+        protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) =>
+            _seen.TryWrite(new Failed(cause));
 
-        protected override void OnRecoveryFailure(Exception reason, object? message = null) => _seen.TryWrite(new Failed(reason));
+        protected override void OnRecoveryFailure(Exception reason, object? message = null) =>
+            _seen.TryWrite(new Failed(reason));
     }
 }

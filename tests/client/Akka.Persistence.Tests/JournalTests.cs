@@ -16,7 +16,8 @@ public sealed class JournalTests(MilenaFixture milena)
 {
     private MilenaClient Client => milena.Broker.Client;
 
-    internal static object[] Events(int from, int to) => [.. Enumerable.Range(from, Math.Max(0, to - from + 1)).Select(amount => new Booked(amount))];
+    internal static object[] Events(int from, int to) =>
+        [.. Enumerable.Range(from, Math.Max(0, to - from + 1)).Select(amount => new Booked(amount))];
 
     [Fact]
     public async Task Recovery_keeps_to_every_combination_of_snapshot_upper_bound_and_count()
@@ -66,7 +67,9 @@ public sealed class JournalTests(MilenaFixture milena)
         var writer = await app.RecoverAsync("a");
 
         var outcomes = await writer.PersistEachAsync(new Unwritable(), new Booked(2), new Unwritable(), new Booked(4));
-        Assert.Equal([typeof(Rejected), typeof(Stored), typeof(Rejected), typeof(Stored)], outcomes.Select(outcome => outcome.GetType()));
+        Assert.Equal(
+            [typeof(Rejected), typeof(Stored), typeof(Rejected), typeof(Stored)],
+            outcomes.Select(outcome => outcome.GetType()));
         Assert.IsType<Rejected>(await writer.PersistAtomicallyAsync(new Booked(5), new Unwritable()));
         Assert.Equal(new Stored(7), await writer.PersistAtomicallyAsync(new Booked(7)));
 
@@ -80,7 +83,8 @@ public sealed class JournalTests(MilenaFixture milena)
         await using var app = await Application.StartAsync(Client);
         await app.WriteAsync("a", Events(1, 1));
         await AkkaPersistence.Instance.Apply(app.System).SnapshotStoreFor(null)
-            .Ask<SaveSnapshotSuccess>(new SaveSnapshot(new SnapshotMetadata("a", 2, DateTime.UtcNow), "one"), Wait.Timeout);
+            .Ask<SaveSnapshotSuccess>(
+                new SaveSnapshot(new SnapshotMetadata("a", 2, DateTime.UtcNow), "one"), Wait.Timeout);
 
         Assert.IsType<Stored>(await (await app.RecoverAsync("a")).PersistAtomicallyAsync(new Booked(3)));
 
@@ -97,7 +101,8 @@ public sealed class JournalTests(MilenaFixture milena)
         var failed = Assert.IsType<Failed>(await writer.PersistAtomicallyAsync(large));
 
         Assert.Contains(nameof(ProducerOptions.MaxRequestBytes), failed.Cause.Message, StringComparison.Ordinal);
-        Assert.Equal([.. Events(1, KeyIndexes.MaxRecordsPerAppend + 1), .. large], (await app.RecoverAsync("a")).Replayed);
+        Assert.Equal(
+            [.. Events(1, KeyIndexes.MaxRecordsPerAppend + 1), .. large], (await app.RecoverAsync("a")).Replayed);
     }
 
     [Fact]

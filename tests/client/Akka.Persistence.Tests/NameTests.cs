@@ -15,7 +15,10 @@ public sealed class NameTests(MilenaFixture milena)
     {
         await using var app = await Application.StartAsync(milena.Broker.Client);
         var longest = new string('\u00e9', MaxIdBytes / 2);
-        string[] names = ["", " ", "a", "A", "a\0", "a/0", "deleted/a", "snapshots/a", "\u00e9", "e\u0301", "\ufeffa", "😀", longest];
+        string[] names =
+        [
+            "", " ", "a", "A", "a\0", "a/0", "deleted/a", "snapshots/a", "\u00e9", "e\u0301", "\ufeffa", "😀", longest,
+        ];
 
         await Task.WhenAll(names.Select(async (name, index) =>
         {
@@ -29,7 +32,8 @@ public sealed class NameTests(MilenaFixture milena)
             var recovered = await app.RecoverAsync(name);
             Assert.Equal(new Booked(index), recovered.Snapshot?.Snapshot);
             Assert.Equal([new Booked(index)], recovered.Replayed);
-            Assert.Equal(name, Assert.Single(await app.ToListAsync(app.Queries.CurrentEventsByTag(name))).PersistenceId);
+            Assert.Equal(
+                name, Assert.Single(await app.ToListAsync(app.Queries.CurrentEventsByTag(name))).PersistenceId);
         }
     }
 
@@ -41,7 +45,8 @@ public sealed class NameTests(MilenaFixture milena)
 
         await Assert.ThrowsAsync<ArgumentException>(() => app.RecoverAsync("a\ud83d"));
         await Assert.ThrowsAsync<ArgumentException>(() => app.RecoverAsync("a\ud83d", Recovery.None));
-        await Assert.ThrowsAsync<ArgumentException>(() => app.ToListAsync(app.Queries.CurrentEventsByPersistenceId("a\ud83d", 0, 9)));
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => app.ToListAsync(app.Queries.CurrentEventsByPersistenceId("a\ud83d", 0, 9)));
     }
 
     [Fact]
@@ -49,7 +54,8 @@ public sealed class NameTests(MilenaFixture milena)
     {
         await using var app = await Application.StartAsync(milena.Broker.Client);
 
-        var error = await Assert.ThrowsAsync<ArgumentException>(() => app.RecoverAsync(new string('a', MaxIdBytes + 3), Recovery.None));
+        var error = await Assert.ThrowsAsync<ArgumentException>(
+            () => app.RecoverAsync(new string('a', MaxIdBytes + 3), Recovery.None));
 
         Assert.Contains($"{MaxIdBytes} bytes", error.Message, StringComparison.Ordinal);
     }
@@ -60,6 +66,7 @@ public sealed class NameTests(MilenaFixture milena)
         await using var app = await Application.StartAsync(milena.Broker.Client);
         var writer = await app.RecoverAsync("a");
 
-        Assert.IsType<Rejected>(await writer.PersistAtomicallyAsync(new Tagged(new Booked(1), Enumerable.Repeat("cut \ud83d", 1))));
+        Assert.IsType<Rejected>(
+            await writer.PersistAtomicallyAsync(new Tagged(new Booked(1), Enumerable.Repeat("cut \ud83d", 1))));
     }
 }

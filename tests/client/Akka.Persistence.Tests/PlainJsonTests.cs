@@ -19,31 +19,51 @@ public sealed class PlainJsonTests(MilenaFixture milena)
     [Fact]
     public async Task A_value_that_would_come_back_changed_is_rejected()
     {
-        await using var app = await Application.StartAsync(milena.Broker.Client, configure: options => options.AddJson<IEvent>());
+        await using var app =
+            await Application.StartAsync(milena.Broker.Client, configure: options => options.AddJson<IEvent>());
         object[] events =
         [
-            new Ordered(new OrderId(7)), new Internal { Amount = 7 }, new Changed(new Frozen()), new Paged(new Page { Number = 7 }),
-            new Said("cut \ud83d"), new Typed('\ud83d'), new Counted(new() { ["\ud83d"] = 7 }), new Untyped(7), new Huge(new BigInteger(7)),
-            new Stacked(new Stack<int>([1, 2])), new Measured(double.PositiveInfinity),
+            new Ordered(new OrderId(7)),
+            new Internal { Amount = 7 },
+            new Changed(new Frozen()),
+            new Paged(new Page { Number = 7 }),
+            new Said("cut \ud83d"),
+            new Typed('\ud83d'),
+            new Counted(new() { ["\ud83d"] = 7 }),
+            new Untyped(7),
+            new Huge(new BigInteger(7)),
+            new Stacked(new Stack<int>([1, 2])),
+            new Measured(double.PositiveInfinity),
         ];
 
         var outcomes = await (await app.RecoverAsync("a")).PersistEachAsync(events);
 
-        Assert.Equal("", string.Join(' ', events.Where((_, index) => outcomes[index] is not Rejected).Select(stored => stored.GetType().Name)));
+        Assert.Equal(
+            "",
+            string.Join(
+                ' ',
+                events.Where((_, index) => outcomes[index] is not Rejected).Select(stored => stored.GetType().Name)));
         Assert.Contains("OrderId", Assert.IsType<Rejected>(outcomes[0]).Cause.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Usual_members_come_back_as_they_were()
     {
-        await using var app = await Application.StartAsync(milena.Broker.Client, configure: options => options.AddJson<IEvent>());
+        await using var app =
+            await Application.StartAsync(milena.Broker.Client, configure: options => options.AddJson<IEvent>());
         var scalars = new Scalars(
             1.10m, long.MinValue, double.NaN, Noon, new DateTime(Noon.Ticks, DateTimeKind.Unspecified),
-            new DateTimeOffset(Noon).ToOffset(TimeSpan.FromHours(2)), (DayOfWeek)99, "\0\"😀", (1, "b"), null, new Uri("urn:a"),
+            new DateTimeOffset(Noon).ToOffset(TimeSpan.FromHours(2)), (DayOfWeek)99, "\0\"😀", (1, "b"), null,
+            new Uri("urn:a"),
             new CultureInfo("", useUserOverride: false));
         var collections = new Collections(
-            [1, 2], [new Said("a")], [.. "abc"], new ConcurrentDictionary<string, int>(Enumerable.Range(0, 99).ToDictionary(key => $"k{key}")),
-            ImmutableDictionary<int, Said?>.Empty.Add(1, null), [1, 2], JsonElement.Parse("[1]"));
+            [1, 2],
+            [new Said("a")],
+            [.. "abc"],
+            new ConcurrentDictionary<string, int>(Enumerable.Range(0, 99).ToDictionary(key => $"k{key}")),
+            ImmutableDictionary<int, Said?>.Empty.Add(1, null),
+            [1, 2],
+            JsonElement.Parse("[1]"));
         var basket = new Basket([3, 4]) { Session = "not stored" };
 
         await app.WriteAsync("a", scalars, collections, basket);
@@ -103,12 +123,27 @@ public sealed class PlainJsonTests(MilenaFixture milena)
 
     [JsonNumberHandling(JsonNumberHandling.AllowNamedFloatingPointLiterals)]
     private sealed record Scalars(
-        decimal Price, long Count, double Ratio, DateTime Utc, DateTime Unspecified, DateTimeOffset Zoned, DayOfWeek Day, string Text,
-        (int, string) Pair, Guid? Missing, Uri Link, [property: JsonConverter(typeof(CultureConverter))] CultureInfo Culture) : IEvent;
+        decimal Price,
+        long Count,
+        double Ratio,
+        DateTime Utc,
+        DateTime Unspecified,
+        DateTimeOffset Zoned,
+        DayOfWeek Day,
+        string Text,
+        (int, string) Pair,
+        Guid? Missing,
+        Uri Link,
+        [property: JsonConverter(typeof(CultureConverter))] CultureInfo Culture) : IEvent;
 
     private sealed record Collections(
-        IReadOnlyList<int> List, ImmutableArray<Said> Array, ImmutableHashSet<char> Set, IReadOnlyDictionary<string, int> Unordered,
-        ImmutableDictionary<int, Said?> Map, byte[] Bytes, JsonElement? Raw) : IEvent;
+        IReadOnlyList<int> List,
+        ImmutableArray<Said> Array,
+        ImmutableHashSet<char> Set,
+        IReadOnlyDictionary<string, int> Unordered,
+        ImmutableDictionary<int, Said?> Map,
+        byte[] Bytes,
+        JsonElement? Raw) : IEvent;
 
     /// <summary>Has private state that its constructor or a getter restores.</summary>
     private sealed class Basket(IReadOnlyList<int> prices) : IEvent
@@ -126,9 +161,11 @@ public sealed class PlainJsonTests(MilenaFixture milena)
 
     private sealed class CultureConverter : JsonConverter<CultureInfo>
     {
-        public override CultureInfo Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        public override CultureInfo Read(
+            ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             CultureInfo.GetCultureInfo(reader.GetString()!);
 
-        public override void Write(Utf8JsonWriter writer, CultureInfo value, JsonSerializerOptions options) => writer.WriteStringValue(value.Name);
+        public override void Write(Utf8JsonWriter writer, CultureInfo value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.Name);
     }
 }

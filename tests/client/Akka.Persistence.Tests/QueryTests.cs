@@ -26,8 +26,10 @@ public sealed class QueryTests(MilenaFixture milena)
         foreach (var (from, to) in new[] { (0, 0), (0, 2), (0, 9), (4, 5), (5, 5), (5, 4), (7, 9) })
         {
             var found = await app.ToListAsync(app.Queries.CurrentEventsByPersistenceId("a", from, to));
-            Assert.Equal(JournalTests.Events(Math.Max(from, 3), Math.Min(to, 6)), found.Select(envelope => envelope.Event));
-            Assert.All(found, envelope => Assert.Equal(Offset.Sequence(((Booked)envelope.Event).Amount), envelope.Offset));
+            Assert.Equal(
+                JournalTests.Events(Math.Max(from, 3), Math.Min(to, 6)), found.Select(envelope => envelope.Event));
+            Assert.All(
+                found, envelope => Assert.Equal(Offset.Sequence(((Booked)envelope.Event).Amount), envelope.Offset));
         }
     }
 
@@ -37,8 +39,18 @@ public sealed class QueryTests(MilenaFixture milena)
         await using var app = await Application.StartAsync(Client);
         var writer = await app.WriteAsync("a", CreateTaggedEvent(1), CreateTaggedEvent(2), CreateTaggedEvent(3));
         var queries = app.Queries;
-        var live = new[] { queries.EventsByPersistenceId("a", 1, 4), queries.EventsByTag("even").Take(2), queries.AllEvents().Take(5) };
-        var current = new[] { queries.CurrentEventsByPersistenceId("a", 1, 4), queries.CurrentEventsByTag("odd"), queries.CurrentAllEvents() };
+        var live = new[]
+        {
+            queries.EventsByPersistenceId("a", 1, 4),
+            queries.EventsByTag("even").Take(2),
+            queries.AllEvents().Take(5),
+        };
+        var current = new[]
+        {
+            queries.CurrentEventsByPersistenceId("a", 1, 4),
+            queries.CurrentEventsByTag("odd"),
+            queries.CurrentAllEvents(),
+        };
         var written = new TaskCompletionSource<bool>();
         var begun = new Recorded<long>();
         var results = live.Concat(current).Select(source => app.ToListAsync(source.SelectAsync(1, async envelope =>
@@ -65,7 +77,11 @@ public sealed class QueryTests(MilenaFixture milena)
         await using var app = await Application.StartAsync(Client);
         await app.WriteAsync("a", new Booked(1));
 
-        foreach (var query in new[] { app.Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue), app.Queries.CurrentAllEvents() })
+        foreach (var query in new[]
+        {
+            app.Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue),
+            app.Queries.CurrentAllEvents(),
+        })
         {
             // The stage takes one event, and asks for the next one only when its task completes.
             var completed = query.WatchTermination(Keep.Right)
@@ -98,11 +114,13 @@ public sealed class QueryTests(MilenaFixture milena)
         }
 
         Assert.All(Ids, id => Assert.Equal(
-            Enumerable.Range(0, 150).Select(half => (half * 2L) + 1), seen.Where(each => each.PersistenceId == id).Select(each => each.SequenceNr)));
+            Enumerable.Range(0, 150).Select(half => (half * 2L) + 1),
+            seen.Where(each => each.PersistenceId == id).Select(each => each.SequenceNr)));
         Assert.All(seen.Zip(seen.Skip(1)), pair => Assert.True(pair.First.Offset.CompareTo(pair.Second.Offset) < 0));
         Assert.True(seen[^1].Offset.ToString().Split(',').Count(next => next != "0") > 1);
         Assert.Equal(["all", "odd"], seen[0].Tags);
-        Assert.InRange(new DateTime(seen[0].Timestamp, DateTimeKind.Utc), DateTime.UtcNow.AddDays(-1), DateTime.UtcNow.AddDays(1));
+        Assert.InRange(
+            new DateTime(seen[0].Timestamp, DateTimeKind.Utc), DateTime.UtcNow.AddDays(-1), DateTime.UtcNow.AddDays(1));
     }
 
     [Fact]
@@ -112,11 +130,14 @@ public sealed class QueryTests(MilenaFixture milena)
         Assert.Throws<FormatException>(() => JournalOffset.Parse("1,-2,3"));
         (Offset, string)[] cases =
         [
-            (Offset.Sequence(7), "not at a Sequence"), (JournalOffset.Parse("0,0"), "3 partitions"), (JournalOffset.Parse("0,1,0"), "beyond the end"),
+            (Offset.Sequence(7), "not at a Sequence"),
+            (JournalOffset.Parse("0,0"), "3 partitions"),
+            (JournalOffset.Parse("0,1,0"), "beyond the end"),
         ];
         foreach (var (offset, problem) in cases)
         {
-            var error = await Assert.ThrowsAsync<ArgumentException>(() => app.ToListAsync(app.Queries.AllEvents(offset)));
+            var error =
+                await Assert.ThrowsAsync<ArgumentException>(() => app.ToListAsync(app.Queries.AllEvents(offset)));
             Assert.Contains(problem, error.Message, StringComparison.Ordinal);
         }
     }
@@ -124,7 +145,8 @@ public sealed class QueryTests(MilenaFixture milena)
     [Fact]
     public async Task Adapters_get_their_manifest_back_and_a_resumed_query_loses_no_part_of_a_split_event()
     {
-        await using var app = await Application.StartAsync(Client, journal: journal => journal.AddEventAdapter<Splitter>("split", [typeof(Booked)]));
+        await using var app = await Application.StartAsync(
+            Client, journal: journal => journal.AddEventAdapter<Splitter>("split", [typeof(Booked)]));
         await app.WriteAsync("a", new Booked(1));
         Assert.Equal(["v2", 1], (await app.RecoverAsync("a")).Replayed);
 
@@ -137,7 +159,8 @@ public sealed class QueryTests(MilenaFixture milena)
         Assert.Equal([Offset.Sequence(0), Offset.Sequence(1)], byId.Select(part => part.Offset));
     }
 
-    private static object CreateTaggedEvent(int amount) => new Tagged(new Booked(amount), new[] { amount % 2 == 0 ? "even" : "odd", "all" });
+    private static object CreateTaggedEvent(int amount) =>
+        new Tagged(new Booked(amount), new[] { amount % 2 == 0 ? "even" : "odd", "all" });
 
     private sealed class Splitter : IEventAdapter
     {
@@ -145,6 +168,7 @@ public sealed class QueryTests(MilenaFixture milena)
 
         public object ToJournal(object evt) => new Tagged(evt, Enumerable.Repeat("adapted", 1));
 
-        public IEventSequence FromJournal(object evt, string manifest) => EventSequence.Create(manifest, ((Booked)evt).Amount);
+        public IEventSequence FromJournal(object evt, string manifest) =>
+            EventSequence.Create(manifest, ((Booked)evt).Amount);
     }
 }

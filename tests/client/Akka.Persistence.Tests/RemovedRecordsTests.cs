@@ -22,7 +22,9 @@ public sealed class RemovedRecordsTests(MilenaFixture milena)
         Assert.Equal(5, (await (await app.RecoverAsync("a")).SaveSnapshotAsync("five")).SequenceNr);
 
         Assert.Equal(new Stored(6), await next.PersistAtomicallyAsync(new Booked(6)));
-        Assert.Equal(JournalTests.Events(6, 6), (await app.RecoverAsync("a", new Recovery(SnapshotSelectionCriteria.None))).Replayed);
+        Assert.Equal(
+            JournalTests.Events(6, 6),
+            (await app.RecoverAsync("a", new Recovery(SnapshotSelectionCriteria.None))).Replayed);
     }
 
     [Fact]
@@ -35,8 +37,10 @@ public sealed class RemovedRecordsTests(MilenaFixture milena)
 
         await RemoveAsync(app, before: 2);
         Assert.Equal(JournalTests.Events(3, 5), (await app.RecoverAsync("a")).Replayed);
-        await Assert.ThrowsAsync<InvalidDataException>(() => app.RecoverAsync("a", new Recovery(SnapshotSelectionCriteria.None)));
-        await Assert.ThrowsAsync<InvalidDataException>(() => app.ToListAsync(app.Queries.CurrentEventsByPersistenceId("a", 0, 2)));
+        await Assert.ThrowsAsync<InvalidDataException>(
+            () => app.RecoverAsync("a", new Recovery(SnapshotSelectionCriteria.None)));
+        await Assert.ThrowsAsync<InvalidDataException>(
+            () => app.ToListAsync(app.Queries.CurrentEventsByPersistenceId("a", 0, 2)));
 
         await RemoveAsync(app, before: 3);
         var error = await Assert.ThrowsAsync<InvalidDataException>(() => app.RecoverAsync("a"));
@@ -46,5 +50,6 @@ public sealed class RemovedRecordsTests(MilenaFixture milena)
         Assert.Equal(JournalTests.Events(4, 5), (await app.RecoverAsync("a")).Replayed);
     }
 
-    private Task<long> RemoveAsync(Application app, long before) => Client.Admin.DeleteRecordsAsync(new TopicPartition(app.Topic, 0), before);
+    private Task<long> RemoveAsync(Application app, long before) =>
+        Client.Admin.DeleteRecordsAsync(new TopicPartition(app.Topic, 0), before);
 }

@@ -21,7 +21,8 @@ public sealed partial class SetupTests(MilenaFixture milena)
     private MilenaClient Client => milena.Broker.Client;
 
     [Fact]
-    public void The_examples_of_the_guide_stand_here() => Assert.Empty(PageExamples.MissingHere("develop/akka-persistence"));
+    public void The_examples_of_the_guide_stand_here() =>
+        Assert.Empty(PageExamples.MissingHere("develop/akka-persistence"));
 
     [Fact]
     public async Task One_line_sets_up_a_journal_whose_projection_resumes()
@@ -29,14 +30,16 @@ public sealed partial class SetupTests(MilenaFixture milena)
         var address = milena.Broker.BootstrapServers;
         await using var app = await Application.StartAsync("accounts", akka =>
         {
-            akka.WithMilenaClient(address).WithMilenaPersistence("accounts", options => options.AddJson<IAccountEvent>());
+            akka.WithMilenaClient(address)
+                .WithMilenaPersistence("accounts", options => options.AddJson<IAccountEvent>());
         });
         var actor = await app.WriteAsync("a", new Tagged(new Deposited(1), Enumerable.Repeat("large", 1)));
         var stored = (await app.ToListAsync(app.Queries.CurrentAllEvents()))[0].Offset.ToString();
         await actor.PersistAtomicallyAsync(new Tagged(new Deposited(2), Enumerable.Repeat("large", 1)));
         var system = app.System;
         var saved = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task<bool> SaveAsync(object changed, string offset) => Task.FromResult(offset != stored && saved.TrySetResult(changed));
+        Task<bool> SaveAsync(object changed, string offset) =>
+            Task.FromResult(offset != stored && saved.TrySetResult(changed));
 
         var projection = system.GetMilenaReadJournal()
             .EventsByTag("large", stored is null ? Offset.NoOffset() : JournalOffset.Parse(stored))
@@ -57,19 +60,30 @@ public sealed partial class SetupTests(MilenaFixture milena)
         var hocon = string.Concat(HoconBlock().Matches(page).Select(block => block.Groups[1].Value))
             .Replace("localhost:9092", milena.Broker.BootstrapServers, StringComparison.Ordinal)
             .Replace("Shop.OrderPlaced, Shop", typeof(Deposited).AssemblyQualifiedName, StringComparison.Ordinal);
-        var config = ConfigurationFactory.ParseString(Application.Settings).WithFallback(hocon).WithFallback(MilenaPersistence.Configuration);
+        var config = ConfigurationFactory.ParseString(Application.Settings)
+            .WithFallback(hocon)
+            .WithFallback(MilenaPersistence.Configuration);
         using var system = ActorSystem.Create("shop", config);
 
         var actor = await Incarnation.StartAsync(system, "a");
         await actor.PersistAtomicallyAsync(new Deposited(1));
         await actor.SaveSnapshotAsync("state");
-        await (await Incarnation.StartAsync(system, "a", Recovery.None, "audit-journal")).PersistAtomicallyAsync(new Deposited(2));
+        await (await Incarnation.StartAsync(system, "a", Recovery.None, "audit-journal"))
+            .PersistAtomicallyAsync(new Deposited(2));
 
-        Assert.Equal("""{"amount":1}""", Assert.Single((await Client.Keys.ReadPageAsync<string, string>("orders", "a")).Records).Value);
+        Assert.Equal(
+            """{"amount":1}""",
+            Assert.Single((await Client.Keys.ReadPageAsync<string, string>("orders", "a")).Records).Value);
         Assert.Single((await Client.Keys.ReadLatestAsync<string, string>("orders-state", "snapshots/a")).Records);
         var audit = system.ReadJournalFor<MilenaReadJournal>("audit-queries").CurrentAllEvents();
-        Assert.Equal(new Deposited(2), (await audit.RunWith(Sink.First<EventEnvelope>(), system.Materializer()).InTime()).Event);
-        Assert.Equal(["a"], await system.GetMilenaReadJournal().CurrentPersistenceIds().RunWith(Sink.Seq<string>(), system.Materializer()).InTime());
+        Assert.Equal(
+            new Deposited(2), (await audit.RunWith(Sink.First<EventEnvelope>(), system.Materializer()).InTime()).Event);
+        Assert.Equal(
+            ["a"],
+            await system.GetMilenaReadJournal()
+                .CurrentPersistenceIds()
+                .RunWith(Sink.Seq<string>(), system.Materializer())
+                .InTime());
         await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance).InTime();
     }
 
@@ -80,17 +94,22 @@ public sealed partial class SetupTests(MilenaFixture milena)
     [InlineData("json-types.x = Missing", "There is no type 'Missing'.")]
     public void A_wrong_setting_is_named(string setting, string problem)
     {
-        var config = ConfigurationFactory.ParseString($"milena.persistence {{ topic = t, {setting} }}").WithFallback(MilenaPersistence.Configuration);
+        var config = ConfigurationFactory.ParseString($"milena.persistence {{ topic = t, {setting} }}")
+            .WithFallback(MilenaPersistence.Configuration);
         using var system = ActorSystem.Create("test", config);
 
-        Assert.Contains(problem, Assert.Throws<ConfigurationException>(system.GetMilenaReadJournal).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            problem,
+            Assert.Throws<ConfigurationException>(system.GetMilenaReadJournal).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_topic_that_would_lose_events_is_refused_until_it_is_corrected()
     {
         var topic = Application.NewTopic();
-        await Client.Admin.CreateTopicAsync(topic, 2, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await Client.Admin.CreateTopicAsync(
+            topic, 2, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
         await using var app = await Application.StartAsync(Client, topic);
 
         var error = await Assert.ThrowsAsync<ClientException>(() => app.RecoverAsync("a"));

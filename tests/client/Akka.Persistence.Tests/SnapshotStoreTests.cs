@@ -22,13 +22,18 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
     {
         await using var app = await StartWithFiveSnapshotsAsync();
 
-        Assert.Equal(new SelectedSnapshot(CreateMetadata(5), "state 5"), await LoadAsync(app, SnapshotSelectionCriteria.Latest));
+        Assert.Equal(
+            new SelectedSnapshot(CreateMetadata(5), "state 5"), await LoadAsync(app, SnapshotSelectionCriteria.Latest));
         Assert.Equal("state 3", (await LoadAsync(app, new SnapshotSelectionCriteria(3)))?.Snapshot);
         Assert.Equal("state 2", (await LoadAsync(app, SnapshotSelectionCriteria.Latest, toSequenceNr: 2))?.Snapshot);
-        Assert.Equal("state 3", (await LoadAsync(app, new SnapshotSelectionCriteria(5, CreateMetadata(3).Timestamp)))?.Snapshot);
+        Assert.Equal(
+            "state 3", (await LoadAsync(app, new SnapshotSelectionCriteria(5, CreateMetadata(3).Timestamp)))?.Snapshot);
         Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(5, Noon)));
-        Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(5, CreateMetadata(3).Timestamp, minSequenceNr: 4)));
-        Assert.Null(await LoadAsync(app, new SnapshotSelectionCriteria(3, DateTime.MaxValue, minTimestamp: CreateMetadata(4).Timestamp)));
+        Assert.Null(
+            await LoadAsync(app, new SnapshotSelectionCriteria(5, CreateMetadata(3).Timestamp, minSequenceNr: 4)));
+        Assert.Null(
+            await LoadAsync(
+                app, new SnapshotSelectionCriteria(3, DateTime.MaxValue, minTimestamp: CreateMetadata(4).Timestamp)));
         Assert.Null((await app.RecoverAsync("other")).Snapshot);
     }
 
@@ -42,7 +47,9 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         Assert.Equal([4, 3, 2, 1], await ListSequenceNrsAsync(app));
         await (await app.RecoverAsync("a")).AskAsync<DeleteSnapshotSuccess>(actor => actor.DeleteSnapshot(3));
         Assert.Equal([4, 2, 1], await ListSequenceNrsAsync(app));
-        await AskAsync<DeleteSnapshotsSuccess>(app, new DeleteSnapshots("a", new SnapshotSelectionCriteria(4, CreateMetadata(2).Timestamp, minSequenceNr: 2)));
+        await AskAsync<DeleteSnapshotsSuccess>(
+            app,
+            new DeleteSnapshots("a", new SnapshotSelectionCriteria(4, CreateMetadata(2).Timestamp, minSequenceNr: 2)));
         Assert.Equal([4, 1], await ListSequenceNrsAsync(app));
         await AskAsync<DeleteSnapshotsSuccess>(app, new DeleteSnapshots("a", SnapshotSelectionCriteria.Latest));
         Assert.Empty(await ListSequenceNrsAsync(app));
@@ -70,7 +77,8 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         await using var second = await Application.StartAsync(Client, first.Topic, options => options.MaxSnapshots = 3);
 
         await Task.WhenAll(Enumerable.Range(1, 30).Select(number =>
-            AskAsync<SaveSnapshotSuccess>(number % 2 == 0 ? first : second, new SaveSnapshot(CreateMetadata(number), "state"))));
+            AskAsync<SaveSnapshotSuccess>(
+                number % 2 == 0 ? first : second, new SaveSnapshot(CreateMetadata(number), "state"))));
         await AskAsync<SaveSnapshotSuccess>(first, new SaveSnapshot(CreateMetadata(31), "state"));
 
         Assert.Equal([31, 30, 29], await ListSequenceNrsAsync(second));
@@ -84,7 +92,8 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         var actor = await app.WriteAsync("a", new Booked(1));
         await actor.AskAsync<SaveSnapshotFailure>(persistent => persistent.SaveSnapshot(new Unwritable()));
         await actor.SaveSnapshotAsync("state");
-        await Client.Keys.AppendAsync<string, byte[]>($"{app.Topic}-state", Assert.Single(await ReadLivePartKeysAsync(app)), KeyVersion.Any, null);
+        await Client.Keys.AppendAsync<string, byte[]>(
+            $"{app.Topic}-state", Assert.Single(await ReadLivePartKeysAsync(app)), KeyVersion.Any, null);
 
         var error = await Assert.ThrowsAsync<InvalidDataException>(() => app.RecoverAsync("a"));
 
@@ -137,15 +146,18 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
     private static SnapshotMetadata CreateMetadata(int sequenceNr) => new("a", sequenceNr, Noon.AddTicks(sequenceNr));
 
     private static async Task<T> AskAsync<T>(Application app, object message) =>
-        Assert.IsType<T>(await AkkaPersistence.Instance.Apply(app.System).SnapshotStoreFor(null).Ask(message, Wait.Timeout));
+        Assert.IsType<T>(
+            await AkkaPersistence.Instance.Apply(app.System).SnapshotStoreFor(null).Ask(message, Wait.Timeout));
 
-    private static async Task<SelectedSnapshot?> LoadAsync(Application app, SnapshotSelectionCriteria criteria, long toSequenceNr = long.MaxValue) =>
+    private static async Task<SelectedSnapshot?> LoadAsync(
+        Application app, SnapshotSelectionCriteria criteria, long toSequenceNr = long.MaxValue) =>
         (await AskAsync<LoadSnapshotResult>(app, new LoadSnapshot("a", criteria, toSequenceNr))).Snapshot;
 
     private static async Task<List<long>> ListSequenceNrsAsync(Application app)
     {
         List<long> found = [];
-        while (await LoadAsync(app, SnapshotSelectionCriteria.Latest, found.LastOrDefault(long.MaxValue) - 1) is { } snapshot)
+        while (await LoadAsync(app, SnapshotSelectionCriteria.Latest, found.LastOrDefault(long.MaxValue) - 1)
+            is { } snapshot)
         {
             found.Add(snapshot.Metadata.SequenceNr);
         }
@@ -167,7 +179,9 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
     /// <summary>The keys of the parts that compaction would keep.</summary>
     private async Task<HashSet<string>> ReadLivePartKeysAsync(Application app)
     {
-        var partitions = Enumerable.Range(0, 3).Select(index => new TopicPartition($"{app.Topic}-state", index)).ToList();
+        var partitions = Enumerable.Range(0, 3)
+            .Select(index => new TopicPartition($"{app.Topic}-state", index))
+            .ToList();
         await using var consumer = Client.CreateConsumer<string, byte[]>();
         consumer.Assign(partitions);
         HashSet<string> keys = [];

@@ -11,7 +11,10 @@ public interface IServer
     /// <summary>0 where there is none.</summary>
     int Port { get; }
 
-    /// <summary>Waits for a condition on metadata, groups or committed offsets. Milena signals their changes, and Kafka is polled.</summary>
+    /// <summary>
+    /// Waits for a condition on metadata, groups or committed offsets. Milena signals their changes, and Kafka is
+    /// polled.
+    /// </summary>
     Task WhenAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null);
 }
 
@@ -20,7 +23,9 @@ public sealed class NodeFixture() : MilenaFixture(new TestBrokerOptions { Settin
 {
     public const string Collection = "Clients of Milena";
 
-    /// <summary>Groups form and rebalance without pauses. Sessions keep their length, unless a member asks for a shorter one.</summary>
+    /// <summary>
+    /// Groups form and rebalance without pauses. Sessions keep their length, unless a member asks for a shorter one.
+    /// </summary>
     internal static readonly Dictionary<string, string> Settings = new()
     {
         ["group.initial.rebalance.delay.ms"] = "0",
@@ -38,11 +43,14 @@ public sealed class NodeFixture() : MilenaFixture(new TestBrokerOptions { Settin
 
     public string Address => Broker.BootstrapServers;
 
-    public Task WhenAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+    public Task WhenAsync(
+        Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
         Wait.WhenAsync(Broker.NextChangeAsync, condition, expected: expected);
 }
 
-/// <summary>For clusters in which no node is to fail. With the default timeouts, a short stall moves leaders and shrinks ISRs.</summary>
+/// <summary>
+/// For clusters in which no node is to fail. With the default timeouts, a short stall moves leaders and shrinks ISRs.
+/// </summary>
 internal static class StableCluster
 {
     public static Dictionary<string, string> Settings { get; } = new()
@@ -59,7 +67,9 @@ internal static class StableCluster
 }
 
 /// <summary>Apache Kafka for the tests that a node passes too; none without the jars.</summary>
-/// <remarks>The classes of <see cref="Collection"/> share it, so the names of their topics and groups must differ.</remarks>
+/// <remarks>
+/// The classes of <see cref="Collection"/> share it, so the names of their topics and groups must differ.
+/// </remarks>
 public sealed class KafkaFixture : IServer, IDisposable
 {
     public const string Collection = "Clients of Apache Kafka";
@@ -72,7 +82,8 @@ public sealed class KafkaFixture : IServer, IDisposable
 
     public int Port => _kafka?.Port ?? 0;
 
-    public Task WhenAsync(Func<Task<bool>> condition, string? expected) => Wait.UntilAsync(condition, expected: expected);
+    public Task WhenAsync(Func<Task<bool>> condition, string? expected) =>
+        Wait.UntilAsync(condition, expected: expected);
 
     public void Dispose() => _kafka?.Dispose();
 }

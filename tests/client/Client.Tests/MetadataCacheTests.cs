@@ -20,7 +20,11 @@ public sealed class MetadataCacheTests
     public void A_topic_that_was_created_again_begins_with_its_own_leaders()
     {
         var known = CreateClusterView(Topic, (Leader: 2, Epoch: 7));
-        Assert.Equal(1, CreateClusterView(Guid.NewGuid(), (Leader: 1, Epoch: 0)).KeepNewerLeaders(known).Topics["orders"].Partitions[0].Leader);
+        Assert.Equal(
+            1,
+            CreateClusterView(Guid.NewGuid(), (Leader: 1, Epoch: 0))
+                .KeepNewerLeaders(known)
+                .Topics["orders"].Partitions[0].Leader);
     }
 
     [Fact]
@@ -35,21 +39,27 @@ public sealed class MetadataCacheTests
         Assert.Equal(100, position.ProcessedOffset);
     }
 
-    private static ClusterView CreateClusterView(Guid id, params (int Leader, int Epoch)[] partitions) => ClusterView.FromResponse(new MetadataResponse
-    {
-        Topics =
-        [
-            new()
-            {
-                Name = "orders",
-                TopicId = id,
-                Partitions =
-                [
-                    .. partitions.Select(
-                        (partition, index) =>
-                            new MetadataResponse.MetadataResponsePartition { PartitionIndex = index, LeaderId = partition.Leader, LeaderEpoch = partition.Epoch })
-                ],
-            },
-        ],
-    });
+    private static ClusterView CreateClusterView(Guid id, params (int Leader, int Epoch)[] partitions) =>
+        ClusterView.FromResponse(new MetadataResponse
+        {
+            Topics =
+            [
+                new()
+                {
+                    Name = "orders",
+                    TopicId = id,
+                    Partitions =
+                    [
+                        .. partitions.Select(
+                            (partition, index) =>
+                                new MetadataResponse.MetadataResponsePartition
+                                {
+                                    PartitionIndex = index,
+                                    LeaderId = partition.Leader,
+                                    LeaderEpoch = partition.Epoch,
+                                })
+                    ],
+                },
+            ],
+        });
 }

@@ -29,21 +29,35 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
     public async Task Records_that_are_sent_without_waiting_come_in_their_order()
     {
         const int count = 20_000;
-        var sent = Enumerable.Range(0, count).Select(number => _client.SendAsync("numbers", "key", number).AsTask()).ToList();
+        var sent = Enumerable.Range(0, count)
+            .Select(number => _client.SendAsync("numbers", "key", number).AsTask())
+            .ToList();
         var positions = await Task.WhenAll(sent);
-        Assert.Equal(Enumerable.Range(0, count).Select(number => (long)number), positions.Select(position => position.Offset));
+        Assert.Equal(
+            Enumerable.Range(0, count).Select(number => (long)number), positions.Select(position => position.Offset));
         await using var consumer = _client.CreateConsumer<string, int>(["numbers"], group: null);
-        for (var number = 0; number < count; number++) Assert.Equal(number, (await consumer.NextAsync(_deadline)).Value);
+        for (var number = 0; number < count; number++)
+        {
+            Assert.Equal(number, (await consumer.NextAsync(_deadline)).Value);
+        }
     }
 
     [Fact]
     public async Task A_group_goes_on_behind_what_it_has_processed()
     {
-        for (var number = 0; number < 10; number++) await _client.SendAsync("steps", "key", number);
+        for (var number = 0; number < 10; number++)
+        {
+            await _client.SendAsync("steps", "key", number);
+        }
+
         for (var number = 0; number < 10; number += 5)
         {
             await using var consumer = _client.CreateConsumer<string, int>(["steps"], "walkers");
-            for (var i = 0; i < 5; i++) Assert.Equal(number + i, (await consumer.NextAsync(_deadline)).Value);
+            for (var i = 0; i < 5; i++)
+            {
+                Assert.Equal(number + i, (await consumer.NextAsync(_deadline)).Value);
+            }
+
             await consumer.CommitAsync(_deadline);
         }
     }
@@ -51,9 +65,11 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
     [Fact]
     public async Task What_the_cluster_refuses_says_why_and_the_next_record_is_written()
     {
-        var tooLarge = await Assert.ThrowsAsync<ClientException>(async () => await _client.SendAsync("orders-2", "key", new byte[2_000_000]));
+        var tooLarge = await Assert.ThrowsAsync<ClientException>(
+            async () => await _client.SendAsync("orders-2", "key", new byte[2_000_000]));
         Assert.Equal((ErrorCode.MessageTooLarge, false), (tooLarge.Code, tooLarge.IsRetriable));
-        var named = await Assert.ThrowsAsync<ClientException>(async () => await _client.SendAsync("no such topic!", "key", "value"));
+        var named = await Assert.ThrowsAsync<ClientException>(
+            async () => await _client.SendAsync("no such topic!", "key", "value"));
         Assert.Equal(ErrorCode.InvalidTopicException, named.Code);
         Assert.Equal(0, (await _client.SendAsync("orders-2", "key", "value")).Offset);
     }
@@ -66,11 +82,13 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
         Assert.Equal(1, (await consumer.NextAsync(_deadline)).Value);
         await _client.Admin.DeleteTopicAsync("gone", _deadline);
 
-        // The consumer asks for its topic again and again, and a topic that is new to the client makes it ask for all that it does not find.
+        // The consumer asks for its topic again and again, and a topic that is new to the client makes it ask for all
+        // that it does not find.
         for (var number = 0; number < 10; number++)
         {
             await _client.SendAsync($"other-{number}", "key", number);
-            Assert.DoesNotContain(await _client.Admin.ListTopicsAsync(cancellation: _deadline), topic => topic.Name == "gone");
+            Assert.DoesNotContain(
+                await _client.Admin.ListTopicsAsync(cancellation: _deadline), topic => topic.Name == "gone");
         }
 
         Assert.Equal(0, (await _client.SendAsync("gone", "key", 2)).Offset);
@@ -89,9 +107,16 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
         // A topic that is new to the client makes it ask for all that it uses, and so it learns that one is gone.
         await _client.SendAsync("read-another", "key", 1);
         await consumer.CommitAsync(
-            new Dictionary<TopicPartition, CommittedOffset> { [new("read-and-gone", 0)] = new(1), [new("read-and-there", 0)] = new(1) },
+            new Dictionary<TopicPartition, CommittedOffset>
+            {
+                [new("read-and-gone", 0)] = new(1),
+                [new("read-and-there", 0)] = new(1),
+            },
             _deadline);
-        Assert.Equal([new TopicPartition("read-and-there", 0)], (await _client.Admin.ListGroupOffsetsAsync("reader", _deadline)).Keys);
-        Assert.DoesNotContain(await _client.Admin.ListTopicsAsync(cancellation: _deadline), topic => topic.Name == "read-and-gone");
+        Assert.Equal(
+            [new TopicPartition("read-and-there", 0)],
+            (await _client.Admin.ListGroupOffsetsAsync("reader", _deadline)).Keys);
+        Assert.DoesNotContain(
+            await _client.Admin.ListTopicsAsync(cancellation: _deadline), topic => topic.Name == "read-and-gone");
     }
 }

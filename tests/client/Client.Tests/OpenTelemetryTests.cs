@@ -5,7 +5,9 @@ using System.Text;
 
 namespace Milena.Client.Tests;
 
-/// <summary>It runs alone, because its listener adds a trace header to the records of all clients in the process.</summary>
+/// <summary>
+/// It runs alone, because its listener adds a trace header to the records of all clients in the process.
+/// </summary>
 [Collection(Alone.Collection)]
 public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFixture>
 {
@@ -41,11 +43,16 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
 
         var sent = ended.First(
             activity =>
-                activity.TraceId == trace && activity.Kind == ActivityKind.Producer && activity.GetTagItem("messaging.kafka.offset") is not null);
+                activity.TraceId == trace
+                    && activity.Kind == ActivityKind.Producer
+                    && activity.GetTagItem("messaging.kafka.offset") is not null);
         Assert.Equal(("send traced", 0L), (sent.DisplayName, sent.GetTagItem("messaging.kafka.offset")));
-        Assert.Equal(sent.SpanId, ended.Single(activity => activity.TraceId == trace && activity.Kind == ActivityKind.Consumer).ParentSpanId);
+        Assert.Equal(
+            sent.SpanId,
+            ended.Single(activity => activity.TraceId == trace && activity.Kind == ActivityKind.Consumer).ParentSpanId);
         Assert.Equal(["own", "traceparent"], record.Headers.Select(header => header.Key));
-        Assert.Contains(trace.ToHexString(), Encoding.ASCII.GetString(record.Headers[1].Value!), StringComparison.Ordinal);
+        Assert.Contains(
+            trace.ToHexString(), Encoding.ASCII.GetString(record.Headers[1].Value!), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -75,7 +82,8 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
         listener.Start();
         await using (var client = MilenaClient.Connect(node.Address))
         {
-            await Task.WhenAll(Enumerable.Range(0, 10).Select(number => client.SendAsync("counted", "key", number).AsTask()));
+            await Task.WhenAll(
+                Enumerable.Range(0, 10).Select(number => client.SendAsync("counted", "key", number).AsTask()));
             await using var consumer = client.CreateConsumer<string, int>(["counted"], group: null);
             for (var i = 0; i < 10; i++)
             {
@@ -83,7 +91,8 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
             }
         }
 
-        Assert.Equal((10, 10), (counted["messaging.client.sent.messages"], counted["messaging.client.consumed.messages"]));
+        Assert.Equal(
+            (10, 10), (counted["messaging.client.sent.messages"], counted["messaging.client.consumed.messages"]));
     }
 
     [Fact]
@@ -105,7 +114,8 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
         listener.Start();
         await using var client = MilenaClient.Connect(node.Address);
         await client.Admin.CreateTopicAsync("lagging", partitions: 1);
-        await Task.WhenAll(Enumerable.Range(0, 10).Select(number => client.SendAsync("lagging", "key", number).AsTask()));
+        await Task.WhenAll(
+            Enumerable.Range(0, 10).Select(number => client.SendAsync("lagging", "key", number).AsTask()));
         await using (var consumer = client.CreateConsumer<string, int>(["lagging"], group: "laggards"))
         {
             for (var i = 0; i < 3; i++)
@@ -114,7 +124,8 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
             }
 
             await consumer.CommitAsync();
-            var commit = measured.First(entry => Equals(entry.Tags.GetValueOrDefault("messaging.operation.name"), "commit"));
+            var commit = measured.First(
+                entry => Equals(entry.Tags.GetValueOrDefault("messaging.operation.name"), "commit"));
             Assert.Equal(
                 [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10],
                 Assert.IsType<Histogram<double>>(commit.Instrument).Advice?.HistogramBucketBoundaries ?? []);
@@ -136,7 +147,8 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
             measured.Clear();
             listener.RecordObservableInstruments();
             return [.. measured.Where(entry => entry.Instrument.Name == "milena.client.consumer.lag")
-                .Select(entry => $"{entry.Tags["messaging.destination.name"]} {entry.Tags["messaging.destination.partition.id"]} {entry.Value}")];
+                .Select(
+                    entry => $"{entry.Tags["messaging.destination.name"]} {entry.Tags["messaging.destination.partition.id"]} {entry.Value}")];
         }
     }
 }

@@ -85,22 +85,38 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
     public async Task A_batch_ends_before_a_record_that_has_to_wait()
     {
         string[] values = ["1", "2", "wait", "4"];
-        foreach (var value in values) await Client.SendAsync("batches", "key", value);
+        foreach (var value in values)
+        {
+            await Client.SendAsync("batches", "key", value);
+        }
+
         var serde = new Labels { WaitsFor = "wait" };
         await using var consumer = Client.CreateConsumer<string, string>(["batches"], group: null, values: serde);
         var read = new List<string?>();
-        while (read.Count < 2) read.AddRange((await consumer.NextBatchAsync(_deadline)).Select(record => record.Value));
+        while (read.Count < 2)
+        {
+            read.AddRange((await consumer.NextBatchAsync(_deadline)).Select(record => record.Value));
+        }
+
         Assert.Equal(["1", "2"], read);
         Assert.Equal(2, consumer.Position(new("batches", 0)));
         serde.Respond("");
-        while (read.Count < 4) read.AddRange((await consumer.NextBatchAsync(_deadline)).Select(record => record.Value));
+        while (read.Count < 4)
+        {
+            read.AddRange((await consumer.NextBatchAsync(_deadline)).Select(record => record.Value));
+        }
+
         Assert.Equal(values, read);
     }
 
     private async Task<List<string?>> TakeAsync(Consumer<string, string> consumer, int count)
     {
         var values = new List<string?>();
-        while (values.Count < count) values.Add((await consumer.NextAsync(_deadline)).Value);
+        while (values.Count < count)
+        {
+            values.Add((await consumer.NextAsync(_deadline)).Value);
+        }
+
         return values;
     }
 
@@ -129,16 +145,23 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
             failing.SetException(error);
         }
 
-        public ValueTask PrepareToWriteAsync(string value, RecordPart part, CancellationToken cancellation) => PrepareAsync(cancellation);
+        public ValueTask PrepareToWriteAsync(string value, RecordPart part, CancellationToken cancellation) =>
+            PrepareAsync(cancellation);
 
         public void Write(string value, IBufferWriter<byte> destination, ref RecordPart part)
         {
             Encoding.UTF8.GetBytes(_label.Task.Result + value, destination);
-            if (part.Headers.Count > 0) part.SetHeader("label", Encoding.UTF8.GetBytes($"{part.Topic}/{part.IsKey}"));
+            if (part.Headers.Count > 0)
+            {
+                part.SetHeader("label", Encoding.UTF8.GetBytes($"{part.Topic}/{part.IsKey}"));
+            }
         }
 
-        public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation) =>
-            WaitsFor is null || WaitsFor == Encoding.UTF8.GetString(bytes) ? PrepareAsync(cancellation) : ValueTask.CompletedTask;
+        public ValueTask PrepareToReadAsync(
+            ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation) =>
+            WaitsFor is null || WaitsFor == Encoding.UTF8.GetString(bytes)
+                ? PrepareAsync(cancellation)
+                : ValueTask.CompletedTask;
 
         string IRecordSerde<string>.Read(ReadOnlySpan<byte> bytes, RecordPart part)
         {
@@ -150,7 +173,11 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
         {
             // Taken before the test is notified, which may replace it at once.
             var label = _label.Task;
-            if (label.IsCompletedSuccessfully) return ValueTask.CompletedTask;
+            if (label.IsCompletedSuccessfully)
+            {
+                return ValueTask.CompletedTask;
+            }
+
             Asked++;
             _asked.TrySetResult();
             return new ValueTask(label.WaitAsync(cancellation));

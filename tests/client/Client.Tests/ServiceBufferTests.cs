@@ -30,7 +30,8 @@ public sealed class ServiceBufferTests(MilenaFixture milena) : IClassFixture<Mil
         {
             while (keys.Count < Records)
             {
-                keys.AddRange((await consumer.NextBatchAsync(Wait.Token())).Select(record => BitConverter.ToInt32(record.Key)));
+                keys.AddRange(
+                    (await consumer.NextBatchAsync(Wait.Token())).Select(record => BitConverter.ToInt32(record.Key)));
                 Assert.InRange(_memory.ReservedBytes - others.Bytes, 0, MaxOverdraft);
             }
         }
@@ -48,10 +49,16 @@ public sealed class ServiceBufferTests(MilenaFixture milena) : IClassFixture<Mil
         await milena.Broker.Client.Admin.CreateTopicAsync("lingering", 1);
         await using var client = Connect();
         await using var producer = client.CreateProducer(
-            new ProducerOptions { Linger = TimeSpan.FromHours(1), DeliveryTimeout = TimeSpan.FromHours(2), BatchBytes = 1_000_000 });
+            new ProducerOptions
+            {
+                Linger = TimeSpan.FromHours(1),
+                DeliveryTimeout = TimeSpan.FromHours(2),
+                BatchBytes = 1_000_000,
+            });
         for (var key = 0; key < Records; key++)
         {
-            await producer.PostAsync("lingering", BitConverter.GetBytes(key), new byte[10_000], cancellation: Wait.Token());
+            await producer.PostAsync(
+                "lingering", BitConverter.GetBytes(key), new byte[10_000], cancellation: Wait.Token());
         }
 
         await producer.FlushAsync();
@@ -69,7 +76,8 @@ public sealed class ServiceBufferTests(MilenaFixture milena) : IClassFixture<Mil
     {
         const int LargeBytes = 5 << 20;
         var topic = $"packed-{codec}";
-        await using var producer = milena.Broker.Client.CreateProducer(new ProducerOptions { Compression = codec, MaxRequestBytes = 2 * LargeBytes });
+        await using var producer = milena.Broker.Client.CreateProducer(
+            new ProducerOptions { Compression = codec, MaxRequestBytes = 2 * LargeBytes });
         await producer.SendAsync(topic, null, new byte[1], partition: 0);
         await producer.SendAsync(topic, null, new byte[LargeBytes], partition: 0);
         using var others = _memory.Open("Other work");

@@ -34,7 +34,8 @@ public sealed class SlowLinkTests(DatabaseFixture databases) : IClassFixture<Dat
         for (var sent = 1; sent <= DistantBroker.Records; sent++)
         {
             await producer.PostAsync("output", key: null, value: [0], cancellation: _timeout);
-            await Wait.UntilAsync(() => _broker.Link.CountRequests(ApiKey.Produce) >= Math.Min(sent, options.MaxInFlight));
+            await Wait.UntilAsync(
+                () => _broker.Link.CountRequests(ApiKey.Produce) >= Math.Min(sent, options.MaxInFlight));
         }
 
         arrival.SetResult();
@@ -74,7 +75,8 @@ public sealed class SlowLinkTests(DatabaseFixture databases) : IClassFixture<Dat
     [Fact]
     public async Task A_share_consumer_reads_and_acknowledges_in_batches()
     {
-        await _broker.Near.Admin.AlterConfigAsync(ConfigResource.Group("workers"), "share.auto.offset.reset", "earliest");
+        await _broker.Near.Admin.AlterConfigAsync(
+            ConfigResource.Group("workers"), "share.auto.offset.reset", "earliest");
         await _broker.FillInputAsync();
         await using var consumer = _broker.Far.CreateShareConsumer<string, string>(["input"], "workers");
         for (var count = 0; count < DistantBroker.Records; count++)
@@ -91,7 +93,9 @@ public sealed class SlowLinkTests(DatabaseFixture databases) : IClassFixture<Dat
     {
         await _broker.FillInputAsync();
         using var host = BuildHost(services => services.AddMilenaConsumer<string, string>(
-            "input", "handlers", (record, _, stopping) => _broker.Near.PostAsync("output", record.Key, record.Value, stopping).AsTask()));
+            "input",
+            "handlers",
+            (record, _, stopping) => _broker.Near.PostAsync("output", record.Key, record.Value, stopping).AsTask()));
         await host.StartAsync(_timeout);
 
         Assert.Equal(DistantBroker.Values, await _broker.ReadAsync("output"));

@@ -12,9 +12,15 @@ public sealed class UnreachableClusterTests
     public async Task The_log_tells_once_why_calls_wait(string reason)
     {
         var logs = new CapturedLogs();
-        var options = new ClientOptions { Logs = logs, CallTimeout = Wait.Timeout, RetryBackoffMax = TimeSpan.FromMilliseconds(100) };
+        var options = new ClientOptions
+        {
+            Logs = logs,
+            CallTimeout = Wait.Timeout,
+            RetryBackoffMax = TimeSpan.FromMilliseconds(100),
+        };
         var rejecting = new NoWay();
-        await using var client = MilenaClient.Connect(reason == "no response yet" ? new Silence() : rejecting, "away:9092", options);
+        await using var client = MilenaClient.Connect(
+            reason == "no response yet" ? new Silence() : rejecting, "away:9092", options);
         var start = options.Time.GetTimestamp();
         _ = client.Producer.CountPartitionsAsync("orders");
         await logs.Messages.WhenCountAsync(1);
@@ -27,7 +33,8 @@ public sealed class UnreachableClusterTests
             await rejecting.Attempts.WhenCountAsync(rejecting.Attempts.Count + 3);
         }
 
-        Assert.Equal($"No broker responds at away:9092: {reason}. The client goes on trying", Assert.Single(logs.Messages));
+        Assert.Equal(
+            $"No broker responds at away:9092: {reason}. The client goes on trying", Assert.Single(logs.Messages));
     }
 
     [Fact]
@@ -45,7 +52,8 @@ public sealed class UnreachableClusterTests
     [Fact]
     public async Task Nobody_who_leaves_waits_for_a_connection_that_does_not_come_about()
     {
-        await using var cluster = new ClusterLink(new Silence(), [new BrokerView(-1, "gone", 9092)], new ClientOptions());
+        await using var cluster =
+            new ClusterLink(new Silence(), [new BrokerView(-1, "gone", 9092)], new ClientOptions());
         var lane = cluster.OpenLane();
         var connecting = cluster.ConnectAsync(-1, ConnectionUse.Group, CancellationToken.None, lane);
         await cluster.CloseLaneAsync(lane).InTime();
@@ -55,16 +63,24 @@ public sealed class UnreachableClusterTests
     [Fact]
     public async Task An_identity_provider_that_hangs_is_like_a_lost_connection()
     {
-        var login = new SaslOptions { Mechanism = "OAUTHBEARER", Token = _ => throw new TaskCanceledException("no answer in time") };
+        var login = new SaslOptions
+        {
+            Mechanism = "OAUTHBEARER",
+            Token = _ => throw new TaskCanceledException("no answer in time"),
+        };
         await Assert.ThrowsAsync<IOException>(
-            () => SaslClient.LogInAsync(login, (_, _) => Task.FromResult<IResponseMessage>(new SaslHandshakeResponse()), CancellationToken.None));
+            () => SaslClient.LogInAsync(
+                login,
+                (_, _) => Task.FromResult<IResponseMessage>(new SaslHandshakeResponse()),
+                CancellationToken.None));
     }
 
     private sealed class Silence : ITransport
     {
         public bool RespondsInOrder => true;
 
-        public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<IBrokerConnection> ConnectAsync(
+            string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
         {
             await Task.Delay(Timeout.Infinite, cancellation);
             throw new IOException("It cannot come to this.");
@@ -79,7 +95,8 @@ public sealed class UnreachableClusterTests
 
         public bool RespondsInOrder => true;
 
-        public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+        public Task<IBrokerConnection> ConnectAsync(
+            string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
         {
             Attempts.Add(host);
             return Task.FromException<IBrokerConnection>(new IOException("the cable is out"));

@@ -11,13 +11,16 @@ var address = args[1];
 var connection = address.EndsWith(".properties", StringComparison.Ordinal)
     ? File.ReadLines(address).Select(line => line.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair[1])
     : new Dictionary<string, string> { ["bootstrap.servers"] = address };
-// The package's first choice of native build wants a libsasl2 that not every distribution has. Left to itself the loader then takes a
-// librdkafka of the system's before the package's second build, and that may be years older.
+// The package's first choice of native build wants a libsasl2 that not every distribution has. Left to itself the
+// loader then takes a librdkafka of the system's before the package's second build, and that may be years older.
 var native = Path.Combine(AppContext.BaseDirectory, "runtimes", "linux-x64", "native");
-if (OperatingSystem.IsLinux() && Directory.Exists(native) && !NativeLibrary.TryLoad(Path.Combine(native, "librdkafka.so"), out _))
+if (OperatingSystem.IsLinux()
+    && Directory.Exists(native)
+    && !NativeLibrary.TryLoad(Path.Combine(native, "librdkafka.so"), out _))
 {
     NativeLibrary.SetDllImportResolver(
-        typeof(Library).Assembly, (name, _, _) => name == "librdkafka" ? NativeLibrary.Load(Path.Combine(native, "centos8-librdkafka.so")) : 0);
+        typeof(Library).Assembly,
+        (name, _, _) => name == "librdkafka" ? NativeLibrary.Load(Path.Combine(native, "centos8-librdkafka.so")) : 0);
 }
 
 Console.OutputEncoding = new UTF8Encoding(false);
@@ -75,7 +78,8 @@ async Task ProduceAsync(string prefix, long count)
     foreach (var codec in codecs)
     {
         var topic = $"{prefix}-{codec}";
-        await admin.CreateTopicsAsync([new TopicSpecification { Name = topic, NumPartitions = 3, ReplicationFactor = 1 }]);
+        await admin.CreateTopicsAsync(
+            [new TopicSpecification { Name = topic, NumPartitions = 3, ReplicationFactor = 1 }]);
         var config = new ProducerConfig(new Dictionary<string, string>(connection))
         {
             CompressionType = Enum.Parse<CompressionType>(codec, ignoreCase: true),
@@ -155,7 +159,8 @@ void Seek(string topic, string kind, long place)
     var partition = new TopicPartition(topic, 0);
     consumer.Assign(kind == "timestamp"
         ? consumer.OffsetsForTimes(
-            [new TopicPartitionTimestamp(partition, new Timestamp(place, TimestampType.CreateTime))], TimeSpan.FromSeconds(170))
+            [new TopicPartitionTimestamp(partition, new Timestamp(place, TimestampType.CreateTime))],
+            TimeSpan.FromSeconds(170))
         : [new TopicPartitionOffset(partition, place)]);
     Console.WriteLine(Next(consumer).Offset.Value);
 }

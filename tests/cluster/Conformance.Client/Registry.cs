@@ -6,8 +6,8 @@ using Confluent.SchemaRegistry.Serdes;
 using Newtonsoft.Json.Linq;
 
 /// <summary>
-/// Confluent's client of a schema registry, with its serializers for Avro and JSON Schema. Those for Protobuf know generated classes only, one for
-/// each message.
+/// Confluent's client of a schema registry, with its serializers for Avro and JSON Schema. Those for Protobuf know
+/// generated classes only, one for each message.
 /// </summary>
 /// <param name="address">The cluster's.</param>
 /// <param name="url">The registry's.</param>
@@ -20,7 +20,8 @@ internal sealed class Registry(string address, string url) : IDisposable
 
     public async Task WriteAsync(string prefix)
     {
-        using var producer = new ProducerBuilder<Null, byte[]>(new ProducerConfig { BootstrapServers = address }).Build();
+        using var producer = new ProducerBuilder<Null, byte[]>(new ProducerConfig { BootstrapServers = address })
+            .Build();
         foreach (var format in new[] { "avro", "json" })
         {
             var topic = $"{prefix}-{format}";
@@ -31,7 +32,9 @@ internal sealed class Registry(string address, string url) : IDisposable
                     topic,
                     new Message<Null, byte[]>
                     {
-                        Value = format == "avro" ? await SerializeAvroOrderAsync(id, quantity, context) : await SerializeJsonOrderAsync(id, quantity, context)
+                        Value = format == "avro"
+                            ? await SerializeAvroOrderAsync(id, quantity, context)
+                            : await SerializeJsonOrderAsync(id, quantity, context)
                     });
             }
 
@@ -68,7 +71,11 @@ internal sealed class Registry(string address, string url) : IDisposable
 
     private static string ReadSchemaText(string format, int version) =>
         File.ReadAllText(Path.Combine(
-            AppContext.BaseDirectory, "Conformance", "Programs", "schemas", $"order-{version}.{(format == "avro" ? "avsc" : format)}"));
+            AppContext.BaseDirectory,
+            "Conformance",
+            "Programs",
+            "schemas",
+            $"order-{version}.{(format == "avro" ? "avsc" : format)}"));
 
     private Task<byte[]> SerializeAvroOrderAsync(int id, int? quantity, SerializationContext context)
     {
@@ -91,7 +98,8 @@ internal sealed class Registry(string address, string url) : IDisposable
             order["quantity"] = quantity;
         }
 
-        return new JsonSerializer<JObject>(_client, new Schema(ReadSchemaText("json", id), SchemaType.Json)).SerializeAsync(order, context);
+        return new JsonSerializer<JObject>(_client, new Schema(ReadSchemaText("json", id), SchemaType.Json))
+            .SerializeAsync(order, context);
     }
 
     /// <returns>"registered", or the status of the rejection.</returns>
@@ -99,7 +107,9 @@ internal sealed class Registry(string address, string url) : IDisposable
     {
         try
         {
-            await _client.RegisterSchemaAsync(subject, new Schema(ReadSchemaText(format, version), format == "avro" ? SchemaType.Avro : SchemaType.Json));
+            await _client.RegisterSchemaAsync(
+                subject,
+                new Schema(ReadSchemaText(format, version), format == "avro" ? SchemaType.Avro : SchemaType.Json));
             return "registered";
         }
         catch (SchemaRegistryException rejected)

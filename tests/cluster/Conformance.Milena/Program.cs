@@ -7,7 +7,9 @@ using Milena.Wire;
 // Milena.Client; the commands are described in the README of Compatibility.Tests/Conformance/Programs.
 Console.OutputEncoding = new UTF8Encoding(false);
 // The name of a file with settings, for clients that log in.
-var settings = args[1].EndsWith(".properties", StringComparison.Ordinal) ? JavaProperties.Parse(File.ReadAllText(args[1])).ToDictionary() : null;
+var settings = args[1].EndsWith(".properties", StringComparison.Ordinal)
+    ? JavaProperties.Parse(File.ReadAllText(args[1])).ToDictionary()
+    : null;
 await using var client = MilenaClient.Connect(settings?["bootstrap.servers"] ?? args[1], new ClientOptions
 {
     Producer = new ProducerOptions { Linger = TimeSpan.FromMilliseconds(20) },
@@ -31,7 +33,8 @@ async Task ProduceAsync(string prefix, int count)
     {
         var topic = $"{prefix}-{codec.ToString().ToLowerInvariant()}";
         await client.Admin.CreateTopicAsync(topic, partitions: 3);
-        await using var producer = client.CreateProducer(new ProducerOptions { Compression = codec, Linger = TimeSpan.FromMilliseconds(20) });
+        await using var producer = client.CreateProducer(
+            new ProducerOptions { Compression = codec, Linger = TimeSpan.FromMilliseconds(20) });
         for (var i = 0; i < count; i++)
         {
             var key = i % 5 == 4 ? null : Encoding.UTF8.GetBytes($"key-{i % 20}");
@@ -59,7 +62,12 @@ async Task ReadAsync(long count, string[] topics)
             var record = await consumer.NextAsync();
             Console.WriteLine(
                 string.Join(
-                    '\t', topic, record.Partition, record.Key ?? "-", record.Value ?? "-", Encoding.UTF8.GetString(record.Headers[0].Value!)));
+                    '\t',
+                    topic,
+                    record.Partition,
+                    record.Key ?? "-",
+                    record.Value ?? "-",
+                    Encoding.UTF8.GetString(record.Headers[0].Value!)));
         }
     }
 }
@@ -116,7 +124,9 @@ async Task GroupAsync(string topic, string group)
         SessionTimeout = TimeSpan.FromSeconds(10),
         HeartbeatInterval = TimeSpan.FromMilliseconds(300),
         AutoCommitInterval = TimeSpan.Zero,
-        GroupProtocol = Environment.GetEnvironmentVariable("GROUP_PROTOCOL") == "consumer" ? GroupProtocol.Consumer : GroupProtocol.Classic,
+        GroupProtocol = Environment.GetEnvironmentVariable("GROUP_PROTOCOL") == "consumer"
+            ? GroupProtocol.Consumer
+            : GroupProtocol.Classic,
     };
     if (Environment.GetEnvironmentVariable("GROUP_PROTOCOL") == "cooperative")
     {

@@ -5,7 +5,8 @@ using Xunit.Abstractions;
 namespace Milena.Faults.Tests;
 
 /// <summary>
-/// Real nodes under load, harmed again and again: what was acknowledged with acks=all is there afterwards, once, in order and on all of them.
+/// Real nodes under load, harmed again and again: what was acknowledged with acks=all is there afterwards, once, in
+/// order and on all of them.
 /// </summary>
 [Collection(nameof(CampaignTests))]
 [Trait("Set", "Full")]
@@ -29,7 +30,12 @@ public sealed class CampaignTests(ITestOutputHelper output)
     [Fact]
     public void Nothing_acknowledged_is_lost_whatever_happens_to_single_nodes_links_and_disks_seed_1()
     {
-        var result = Run(new FaultsOptions { Seconds = TestProfile.IsNightly ? NightlySeconds : 1, MinFaults = UsualFaults, Seed = 1 });
+        var result = Run(new FaultsOptions
+        {
+            Seconds = TestProfile.IsNightly ? NightlySeconds : 1,
+            MinFaults = UsualFaults,
+            Seed = 1,
+        });
         Assert.Empty(result.Violations);
         Assert.True(result.Acknowledged > 0);
         // Two readers, each of which saw all of it.
@@ -76,7 +82,12 @@ public sealed class CampaignTests(ITestOutputHelper output)
     public void No_schema_is_lost_and_no_id_given_twice_when_nodes_are_killed_that_register_schemas_seed_1()
     {
         Skip.IfNot(TestProfile.IsNightly, MinutesEach);
-        var result = Run(new FaultsOptions { Seconds = NightlyMovingSeconds, Seed = 1, Kinds = ["registry-killed", "schemas-killed"] });
+        var result = Run(new FaultsOptions
+        {
+            Seconds = NightlyMovingSeconds,
+            Seed = 1,
+            Kinds = ["registry-killed", "schemas-killed"],
+        });
         Assert.Empty(result.Violations);
         Assert.NotEmpty(result.Outcomes);
     }
@@ -94,7 +105,13 @@ public sealed class CampaignTests(ITestOutputHelper output)
     public void No_scheduled_record_is_early_lost_or_doubled_while_nodes_are_killed_seed_1()
     {
         Skip.IfNot(TestProfile.IsNightly, MinutesEach);
-        var result = Run(new FaultsOptions { Seconds = NightlySeconds, Seed = 1, Schedules = 4, Kinds = ["leader-killed", "paused"] });
+        var result = Run(new FaultsOptions
+        {
+            Seconds = NightlySeconds,
+            Seed = 1,
+            Schedules = 4,
+            Kinds = ["leader-killed", "paused"],
+        });
         Assert.Empty(result.Violations);
         Assert.True(result.Schedules > 0);
     }
@@ -113,7 +130,10 @@ public sealed class CampaignTests(ITestOutputHelper output)
     {
         Skip.IfNot(TestProfile.IsNightly, MinutesEach);
         var result = Run(FaultsOptions.Parse(
-            ["--seconds", $"{NightlySeconds}", "--rate", "300", "--kinds", "damage", "--groups", "all", "--set", "milena.durable-acks=true"]));
+            [
+                "--seconds", $"{NightlySeconds}", "--rate", "300", "--kinds", "damage", "--groups", "all", "--set",
+                "milena.durable-acks=true",
+            ]));
         Assert.Empty(result.Violations);
         Assert.True(result.Accepted > 0);
     }
@@ -143,14 +163,16 @@ public sealed class CampaignTests(ITestOutputHelper output)
     public void Nobody_is_taken_for_gone_however_much_the_machine_has_to_do()
     {
         Skip.IfNot(TestProfile.IsNightly, "it takes ten minutes of full load; PROFILE=nightly has them");
-        var result = Run(new FaultsOptions { Seconds = NightlySeconds, Seed = 1, Kinds = ["untouched"], Rate = FullLoad });
+        var result = Run(
+            new FaultsOptions { Seconds = NightlySeconds, Seed = 1, Kinds = ["untouched"], Rate = FullLoad });
         Assert.Empty(result.Violations);
     }
 
     [SkippableFact]
     public void Nobody_is_taken_for_gone_while_large_topics_come_and_go()
     {
-        Skip.IfNot(TestProfile.IsNightly, "it takes three minutes and all that the disk can do; PROFILE=nightly has them");
+        Skip.IfNot(
+            TestProfile.IsNightly, "it takes three minutes and all that the disk can do; PROFILE=nightly has them");
         var result = Run(new FaultsOptions { Seconds = TopicsSeconds, Seed = 1, Kinds = ["untouched-topics"] });
         Assert.Empty(result.Violations);
     }

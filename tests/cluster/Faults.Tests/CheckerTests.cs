@@ -2,7 +2,9 @@ using Milena.Faults.Checking;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>The checker itself: a good history passes, and each thing that must not happen is found and named.</summary>
+/// <summary>
+/// The checker itself: a good history passes, and each thing that must not happen is found and named.
+/// </summary>
 public sealed class CheckerTests
 {
     private const int Writer = 1;
@@ -46,7 +48,8 @@ public sealed class CheckerTests
     public void An_acknowledged_record_that_one_replica_lacks_is_lost()
     {
         Acknowledge(0, 1, 2, 3, 4);
-        var violations = Checker.Check(_history, [Replica(1, _log), Replica(2, _log), Replica(3, _log[..4])], ordered: true);
+        var violations = Checker.Check(
+            _history, [Replica(1, _log), Replica(2, _log), Replica(3, _log[..4])], ordered: true);
         var lost = Assert.Single(violations, violation => violation.Kind == ViolationKind.Lost);
         Assert.Contains("node 3 holds nothing there", lost.Text, StringComparison.Ordinal);
         Assert.Equal(RecordAt(4).At, lost.At);
@@ -107,7 +110,12 @@ public sealed class CheckerTests
     [Fact]
     public void Values_of_two_writers_may_mix()
     {
-        _log.AddRange([RecordAt(5) with { Value = new(Writer: 2, 0) }, RecordAt(6) with { Value = new(Writer, 5) }, RecordAt(7) with { Value = new(Writer: 2, 1) }]);
+        _log.AddRange(
+        [
+            RecordAt(5) with { Value = new(Writer: 2, 0) },
+            RecordAt(6) with { Value = new(Writer, 5) },
+            RecordAt(7) with { Value = new(Writer: 2, 1) },
+        ]);
         Assert.Empty(Check());
     }
 
@@ -132,7 +140,10 @@ public sealed class CheckerTests
     public void Replicas_whose_bytes_differ_are_found_though_their_records_are_the_same()
     {
         var violation = Assert.Single(
-            Checker.Check(_history, [Replica(1, _log), Replica(2, _log) with { Digest = "other" }, Replica(3, _log)], ordered: true));
+            Checker.Check(
+                _history,
+                [Replica(1, _log), Replica(2, _log) with { Digest = "other" }, Replica(3, _log)],
+                ordered: true));
         Assert.Equal(ViolationKind.ReplicasDiffer, violation.Kind);
     }
 
@@ -142,7 +153,9 @@ public sealed class CheckerTests
         Acknowledge(0, 1, 2, 3, 4);
         _history.Delete(before: 2);
         Read(2, 3, 4);
-        Assert.Empty(Checker.Check(_history, [Replica(1, _log), Replica(2, _log[2..]) with { Digest = "other" }], ordered: true));
+        Assert.Empty(
+            Checker.Check(
+                _history, [Replica(1, _log), Replica(2, _log[2..]) with { Digest = "other" }], ordered: true));
     }
 
     [Fact]
@@ -161,7 +174,8 @@ public sealed class CheckerTests
     {
         Acknowledge(0, 1, 2, 3, 4);
         _history.Delete(before: 2);
-        Assert.Equal(ViolationKind.Lost, Assert.Single(Checker.Check(_history, [Replica(1, _log[..4])], ordered: true)).Kind);
+        Assert.Equal(
+            ViolationKind.Lost, Assert.Single(Checker.Check(_history, [Replica(1, _log[..4])], ordered: true)).Kind);
     }
 
     [Fact]
@@ -181,7 +195,9 @@ public sealed class CheckerTests
     private IReadOnlyList<Violation> Check(bool ordered = true) =>
         Checker.Check(_history, [Replica(1, _log), Replica(2, _log), Replica(3, _log)], ordered);
 
-    private void Acknowledge(params int[] numbers) => Array.ForEach(numbers, number => _history.Acknowledge(RecordAt(number)));
+    private void Acknowledge(params int[] numbers) =>
+        Array.ForEach(numbers, number => _history.Acknowledge(RecordAt(number)));
 
-    private void Read(params int[] numbers) => Array.ForEach(numbers, number => _history.Read(Reader, RecordAt(number)));
+    private void Read(params int[] numbers) =>
+        Array.ForEach(numbers, number => _history.Read(Reader, RecordAt(number)));
 }

@@ -115,7 +115,8 @@ public sealed class CommitLedgerTests
         Commit(10, 1, 2);
         Commit(CommitLedger.Nothing, 3, 4);
         See(10, 5, 6);
-        Assert.EndsWith("committed nothing, and gets offset 10", Assert.Single(_ledger.Violations).Text, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "committed nothing, and gets offset 10", Assert.Single(_ledger.Violations).Text, StringComparison.Ordinal);
     }
 
     [Fact]

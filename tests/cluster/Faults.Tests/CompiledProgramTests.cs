@@ -3,7 +3,10 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>The programs in <c>tests/samples/Compatibility</c>, compiled against the first release with packages, work with this build.</summary>
+/// <summary>
+/// The programs in <c>tests/samples/Compatibility</c>, compiled against the first release with packages, work with this
+/// build.
+/// </summary>
 [Collection(nameof(CampaignTests))]
 public sealed class CompiledProgramTests : IDisposable
 {
@@ -53,12 +56,18 @@ public sealed class CompiledProgramTests : IDisposable
         var registry = FreeAddress();
         using var node = new NodeProcess().Start("--cluster-listen", akka, "--registry-listen", registry);
         var run = ExternalProgram.Run(
-            "dotnet", Path.Combine(application, "Compatibility.Application.dll"), node.Address, $"akka.tcp://milena@{akka}", $"http://{registry}");
+            "dotnet",
+            Path.Combine(application, "Compatibility.Application.dll"),
+            node.Address,
+            $"akka.tcp://milena@{akka}",
+            $"http://{registry}");
         run.EnsureSuccess();
         Assert.Equal(ApplicationOutput, run.Output);
     }
 
-    /// <summary>Records go from a source through a transform and three kinds of SQL functions to a sink, all of them plug-ins.</summary>
+    /// <summary>
+    /// Records go from a source through a transform and three kinds of SQL functions to a sink, all of them plug-ins.
+    /// </summary>
     [SkippableFact]
     public async Task Connectors_and_SQL_functions_continue_with_their_offsets_and_state_after_an_upgrade()
     {
@@ -73,7 +82,8 @@ public sealed class CompiledProgramTests : IDisposable
         ];
         using var node = new NodeProcess { Executable = release.Program }.Start(arguments);
         var fromTheStart = new Dictionary<string, string> { ["auto.offset.reset"] = "earliest" };
-        await SendAsync(HttpMethod.Post, $"http://{sql}/ksql", new { ksql = Statements, streamsProperties = fromTheStart });
+        await SendAsync(
+            HttpMethod.Post, $"http://{sql}/ksql", new { ksql = Statements, streamsProperties = fromTheStart });
         await SendAsync(HttpMethod.Put, $"http://{connect}/connectors/lines/config", new Dictionary<string, string>
         {
             ["connector.class"] = "LineSink",
@@ -92,18 +102,21 @@ public sealed class CompiledProgramTests : IDisposable
         // A source that starts again at 1, or a query that loses its state, never arrives at both the rows and the sum.
         async Task CountToAsync(int last)
         {
-            await SendAsync(HttpMethod.Put, $"http://{connect}/connectors/numbers/config", new Dictionary<string, string>
-            {
-                ["connector.class"] = "NumberSource",
-                ["last"] = $"{last}",
-                ["transforms"] = "upper",
-                ["transforms.upper.type"] = "Compatibility.Connector.UpperCase",
-                ["transforms.upper.field"] = "label",
-                ["value.converter"] = "org.apache.kafka.connect.json.JsonConverter",
-                ["value.converter.schemas.enable"] = "false",
-            });
+            await SendAsync(
+                HttpMethod.Put, $"http://{connect}/connectors/numbers/config", new Dictionary<string, string>
+                {
+                    ["connector.class"] = "NumberSource",
+                    ["last"] = $"{last}",
+                    ["transforms"] = "upper",
+                    ["transforms.upper.type"] = "Compatibility.Connector.UpperCase",
+                    ["transforms.upper.field"] = "label",
+                    ["value.converter"] = "org.apache.kafka.connect.json.JsonConverter",
+                    ["value.converter.schemas.enable"] = "false",
+                });
             var expected = $$"""[LIVE] {"TALLY":"{{2 * last}} rows, sum {{last * (last + 1)}}"}""";
-            Wait.Until(() => LastLine() == expected, () => $"the sink writes {expected}; its last line is {LastLine()}\n{node.Output}");
+            Wait.Until(
+                () => LastLine() == expected,
+                () => $"the sink writes {expected}; its last line is {LastLine()}\n{node.Output}");
         }
 
         string? LastLine() => File.Exists(file) ? File.ReadLines(file).LastOrDefault() : null;
@@ -123,7 +136,8 @@ public sealed class CompiledProgramTests : IDisposable
         var output = Path.Combine(_folder, project, "output");
         ReleaseBuild.BuildProject(
             Checkout.PathOf("tests", "samples", "Compatibility", project),
-            $"-p:MilenaFolder={release.Folder}", "--artifacts-path", Path.Combine(_folder, "artifacts"), "--output", output);
+            $"-p:MilenaFolder={release.Folder}", "--artifacts-path", Path.Combine(_folder, "artifacts"), "--output",
+            output);
         return output;
     }
 
@@ -131,6 +145,8 @@ public sealed class CompiledProgramTests : IDisposable
     {
         using var request = new HttpRequestMessage(method, url) { Content = JsonContent.Create(body) };
         using var response = await _http.SendAsync(request);
-        Assert.True(response.IsSuccessStatusCode, $"{method} {url}: {response.StatusCode} {await response.Content.ReadAsStringAsync()}");
+        Assert.True(
+            response.IsSuccessStatusCode,
+            $"{method} {url}: {response.StatusCode} {await response.Content.ReadAsStringAsync()}");
     }
 }

@@ -16,16 +16,26 @@ public sealed class DamageTests : IDisposable
     [Fact]
     public void Every_kind_of_file_has_its_turn()
     {
-        string[] names = ["00.log", "09.log", "00.index", "00.timeindex", "00.txnindex", "09.snapshot", "partition.metadata"];
+        string[] names =
+            ["00.log", "09.log", "00.index", "00.timeindex", "00.txnindex", "09.snapshot", "partition.metadata"];
         string[] files =
         [
-            "meta.properties", "milena-founding", "milena-quorum-checkpoint", ".kafka_cleanshutdown", "replication-offset-checkpoint",
-            "__consumer_offsets-1/00.log", "__cluster_metadata-0/00.log", "__cluster_metadata-0/quorum-state",
-            "__cluster_metadata-0/05-01.checkpoint", .. names.Select(name => $"load-0/{name}"),
+            "meta.properties",
+            "milena-founding",
+            "milena-quorum-checkpoint",
+            ".kafka_cleanshutdown",
+            "replication-offset-checkpoint",
+            "__consumer_offsets-1/00.log",
+            "__cluster_metadata-0/00.log",
+            "__cluster_metadata-0/quorum-state",
+            "__cluster_metadata-0/05-01.checkpoint",
+            .. names.Select(name => $"load-0/{name}"),
         ];
         var paths = files.Select(file => Write(file, [1])).ToList();
         var targets = new DamageTargets("load", new Random(1));
-        var chosen = Enumerable.Range(0, 5).SelectMany(_ => targets.Choose([Data], Enum.GetValues<DirectoryPart>())).Select(target => target.Path);
+        var chosen = Enumerable.Range(0, 5)
+            .SelectMany(_ => targets.Choose([Data], Enum.GetValues<DirectoryPart>()))
+            .Select(target => target.Path);
         Assert.Equal(paths.Concat(Directory.GetDirectories(Data)).Order(), chosen.Distinct().Order());
     }
 
@@ -39,7 +49,9 @@ public sealed class DamageTests : IDisposable
             var path = Write("load-0/00.log", bytes);
             var done = FileDamage.Inflict(path, new Random(seed));
             long? lacking = null;
-            var error = Record.Exception(() => lacking = ReplicaContent.Read(Path.GetDirectoryName(path)!, isCompacted: false).FirstLacking(intact));
+            var error = Record.Exception(
+                () => lacking = ReplicaContent.Read(Path.GetDirectoryName(path)!, isCompacted: false)
+                    .FirstLacking(intact));
             Assert.True(error is InvalidDataException || lacking is not null, $"seed {seed}: {done}");
         }
     }

@@ -7,11 +7,13 @@ public sealed class FaultsOptionsTests
     public void Everything_can_be_said()
     {
         var options = FaultsOptions.Parse([
-            "--seconds", "5", "--seed", "9", "--kinds", "paused,link-cut", "--partitions", "2", "--writers", "1", "--rate", "10", "--value-bytes",
+            "--seconds", "5", "--seed", "9", "--kinds", "paused,link-cut", "--partitions", "2", "--writers", "1",
+            "--rate", "10", "--value-bytes",
             "12", "--acks", "1", "--logs", "here",
             "--set", "a=1", "--set", "b=2", "--idle-partitions", "300", "--nodes", "5", "--transactions", "4"]);
         Assert.Equal((5, 9, 2, 1, 10, 12, 1, "here"), (
-            options.Seconds, options.Seed, options.Partitions, options.Writers, options.Rate, options.ValueBytes, options.Acks, options.Logs));
+            options.Seconds, options.Seed, options.Partitions, options.Writers, options.Rate, options.ValueBytes,
+            options.Acks, options.Logs));
         Assert.Equal(["paused", "link-cut"], options.Kinds);
         Assert.Equal(["a=1", "b=2"], options.Settings);
         Assert.Equal((300, 5, 4), (options.IdlePartitions, options.Nodes, options.Transactions));
@@ -21,7 +23,9 @@ public sealed class FaultsOptionsTests
     public void Damage_stands_for_all_kinds_of_damage_and_power_cuts()
     {
         var options = FaultsOptions.Parse(["--kinds", "paused,damage", "--groups", "all"]);
-        Assert.Superset(new HashSet<string> { "paused", "damaged-running", "damaged-power-cut", "power-cut-all" }, options.Kinds.ToHashSet());
+        Assert.Superset(
+            new HashSet<string> { "paused", "damaged-running", "damaged-power-cut", "power-cut-all" },
+            options.Kinds.ToHashSet());
         Assert.True(options.HasAllGroups);
     }
 
@@ -36,9 +40,14 @@ public sealed class FaultsOptionsTests
     [InlineData("'flood' is no kind of fault.", "--kinds", "paused,flood")]
     [InlineData("--acks takes 1 or all, not '2'.", "--acks", "2")]
     public void What_is_wrong_is_named(string expected, params string[] arguments) =>
-        Assert.StartsWith(expected, Assert.Throws<FaultsException>(() => FaultsOptions.Parse(arguments)).Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            expected,
+            Assert.Throws<FaultsException>(() => FaultsOptions.Parse(arguments)).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public void The_help_names_every_kind_of_fault() =>
-        Assert.All(Kinds.FaultKind.All, kind => Assert.Contains($"  {kind.Name} ", FaultsOptions.HelpText, StringComparison.Ordinal));
+        Assert.All(
+            Kinds.FaultKind.All,
+            kind => Assert.Contains($"  {kind.Name} ", FaultsOptions.HelpText, StringComparison.Ordinal));
 }

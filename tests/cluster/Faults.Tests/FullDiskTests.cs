@@ -29,7 +29,8 @@ public sealed class FullDiskTests
         {
             client.CreateTopic(Topic, Partitions);
             Array.Fill(acknowledged, 1);
-            Assert.All(Enumerable.Range(0, Partitions), partition => Assert.Equal(ErrorCode.None, Produce(client, partition)));
+            Assert.All(
+                Enumerable.Range(0, Partitions), partition => Assert.Equal(ErrorCode.None, Produce(client, partition)));
             disk.Fill(leaveKilobytes: 4 << 10);
             for (var batch = 0; batch < MaxBatches && full.Count == 0; batch++)
             {
@@ -53,7 +54,8 @@ public sealed class FullDiskTests
             {
                 var isOnFullDisk = Directory.Exists(Path.Combine(disk.Folder, "data", $"{Topic}-{partition}"));
                 var error = Produce(client, partition);
-                Assert.True(error == ErrorCode.None || (isOnFullDisk && error == ErrorCode.KafkaStorageError), $"{error}");
+                Assert.True(
+                    error == ErrorCode.None || (isOnFullDisk && error == ErrorCode.KafkaStorageError), $"{error}");
                 acknowledged[partition] += error == ErrorCode.None ? 1 : 0;
             }
         }
@@ -197,7 +199,9 @@ public sealed class FullDiskTests
             cluster.CreateTopic(Topic, Partitions * 4);
             cluster.WaitUntilAllInSync(Topic);
             // The nodes create the folders after they know of the topic.
-            var led = cluster.Describe(Topic).Select(state => (Partition: state.PartitionIndex, Leader: state.LeaderId)).ToList();
+            var led = cluster.Describe(Topic)
+                .Select(state => (Partition: state.PartitionIndex, Leader: state.LeaderId))
+                .ToList();
             Wait.Until(() => led.Exists(IsOnSmallDisk));
             var (partition, leader) = led.Find(IsOnSmallDisk);
             using (var client = new WireClient("127.0.0.1", cluster.Node(leader).Port))
@@ -243,7 +247,9 @@ public sealed class FullDiskTests
         using var node = new NodeProcess();
         var logs = Path.Combine(node.Data, "logs");
         var metadata = holdsMetadata ? logs : Path.Combine(node.Data, "metadata");
-        node.Start("--data", logs, "--set", $"metadata.log.dir={metadata}", "--set", "replica.high.watermark.checkpoint.interval.ms=100");
+        node.Start(
+            "--data", logs, "--set", $"metadata.log.dir={metadata}", "--set",
+            "replica.high.watermark.checkpoint.interval.ms=100");
         Directory.Move(logs, logs + "-gone");
         Assert.Equal(1, node.WaitForExit());
         Assert.Contains(reason, node.Output);
@@ -271,7 +277,14 @@ public sealed class FullDiskTests
         {
             Acks = -1,
             TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
-            TopicData = [new() { Name = Topic, PartitionData = [new() { Index = partition, Records = new Records(builder.Build()) }] }],
+            TopicData =
+            [
+                new()
+                {
+                    Name = Topic,
+                    PartitionData = [new() { Index = partition, Records = new Records(builder.Build()) }],
+                },
+            ],
         };
         return client.Ask(ApiKey.Produce, 12, request) is ProduceResponse response
             ? response.Responses[0].PartitionResponses[0].ErrorCode

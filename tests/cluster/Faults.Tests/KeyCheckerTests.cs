@@ -6,7 +6,10 @@ using static Milena.Faults.Keys.AppendOutcome;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>Histories of one key. Each begins with append 1, whose two records are acknowledged at the offsets 3 and 4 by second 2.</summary>
+/// <summary>
+/// Histories of one key. Each begins with append 1, whose two records are acknowledged at the offsets 3 and 4 by second
+/// 2.
+/// </summary>
 public sealed class KeyCheckerTests
 {
     private static readonly KeyedRecord[] First = [new(3, 1, 0), new(4, 1, 1)];
@@ -34,7 +37,11 @@ public sealed class KeyCheckerTests
     [Fact]
     public void Two_successes_on_one_version_are_found_also_if_the_log_has_only_one()
     {
-        KeyOperation[] rivals = [Append(3, 5, 2, expected: 4, Acknowledged, version: 7), Append(3, 5, 3, expected: 4, Acknowledged, version: 8)];
+        KeyOperation[] rivals =
+        [
+            Append(3, 5, 2, expected: 4, Acknowledged, version: 7),
+            Append(3, 5, 3, expected: 4, Acknowledged, version: 8),
+        ];
         Assert.Equal([WrongVersion, WrongVersion], Check([Second, new(8, 3, 0)], rivals));
         Assert.Equal([Lost, WrongVersion], Check([Second], rivals));
     }
@@ -44,7 +51,8 @@ public sealed class KeyCheckerTests
     [InlineData(KeyVersion.None, Unknown, -1)]
     [InlineData(4, Rejected, -1)]
     [InlineData(4, Conflict, 7)]
-    public void An_append_in_the_log_follows_its_expected_version_and_was_not_refused(long expected, AppendOutcome outcome, long version) =>
+    public void An_append_in_the_log_follows_its_expected_version_and_was_not_refused(
+        long expected, AppendOutcome outcome, long version) =>
         Assert.Equal([WrongVersion], Check([Second], Append(3, 4, 2, expected, outcome, version)));
 
     [Theory]
@@ -58,7 +66,9 @@ public sealed class KeyCheckerTests
     {
         Assert.Equal([Lost], Check([], Append(3, 4, 2, expected: 4, Acknowledged, version: 7)));
         Assert.Contains(Lost, Check([Second], Append(3, 4, 2, expected: 4, Acknowledged, version: 6)));
-        Assert.Equal([WrongVersion], Check([Second, new(8, 2, 1)], Append(3, 4, 2, expected: 4, Acknowledged, version: 7) with { Count = 2 }));
+        Assert.Equal(
+            [WrongVersion],
+            Check([Second, new(8, 2, 1)], Append(3, 4, 2, expected: 4, Acknowledged, version: 7) with { Count = 2 }));
     }
 
     [Fact]
@@ -81,29 +91,41 @@ public sealed class KeyCheckerTests
     [Fact]
     public void An_append_of_unknown_outcome_that_was_seen_stays_visible() => Assert.Equal(
         [NotLinearizable],
-        Check([Second], Append(3, 4, 2, expected: 4, Unknown), Append(5, 6, 3, expected: 4, Conflict, version: 7), Read(7, 8, version: 4, First)));
+        Check(
+            [Second],
+            Append(3, 4, 2, expected: 4, Unknown),
+            Append(5, 6, 3, expected: 4, Conflict, version: 7),
+            Read(7, 8, version: 4, First)));
 
     [Fact]
     public void An_append_cannot_be_seen_before_it_begins() =>
-        Assert.Equal([NotLinearizable], Check([Second], Read(3, 4, version: 7, [.. First, Second]), Append(5, 6, 2, expected: 4, Unknown)));
+        Assert.Equal(
+            [NotLinearizable],
+            Check([Second], Read(3, 4, version: 7, [.. First, Second]), Append(5, 6, 2, expected: 4, Unknown)));
 
     [Fact]
     public void Appends_that_follow_each_other_keep_their_order() => Assert.Equal(
         [NotLinearizable],
-        Check([Second, new(8, 3, 0)], Append(3, 4, 3, KeyVersion.Any, Acknowledged, version: 8), Append(5, 6, 2, KeyVersion.Any, Unknown)));
+        Check(
+            [Second, new(8, 3, 0)],
+            Append(3, 4, 3, KeyVersion.Any, Acknowledged, version: 8),
+            Append(5, 6, 2, KeyVersion.Any, Unknown)));
 
     [Fact]
     public void A_read_shows_neither_a_part_of_an_append_nor_one_that_was_never_committed()
     {
         Assert.Equal([WrongRead], Check([], Read(1, 2, version: 3, First[0])));
-        Assert.Equal([WrongRead], Check([], Append(3, 4, 2, expected: 4, Unknown), Read(5, 6, version: 7, [.. First, Second])));
+        Assert.Equal(
+            [WrongRead], Check([], Append(3, 4, 2, expected: 4, Unknown), Read(5, 6, version: 7, [.. First, Second])));
     }
 
     [Fact]
     public void A_read_has_exactly_the_records_of_its_range()
     {
         Assert.Equal([WrongRead], Check([], Read(3, 4, version: 4, First[1])));
-        Assert.Equal([WrongRead], Check([Second], Append(3, 9, 2, expected: 4, Unknown), Read(4, 5, version: 4, [.. First, Second])));
+        Assert.Equal(
+            [WrongRead],
+            Check([Second], Append(3, 9, 2, expected: 4, Unknown), Read(4, 5, version: 4, [.. First, Second])));
     }
 
     [Fact]
@@ -113,14 +135,17 @@ public sealed class KeyCheckerTests
     public void The_final_read_equals_the_log()
     {
         var violation = Assert.Single(KeyChecker.Check("a", [FirstAppend], First, finalRead: [First[0]]));
-        Assert.Equal((WrongRead, "key a: the final read has [] where the log has [1.1 at 4]"), (violation.Kind, violation.Text));
+        Assert.Equal(
+            (WrongRead, "key a: the final read has [] where the log has [1.1 at 4]"), (violation.Kind, violation.Text));
     }
 
-    private static KeyAppend FirstAppend => Append(1, 2, number: 1, KeyVersion.None, Acknowledged, version: 4) with { Count = 2 };
+    private static KeyAppend FirstAppend =>
+        Append(1, 2, number: 1, KeyVersion.None, Acknowledged, version: 4) with { Count = 2 };
 
     private static TimeSpan At(int seconds) => TimeSpan.FromSeconds(seconds);
 
-    private static KeyAppend Append(int began, int ended, long number, long expected, AppendOutcome outcome, long version = -1) =>
+    private static KeyAppend Append(
+        int began, int ended, long number, long expected, AppendOutcome outcome, long version = -1) =>
         new(At(began), At(ended), number, Count: 1, expected, outcome, version);
 
     private static KeyRead Read(int began, int ended, long version, params KeyedRecord[] records) =>
@@ -128,5 +153,8 @@ public sealed class KeyCheckerTests
 
     /// <param name="later">The log after the first append.</param>
     private static List<ViolationKind> Check(KeyedRecord[] later, params KeyOperation[] operations) =>
-        [.. KeyChecker.Check("a", [FirstAppend, .. operations], [.. First, .. later], [.. First, .. later]).Select(violation => violation.Kind)];
+        [
+            .. KeyChecker.Check("a", [FirstAppend, .. operations], [.. First, .. later], [.. First, .. later])
+                .Select(violation => violation.Kind),
+        ];
 }

@@ -14,7 +14,10 @@ public sealed class LogComparisonTests : IDisposable
     [Fact]
     public void Leader_epochs_borders_of_segments_and_batches_below_the_start_may_differ() =>
         Assert.Null(
-            LogComparison.CompareBatches(WriteLog([.. Batch(0), .. Batch(2), .. Batch(4)]), WriteLog(Batch(2, epoch: 7), Batch(4, epoch: 8)), start: 3));
+            LogComparison.CompareBatches(
+                WriteLog([.. Batch(0), .. Batch(2), .. Batch(4)]),
+                WriteLog(Batch(2, epoch: 7), Batch(4, epoch: 8)),
+                start: 3));
 
     [Fact]
     public void Any_other_byte_must_not()
@@ -30,8 +33,14 @@ public sealed class LogComparisonTests : IDisposable
     {
         var longer = WriteLog(Batch(0), Batch(2));
         var shorter = WriteLog(Batch(0));
-        Assert.EndsWith("the mirror has no more", LogComparison.CompareBatches(longer, shorter, start: 0), StringComparison.Ordinal);
-        Assert.StartsWith("the source has no more", LogComparison.CompareBatches(shorter, longer, start: 0), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "the mirror has no more",
+            LogComparison.CompareBatches(longer, shorter, start: 0),
+            StringComparison.Ordinal);
+        Assert.StartsWith(
+            "the source has no more",
+            LogComparison.CompareBatches(shorter, longer, start: 0),
+            StringComparison.Ordinal);
     }
 
     [Fact]

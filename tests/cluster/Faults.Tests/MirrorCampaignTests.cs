@@ -16,13 +16,24 @@ public sealed class MirrorCampaignTests(ITestOutputHelper output)
     [SkippableTheory]
     [InlineData(true, 1)]
     [InlineData(false, 2)]
-    public Task Applications_move_in_and_back_without_loss_or_repetition_while_nodes_of_both_clusters_are_killed(bool fromKafka, int seed) =>
-        RunAsync(new() { Mirror = MirrorTrial.Moving, SourceIsKafka = fromKafka, Seed = seed, Seconds = 20, Rate = 150, Partitions = 3 });
+    public Task Applications_move_in_and_back_without_loss_or_repetition_while_nodes_of_both_clusters_are_killed(
+        bool fromKafka, int seed) =>
+        RunAsync(new()
+        {
+            Mirror = MirrorTrial.Moving,
+            SourceIsKafka = fromKafka,
+            Seed = seed,
+            Seconds = 20,
+            Rate = 150,
+            Partitions = 3,
+        });
 
     private async Task RunAsync(FaultsOptions options)
     {
         Skip.IfNot(TestProfile.IsNightly, "it takes minutes; PROFILE=nightly has them");
-        Skip.If(string.IsNullOrEmpty(Environment.GetEnvironmentVariable("KAFKA_LIBS")), "KAFKA_LIBS names no folder of Kafka's jars");
+        Skip.If(
+            string.IsNullOrEmpty(Environment.GetEnvironmentVariable("KAFKA_LIBS")),
+            "KAFKA_LIBS names no folder of Kafka's jars");
         await using var reported = new StringWriter();
         try
         {

@@ -6,7 +6,8 @@ namespace Milena.Faults.Tests;
 /// <summary>What each fault is charged with, and how it is printed.</summary>
 public sealed class OutcomeTests
 {
-    private static readonly FaultKind Killed = new("killed", "", Bar.Seconds(median: 1, max: 5), Needs.Nothing, _ => { });
+    private static readonly FaultKind Killed =
+        new("killed", "", Bar.Seconds(median: 1, max: 5), Needs.Nothing, _ => { });
     private static readonly FaultKind Cut = new("cut", "", Bar.OfEachPartition(max: 5), Needs.Nothing, _ => { });
     private static readonly Inflicted First = new(Killed, "node 1", Seconds(10), Seconds(20));
     private static readonly Inflicted Second = new(Cut, "from 1 to 2", Seconds(30), Seconds(40));
@@ -28,7 +29,8 @@ public sealed class OutcomeTests
     [Fact]
     public void A_violation_belongs_to_the_last_fault_before_its_record_was_acknowledged()
     {
-        List<Violation> violations = [Lost(1), Lost(15), Lost(29), Lost(31), new(ViolationKind.ReplicasDiffer, 0, TimeSpan.MaxValue, "")];
+        List<Violation> violations =
+            [Lost(1), Lost(15), Lost(29), Lost(31), new(ViolationKind.ReplicasDiffer, 0, TimeSpan.MaxValue, "")];
         var outcomes = Outcome.Of([First, Second], CreateHistories(), Commits, violations);
         Assert.Equal(violations[..3], outcomes[0].Violations);
         Assert.Equal(violations[3..], outcomes[1].Violations);
@@ -37,17 +39,24 @@ public sealed class OutcomeTests
     [Fact]
     public void The_table_marks_what_is_above_the_bar_and_counts_what_went_wrong()
     {
-        List<Violation> violations = [Lost(15), Lost(16), new(ViolationKind.Duplicated, 0, Seconds(31), "1:2 lies twice")];
+        List<Violation> violations =
+            [Lost(15), Lost(16), new(ViolationKind.Duplicated, 0, Seconds(31), "1:2 lies twice")];
         using var table = new StringWriter { NewLine = "\n" };
         Report.Write(
             new(
-                Outcome.Of([First, Second], CreateHistories(), Commits, violations), violations, Acknowledged: 50, Read: 60, Failed: 0, Restarts: 0,
+                Outcome.Of([First, Second], CreateHistories(), Commits, violations), violations, Acknowledged: 50,
+                Read: 60, Failed: 0, Restarts: 0,
                 NewEpochs: 4, Hung: 0, Commits: 70, Assignments: 9),
             table);
-        var lines = table.ToString().Split('\n').Select(line => string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries))).ToList();
+        var lines = table.ToString()
+            .Split('\n')
+            .Select(line => string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries)))
+            .ToList();
         Assert.Contains("killed 1 16 2 0 0 2.00* 2.00 2.00 6.00 6.00 6.00 4.00 4.00 1, <= 5", lines);
         Assert.Contains("cut 1 16 0 1 0 1.00 1.00 1.00 7.00 7.00 7.00* 4.00 4.00 each <= 5", lines);
-        Assert.Contains("50 records acknowledged, 60 read; 0 of unknown fate, 0 producers that had to restart, 4 that took a new epoch, 0 consumers that hung; 70 offsets committed, 9 assignments of a shared group.", lines);
+        Assert.Contains(
+            "50 records acknowledged, 60 read; 0 of unknown fate, 0 producers that had to restart, 4 that took a new epoch, 0 consumers that hung; 70 offsets committed, 9 assignments of a shared group.",
+            lines);
         Assert.Contains("VIOLATIONS: 2 Lost, 1 Duplicated", lines);
     }
 

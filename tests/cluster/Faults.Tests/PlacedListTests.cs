@@ -25,7 +25,8 @@ public sealed class PlacedListTests
     {
         // Runs end at a gap in offsets or numbers, a change of writer or time, or an unknown offset.
         Placed[] placed = [.. Enumerable.Range(0, 10_000).Select(number => new Placed(
-            number % 101 == 0 ? Placed.Unknown : number + (number / 83), new Value(number / 37 % 3, number + (number / 59)),
+            number % 101 == 0 ? Placed.Unknown : number + (number / 83),
+            new Value(number / 37 % 3, number + (number / 59)),
             TimeSpan.FromMilliseconds(number / 23)))];
         var list = new PlacedList();
         foreach (var otherPlaced in placed)

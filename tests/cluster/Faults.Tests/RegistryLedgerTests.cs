@@ -13,7 +13,8 @@ public sealed class RegistryLedgerTests
         Assert.Null(_ledger.Acknowledge("a", "x", 1));
         Assert.Null(_ledger.Acknowledge("b", "x", 1));
         Assert.Null(_ledger.Acknowledge("a", "y", 2));
-        Assert.Empty(Check(new("a", 1, 1, "x"), new("b", 1, 1, "x"), new("a", 2, 2, "y"), new("a", 3, 3, "not answered")));
+        Assert.Empty(
+            Check(new("a", 1, 1, "x"), new("b", 1, 1, "x"), new("a", 2, 2, "y"), new("a", 3, 3, "not answered")));
     }
 
     [Fact]

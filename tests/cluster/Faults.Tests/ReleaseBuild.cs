@@ -6,8 +6,9 @@ namespace Milena.Faults.Tests;
 
 /// <summary>A test's own copy of a release in <c>docs/reference/releases.md</c>; deleted when disposed.</summary>
 /// <remarks>
-/// Each release is built once, and kept as <c>milena-COMMIT</c> in the folder MILENA_RELEASES, or else beside the tests.
-/// A test gets a copy because <c>deploy/scripts/rolling-upgrade.sh</c> replaces every node on the machine that runs the program.
+/// Each release is built once, and kept as <c>milena-COMMIT</c> in the folder MILENA_RELEASES, or else beside the
+/// tests. A test gets a copy because <c>deploy/scripts/rolling-upgrade.sh</c> replaces every node on the machine that
+/// runs the program.
 /// </remarks>
 internal sealed partial class ReleaseBuild : IDisposable
 {
@@ -19,7 +20,8 @@ internal sealed partial class ReleaseBuild : IDisposable
     }
 
     /// <summary>By version.</summary>
-    public static IReadOnlyDictionary<string, string> Commits { get; } = Row().Matches(File.ReadAllText(Checkout.PathOf("docs/reference/releases.md")))
+    public static IReadOnlyDictionary<string, string> Commits { get; } = Row()
+        .Matches(File.ReadAllText(Checkout.PathOf("docs/reference/releases.md")))
         .ToDictionary(row => row.Groups["version"].Value, row => row.Groups["commit"].Value);
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("milena-release-").FullName;
@@ -44,11 +46,16 @@ internal sealed partial class ReleaseBuild : IDisposable
         return release;
     }
 
-    /// <summary>A Release build without analyzers. It leaves no build server behind, which would keep the output open.</summary>
+    /// <summary>
+    /// A Release build without analyzers. It leaves no build server behind, which would keep the output open.
+    /// </summary>
     public static void BuildProject(string project, params string[] arguments)
     {
-        string[] build = ["build", project, "-c", "Release", "--disable-build-servers", "-p:RunAnalyzers=false", .. arguments];
-        ExternalProgram.Run(new ProcessStartInfo("dotnet", build) { WorkingDirectory = Checkout.Root }, timeout: TimeSpan.FromMinutes(35))
+        string[] build =
+            ["build", project, "-c", "Release", "--disable-build-servers", "-p:RunAnalyzers=false", .. arguments];
+        ExternalProgram.Run(
+            new ProcessStartInfo("dotnet", build) { WorkingDirectory = Checkout.Root },
+            timeout: TimeSpan.FromMinutes(35))
             .EnsureSuccess();
     }
 
@@ -63,7 +70,11 @@ internal sealed partial class ReleaseBuild : IDisposable
             ExternalProgram.Run("git", "-C", Checkout.Root, "archive", "--output", archive, commit).EnsureSuccess();
             ExternalProgram.Run("tar", "-xf", archive, "-C", sources).EnsureSuccess();
             // An advisory that is published after a release must not fail its build.
-            BuildProject(Path.Combine(sources, "src", "Node"), "-p:MilenaReadyToRun=false", "-p:NuGetAudit=false", $"-p:SourceRevisionId={commit}");
+            BuildProject(
+                Path.Combine(sources, "src", "Node"),
+                "-p:MilenaReadyToRun=false",
+                "-p:NuGetAudit=false",
+                $"-p:SourceRevisionId={commit}");
 
             // The folder gets its name last, so that an interrupted copy is not taken for a release.
             var partial = Directory.CreateDirectory($"{target}.partial").FullName;

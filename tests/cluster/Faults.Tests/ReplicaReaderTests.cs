@@ -54,13 +54,16 @@ public sealed class ReplicaReaderTests : IDisposable
     {
         Write(0, Batch(0, 3), new byte[20]);
         Assert.Contains(
-            "20 bytes", Assert.Throws<InvalidDataException>(() => ReplicaReader.Read(node: 1, _folder, [])).Message, StringComparison.Ordinal);
+            "20 bytes",
+            Assert.Throws<InvalidDataException>(() => ReplicaReader.Read(node: 1, _folder, [])).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData(0)]
     [InlineData(11)]
-    public void A_value_that_no_writer_wrote_is_distinguished(int size) => Assert.Equal(-1, Value.From(new byte[size]).Writer);
+    public void A_value_that_no_writer_wrote_is_distinguished(int size) =>
+        Assert.Equal(-1, Value.From(new byte[size]).Writer);
 
     private static byte[] Batch(long baseOffset, int records)
     {

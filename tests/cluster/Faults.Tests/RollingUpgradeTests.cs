@@ -18,19 +18,29 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
     [Fact]
     public void Each_row_of_the_table_of_releases_is_read()
     {
-        var rows = File.ReadLines(Checkout.PathOf("docs/reference/releases.md")).Count(line => VersionRow().IsMatch(line));
+        var rows = File.ReadLines(Checkout.PathOf("docs/reference/releases.md"))
+            .Count(line => VersionRow().IsMatch(line));
         Assert.NotEmpty(ReleaseBuild.Commits);
         Assert.Equal(rows, ReleaseBuild.Commits.Count);
     }
 
-    /// <remarks>The second upgrade finds files that only this build keeps, and that the release has let go stale.</remarks>
+    /// <remarks>
+    /// The second upgrade finds files that only this build keeps, and that the release has let go stale.
+    /// </remarks>
     [SkippableTheory]
     [MemberData(nameof(Releases))]
     public void Nothing_is_lost_while_each_node_is_upgraded_downgraded_and_upgraded_again(string version)
     {
         using var release = ReleaseBuild.Of(version);
         using var log = new StringWriter();
-        var options = new FaultsOptions { Seconds = 1, MinFaults = 3 * RealCluster.Replicas, Seed = 1, Kinds = ["upgraded"], From = release.Program };
+        var options = new FaultsOptions
+        {
+            Seconds = 1,
+            MinFaults = 3 * RealCluster.Replicas,
+            Seed = 1,
+            Kinds = ["upgraded"],
+            From = release.Program,
+        };
         var result = Campaign.Run(options, log);
         Report.Write(result, log);
         output.WriteLine(log.ToString());
@@ -52,7 +62,8 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
         await using var client = MilenaClient.Connect(cluster.Bootstrap);
         using var ending = new CancellationTokenSource();
         var user = AddUserAsync(client, ending.Token);
-        var script = ExternalProgram.Run(Checkout.PathOf("deploy", "scripts", "rolling-upgrade.sh"), release.Program, NodeProcess.Program);
+        var script = ExternalProgram.Run(
+            Checkout.PathOf("deploy", "scripts", "rolling-upgrade.sh"), release.Program, NodeProcess.Program);
         output.WriteLine(script.Output);
         var replaced = Replacement().Matches(script.Output);
         try
@@ -66,7 +77,8 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
         finally
         {
             await ending.CancelAsync();
-            foreach (var pid in replaced.Select(match => int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture)))
+            foreach (var pid in replaced.Select(
+                match => int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture)))
             {
                 using var node = Process.GetProcessById(pid);
                 node.Kill();
@@ -75,7 +87,9 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Adds a user as soon as the cluster allows it. A node of 0.1.0 would end on the record of a user.</summary>
+    /// <summary>
+    /// Adds a user as soon as the cluster allows it. A node of 0.1.0 would end on the record of a user.
+    /// </summary>
     private static async Task AddUserAsync(MilenaClient client, CancellationToken ending)
     {
         while (true)

@@ -14,7 +14,9 @@ public sealed class SeenNumbersTests
             seen.Add(2, new Value(7, number));
         }
 
-        Assert.All(Enumerable.Range(0, 200_200), number => Assert.Equal(numbers.Contains(number), seen.Has(2, new Value(7, number))));
+        Assert.All(
+            Enumerable.Range(0, 200_200),
+            number => Assert.Equal(numbers.Contains(number), seen.Has(2, new Value(7, number))));
         Assert.False(seen.Has(1, new Value(7, 0)));
         Assert.False(seen.Has(2, new Value(8, 0)));
     }

@@ -4,8 +4,13 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>A node copies a table through a topic into another table, while rows come, change and go, and is killed again and again.</summary>
-/// <remarks>Polls do not see deleted rows, so their keys are kept in a second table, whose records become tombstones.</remarks>
+/// <summary>
+/// A node copies a table through a topic into another table, while rows come, change and go, and is killed again and
+/// again.
+/// </summary>
+/// <remarks>
+/// Polls do not see deleted rows, so their keys are kept in a second table, whose records become tombstones.
+/// </remarks>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
@@ -35,7 +40,8 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
         var rest = $"127.0.0.1:{FreePorts.One()}";
         string[] options =
         [
-            "--connect-listen", rest, "--set", $"plugin.path={_plugins}", "--set", "connect.offset.flush.interval.ms=500",
+            "--connect-listen", rest, "--set", $"plugin.path={_plugins}", "--set",
+            "connect.offset.flush.interval.ms=500",
             "--set", "group.initial.rebalance.delay.ms=0",
         ];
         using var node = new NodeProcess().Start(options);
@@ -88,19 +94,21 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
         await CatchUpAsync();
 
         // The texts of rows have whole seconds, so the database compares the fractions.
-        Assert.Empty(database.Query("SELECT s.id FROM sales s JOIN copies c ON c.id = s.id WHERE c.updated_at <> s.updated_at"));
+        Assert.Empty(
+            database.Query("SELECT s.id FROM sales s JOIN copies c ON c.id = s.id WHERE c.updated_at <> s.updated_at"));
 
         void ChangeRows()
         {
-            // Each round has a later time, and one transaction, so that no poll sees a part of it. SQLite keeps a time as a text, so it has
-            // the form that the sink writes, with milliseconds.
+            // Each round has a later time, and one transaction, so that no poll sees a part of it. SQLite keeps a time
+            // as a text, so it has the form that the sink writes, with milliseconds.
             round++;
             var time = $"'2024-01-01 00:{round:00}:00.125'";
             database.RunTogether([
                 $"UPDATE sales SET item = 'changed {round}', updated_at = {time} WHERE id BETWEEN {round * 7} AND {round * 20}",
                 $"INSERT INTO sales_deleted SELECT id, {time} FROM sales WHERE id BETWEEN {round * 10} AND {(round * 10) + 3}",
                 "DELETE FROM sales WHERE id IN (SELECT id FROM sales_deleted)",
-                .. Enumerable.Repeat($"INSERT INTO sales (item, updated_at) VALUES ('new {round}', {time})", RowsPerRound)]);
+                .. Enumerable.Repeat(
+                    $"INSERT INTO sales (item, updated_at) VALUES ('new {round}', {time})", RowsPerRound)]);
         }
 
         async Task CatchUpAsync()
@@ -121,7 +129,8 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
             config["connection.url"] = database.Url;
             config["key.converter.schemas.enable"] = config["value.converter.schemas.enable"] = "true";
             config["key.converter"] = config["value.converter"] = "org.apache.kafka.connect.json.JsonConverter";
-            using var created = await http.PostAsJsonAsync(new Uri("/connectors", UriKind.Relative), new { name, config });
+            using var created =
+                await http.PostAsJsonAsync(new Uri("/connectors", UriKind.Relative), new { name, config });
             Assert.True(created.IsSuccessStatusCode, $"{name}: {await created.Content.ReadAsStringAsync()}");
         }
     }

@@ -87,7 +87,10 @@ public sealed class TransactionLedgerTests
         _copies.AddRange(
             sources.Select(
                 (source, index) =>
-                    new FoundCopy(0, _copies.Count + index, new CopiedRecord(transaction, sources.Length, source.Partition, source.Offset))));
+                    new FoundCopy(
+                        0,
+                        _copies.Count + index,
+                        new CopiedRecord(transaction, sources.Length, source.Partition, source.Offset))));
         if (isCommitted is { } end)
         {
             _ledger.End(transaction, end);

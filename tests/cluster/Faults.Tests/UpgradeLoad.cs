@@ -6,7 +6,8 @@ using Milena.Support;
 namespace Milena.Faults.Tests;
 
 /// <summary>
-/// What an application does while the nodes under it are replaced: it writes records, reads them in a group, and keeps what the cluster has promised.
+/// What an application does while the nodes under it are replaced: it writes records, reads them in a group, and keeps
+/// what the cluster has promised.
 /// </summary>
 internal sealed class UpgradeLoad : IDisposable
 {
@@ -41,7 +42,8 @@ internal sealed class UpgradeLoad : IDisposable
         var committed = Interlocked.Read(ref _committed);
         Wait.Until(
             () => _writer.IsCompleted || _reader.IsCompleted
-                || (_acknowledged.Count >= acknowledged + MinRecordsPerWait && Interlocked.Read(ref _committed) >= committed + MinRecordsPerWait),
+                || (_acknowledged.Count >= acknowledged + MinRecordsPerWait
+                    && Interlocked.Read(ref _committed) >= committed + MinRecordsPerWait),
             () => $"more records than {acknowledged} acknowledged and {committed} read; now {_acknowledged.Count} and {_committed}");
         // Neither ends by itself, unless it has failed.
         Assert.Null(_writer.Exception ?? _reader.Exception);
@@ -59,18 +61,28 @@ internal sealed class UpgradeLoad : IDisposable
         Assert.Empty(_rejected);
 
         using var consumer = new ConsumerBuilder<Ignore, long>(
-            new ConsumerConfig { BootstrapServers = _bootstrap, GroupId = Group, EnableAutoCommit = false, EnablePartitionEof = true }).Build();
+            new ConsumerConfig
+            {
+                BootstrapServers = _bootstrap,
+                GroupId = Group,
+                EnableAutoCommit = false,
+                EnablePartitionEof = true,
+            }).Build();
         Assert.Equal(Partitions, committed.Count);
         Assert.Equal(
             committed.OrderBy(offset => offset.Partition.Value),
-            consumer.Committed(committed.Select(offset => offset.TopicPartition), Wait.Timeout).OrderBy(offset => offset.Partition.Value));
+            consumer.Committed(committed.Select(offset => offset.TopicPartition), Wait.Timeout)
+                .OrderBy(offset => offset.Partition.Value));
 
-        consumer.Assign(Enumerable.Range(0, Partitions).Select(partition => new TopicPartitionOffset(Topic, partition, Offset.Beginning)));
+        consumer.Assign(
+            Enumerable.Range(0, Partitions)
+                .Select(partition => new TopicPartitionOffset(Topic, partition, Offset.Beginning)));
         var found = new Dictionary<TopicPartitionOffset, long>();
         for (var ends = 0; ends < Partitions;)
         {
             var result = consumer.Consume(Wait.Timeout)
-                ?? throw new TimeoutException($"The topic cannot be read to its end: {found.Count} records in {Wait.Timeout}.");
+                ?? throw new TimeoutException(
+                    $"The topic cannot be read to its end: {found.Count} records in {Wait.Timeout}.");
             if (result.IsPartitionEOF)
             {
                 ends++;
@@ -82,7 +94,8 @@ internal sealed class UpgradeLoad : IDisposable
         }
 
         Assert.Equal(found.Count, found.Values.Distinct().Count());
-        Assert.DoesNotContain(_acknowledged, pair => !found.TryGetValue(pair.Key, out var value) || value != pair.Value);
+        Assert.DoesNotContain(
+            _acknowledged, pair => !found.TryGetValue(pair.Key, out var value) || value != pair.Value);
     }
 
     public void Dispose()
@@ -96,10 +109,19 @@ internal sealed class UpgradeLoad : IDisposable
     private void ProduceUntilStopped()
     {
         using var producer = new ProducerBuilder<Null, long>(
-            new ProducerConfig { BootstrapServers = _bootstrap, EnableIdempotence = true, Acks = Acks.All, LingerMs = 1 }).Build();
+            new ProducerConfig
+            {
+                BootstrapServers = _bootstrap,
+                EnableIdempotence = true,
+                Acks = Acks.All,
+                LingerMs = 1,
+            }).Build();
         for (var number = 0L; !_stop.IsCancellationRequested; number++)
         {
-            producer.Produce(new TopicPartition(Topic, (int)(number % Partitions)), new Message<Null, long> { Value = number }, RecordDelivery);
+            producer.Produce(
+                new TopicPartition(Topic, (int)(number % Partitions)),
+                new Message<Null, long> { Value = number },
+                RecordDelivery);
             if (number % 10 == 0)
             {
                 // A steady rate: about a thousand records a second.
@@ -157,7 +179,8 @@ internal sealed class UpgradeLoad : IDisposable
 
     /// <summary>Commits what was read since the last time.</summary>
     /// <returns>False where the cluster did not say that it has the offsets: the coordinator moves.</returns>
-    private static bool TryCommit(IConsumer<Ignore, long> consumer, Dictionary<TopicPartition, TopicPartitionOffset> kept)
+    private static bool TryCommit(
+        IConsumer<Ignore, long> consumer, Dictionary<TopicPartition, TopicPartitionOffset> kept)
     {
         try
         {

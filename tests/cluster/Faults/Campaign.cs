@@ -44,7 +44,9 @@ public sealed class Campaign
     /// <param name="output">Takes a line for each fault as it is inflicted.</param>
     /// <exception cref="FaultsException">This machine cannot do any of what is asked for.</exception>
     /// <exception cref="OperationCanceledException">Between two faults.</exception>
-    /// <exception cref="TimeoutException">The cluster did not come back after a fault; the message says what it lacks.</exception>
+    /// <exception cref="TimeoutException">
+    /// The cluster did not come back after a fault; the message says what it lacks.
+    /// </exception>
     public static CampaignResult Run(FaultsOptions options, TextWriter output, CancellationToken cancelled = default) =>
         new Campaign(options, output, cancelled).Run();
 
@@ -60,14 +62,16 @@ public sealed class Campaign
         var powerCutDisks = kinds.Any(kind => kind.Needs == Needs.PowerCuts) ? dependencies.PowerCutDisks : null;
         IReadOnlyList<string> settings = [.. damages ? DamageFaults.Settings : [], .. _options.Settings];
         using var cluster = new RealCluster(
-            _options.Nodes, dependencies.Network, disks, dependencies.Clocks, logs.Node, settings, _options.From, hasRegistries, health: damages,
+            _options.Nodes, dependencies.Network, disks, dependencies.Clocks, logs.Node, settings, _options.From,
+            hasRegistries, health: damages,
             powerCutDisks);
         cluster.Start();
         cluster.CreateTopic(Topic, _options.Partitions);
         var idle = new IdlePartitions(cluster, _options.IdlePartitions, Print);
         using var watch = _options.Logs is null ? null : new ClusterMonitor(cluster, Topic, _options.Logs);
         using var load = new LoadOnTopic(new LoadSettings(
-            cluster.Bootstrap, Topic, _options.Acks, _options.Writers, _options.Rate, _options.ValueBytes, _histories, _clock, Print, logs.Writer,
+            cluster.Bootstrap, Topic, _options.Acks, _options.Writers, _options.Rate, _options.ValueBytes, _histories,
+            _clock, Print, logs.Writer,
             logs.Group)
         {
             HasAllGroups = _options.HasAllGroups,
@@ -79,7 +83,11 @@ public sealed class Campaign
         using var keys = _options.KeyWriters == 0 ? null : new KeyLoad(
             cluster, _options.KeyWriters, _options.Seed, () => _clock.Elapsed, reportWithoutPartition);
         using var schedules = _options.Schedules == 0 ? null : new ScheduleLoad(
-            cluster, _options.Partitions, _options.Schedules, _options.Seed, kinds.Any(kind => kind.Needs == Needs.Clocks),
+            cluster,
+            _options.Partitions,
+            _options.Schedules,
+            _options.Seed,
+            kinds.Any(kind => kind.Needs == Needs.Clocks),
             reportWithoutPartition);
         using var copying = new CopyLoad(cluster, _options.Partitions, reportWithoutPartition);
         using var transactions = _options.Transactions == 0 ? null : new TransactionLoad(
@@ -100,10 +108,13 @@ public sealed class Campaign
         }
 
         var notCopied = copying.Finish(_histories);
-        var ofTransactions = transactions?.Finish([.. _histories.Select(history => history.Acknowledged.Max(placed => placed.Offset))]) ?? [];
+        var ofTransactions = transactions?.Finish(
+            [.. _histories.Select(history => history.Acknowledged.Max(placed => placed.Offset))])
+            ?? [];
         if (transactions is not null)
         {
-            Print($"{transactions.Committed} transactions committed, {transactions.Aborted} aborted; {transactions.Restarts} times, an application restarted");
+            Print(
+                $"{transactions.Committed} transactions committed, {transactions.Aborted} aborted; {transactions.Restarts} times, an application restarted");
         }
 
         cluster.WaitUntilAllInSync(Topic);
@@ -123,7 +134,10 @@ public sealed class Campaign
             .. load.CommitViolations,
             .. remade.IsValueCreated ? remade.Value.CommitViolations : [],
             .. _histories.SelectMany(
-                history => Checker.Check(history, ReadReplicaLogs(cluster, history.Partition, replicas[history.Partition]), ordered: _options.Acks == -1))
+                history => Checker.Check(
+                    history,
+                    ReadReplicaLogs(cluster, history.Partition, replicas[history.Partition]),
+                    ordered: _options.Acks == -1))
         ];
         logs.Keep(
             cluster,
@@ -149,8 +163,15 @@ public sealed class Campaign
     }
 
     private List<Inflicted> InflictAll(
-        RealCluster cluster, IdlePartitions idle, IReadOnlyList<FaultKind> kinds, LoadOnTopic load, Lazy<RemadeLoad> remade, RegistryLoad registries,
-        KeyLoad? keys, CopyLoad copying, TransactionLoad? transactions)
+        RealCluster cluster,
+        IdlePartitions idle,
+        IReadOnlyList<FaultKind> kinds,
+        LoadOnTopic load,
+        Lazy<RemadeLoad> remade,
+        RegistryLoad registries,
+        KeyLoad? keys,
+        CopyLoad copying,
+        TransactionLoad? transactions)
     {
         var random = new Random(_options.Seed);
         var deck = new Queue<FaultKind>();
@@ -260,5 +281,7 @@ public sealed class Campaign
 
     private void Print(string what) =>
         _output.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} {_clock.Elapsed.TotalSeconds,7:F1} s  {what}"));
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{DateTime.UtcNow:HH:mm:ss.fff} {_clock.Elapsed.TotalSeconds,7:F1} s  {what}"));
 }

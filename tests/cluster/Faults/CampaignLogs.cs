@@ -25,17 +25,22 @@ internal sealed class CampaignLogs(string? folder, int nodes) : IDisposable
 
     /// <summary>Copies the replicas of some partitions.</summary>
     /// <param name="replicas">The nodes that hold a partition's.</param>
-    public void Keep(RealCluster cluster, string topic, IEnumerable<int> partitions, Func<int, IEnumerable<int>> replicas)
+    public void Keep(
+        RealCluster cluster, string topic, IEnumerable<int> partitions, Func<int, IEnumerable<int>> replicas)
     {
         if (folder is null)
         {
             return;
         }
 
-        foreach (var (partition, id) in from partition in partitions from id in replicas(partition) select (partition, id))
+        foreach (var (partition, id) in from partition in partitions
+                                        from id in replicas(partition)
+                                        select (partition,
+            id))
         {
             var to = Directory.CreateDirectory(
-                Path.Combine(folder, string.Create(CultureInfo.InvariantCulture, $"node-{id}"), $"{topic}-{partition}"));
+                Path.Combine(
+                    folder, string.Create(CultureInfo.InvariantCulture, $"node-{id}"), $"{topic}-{partition}"));
             foreach (var file in Directory.EnumerateFiles(cluster.FolderOf(id, topic, partition)))
             {
                 File.Copy(file, Path.Combine(to.FullName, Path.GetFileName(file)), overwrite: true);
@@ -57,5 +62,6 @@ internal sealed class CampaignLogs(string? folder, int nodes) : IDisposable
         file?.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} {line}"));
 
     private static TextWriter CreateLogFile(string folder, string name) =>
-        TextWriter.Synchronized(new StreamWriter(Path.Combine(Directory.CreateDirectory(folder).FullName, name)) { AutoFlush = true });
+        TextWriter.Synchronized(
+            new StreamWriter(Path.Combine(Directory.CreateDirectory(folder).FullName, name)) { AutoFlush = true });
 }

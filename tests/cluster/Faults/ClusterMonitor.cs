@@ -3,7 +3,10 @@ using Milena.Faults.Nodes;
 
 namespace Milena.Faults;
 
-/// <summary>Asks each node again and again who leads what, and writes a line whenever a partition is not what that node said before.</summary>
+/// <summary>
+/// Asks each node again and again who leads what, and writes a line whenever a partition is not what that node said
+/// before.
+/// </summary>
 internal sealed class ClusterMonitor : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
@@ -40,7 +43,9 @@ internal sealed class ClusterMonitor : IDisposable
             var now = _cluster.StateAt(id, _topic).Leaders.Split("; ");
             foreach (var line in now.Except(before))
             {
-                _file.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} node {id} says: {line}"));
+                _file.WriteLine(
+                    string.Create(
+                        CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} node {id} says: {line}"));
             }
 
             before = now;

@@ -3,7 +3,9 @@ using Milena.Faults.Nodes;
 
 namespace Milena.Faults;
 
-/// <summary>What of this machine a campaign can use: a network, disks and clocks of the nodes' own, where that is permitted.</summary>
+/// <summary>
+/// What of this machine a campaign can use: a network, disks and clocks of the nodes' own, where that is permitted.
+/// </summary>
 internal sealed class Dependencies : IDisposable
 {
     private const int DiskMegabytes = 256;
@@ -50,7 +52,9 @@ internal sealed class Dependencies : IDisposable
     /// <summary>Empty unless a chosen kind cuts the power.</summary>
     public List<PowerCutDisk> PowerCutDisks { get; } = [];
 
-    /// <summary>The kinds that the user wants and this machine can do; says which others it leaves out, and why.</summary>
+    /// <summary>
+    /// The kinds that the user wants and this machine can do; says which others it leaves out, and why.
+    /// </summary>
     /// <exception cref="FaultsException">None is left.</exception>
     public IReadOnlyList<FaultKind> Choose(FaultsOptions options, Action<string> print)
     {
@@ -72,7 +76,8 @@ internal sealed class Dependencies : IDisposable
         {
             { Kinds.Count: > 0 } => FaultKind.All.Where(kind => options.Kinds.Contains(kind.Name)),
             { Acks: 1 } => FaultKind.All.Where(kind => kind.Name == "paused-ahead"),
-            _ => FaultKind.All.Where(kind => kind != CopyFaults.Kind && kind != Untouched.Kind && kind != Untouched.WithTopics)
+            _ => FaultKind.All.Where(
+                kind => kind != CopyFaults.Kind && kind != Untouched.Kind && kind != Untouched.WithTopics)
                 .Except(DamageFaults.All),
         };
         if (wanted.Any(kind => kind.Needs == Needs.PowerCuts))

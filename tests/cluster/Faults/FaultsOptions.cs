@@ -45,7 +45,9 @@ public sealed record FaultsOptions
     /// <summary>Applications that copy the load in transactions.</summary>
     public int Transactions { get; init; }
 
-    /// <summary>Whether a group of the consumer protocol and a share group read the load, beside the classic groups.</summary>
+    /// <summary>
+    /// Whether a group of the consumer protocol and a share group read the load, beside the classic groups.
+    /// </summary>
     public bool HasAllGroups { get; init; }
 
     public int Rate { get; init; } = 1000;
@@ -125,7 +127,9 @@ public sealed record FaultsOptions
         Exit codes: 0; 1 when anything was lost, duplicated, reordered or otherwise wrong; 2 for bad arguments.
         """;
 
-    /// <exception cref="FaultsException">The arguments are not understood; the message says which, in one line.</exception>
+    /// <exception cref="FaultsException">
+    /// The arguments are not understood; the message says which, in one line.
+    /// </exception>
     public static FaultsOptions Parse(IReadOnlyList<string> arguments)
     {
         var options = new FaultsOptions();
@@ -170,7 +174,15 @@ public sealed record FaultsOptions
         "--rate" => this with { Rate = ParseInteger(name, value, 1, MaxRate) },
         "--schedules" => this with { Schedules = ParseInteger(name, value, 0, 100) },
         "--value-bytes" => this with { ValueBytes = ParseInteger(name, value, Checking.Value.Size, MaxValueBytes) },
-        "--acks" => this with { Acks = value switch { "1" => 1, "all" => -1, _ => throw CreateUsageError($"--acks takes 1 or all, not '{value}'.") } },
+        "--acks" => this with
+        {
+            Acks = value switch
+            {
+                "1" => 1,
+                "all" => -1,
+                _ => throw CreateUsageError($"--acks takes 1 or all, not '{value}'."),
+            },
+        },
         "--set" => this with { Settings = [.. Settings, value] },
         "--mirror" => this with { Mirror = ParseMirrorTrial(value) },
         "--source" => this with { SourceIsKafka = IsKafka(value) },
@@ -202,7 +214,8 @@ public sealed record FaultsOptions
         _ => throw CreateUsageError($"--source takes kafka or milena, not '{name}'."),
     };
 
-    private static IEnumerable<string> ExpandKindName(string name) => name == DamageFaults.Name ? DamageFaults.All.Select(kind => kind.Name) : [ValidateKindName(name)];
+    private static IEnumerable<string> ExpandKindName(string name) =>
+        name == DamageFaults.Name ? DamageFaults.All.Select(kind => kind.Name) : [ValidateKindName(name)];
 
     private static string ValidateKindName(string name)
     {
@@ -216,7 +229,9 @@ public sealed record FaultsOptions
 
     private static int ParseInteger(string name, string value, int min, int max)
     {
-        if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
+        if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            || number < min
+            || number > max)
         {
             throw CreateUsageError($"{name} takes whole numbers from {min} to {max}, not '{value}'.");
         }

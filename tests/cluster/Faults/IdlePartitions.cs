@@ -5,7 +5,8 @@ using Milena.Faults.Nodes;
 namespace Milena.Faults;
 
 /// <summary>
-/// Partitions with three replicas that nobody writes to: they make a cluster big, and its faults are measured on the topic beside them.
+/// Partitions with three replicas that nobody writes to: they make a cluster big, and its faults are measured on the
+/// topic beside them.
 /// </summary>
 internal sealed class IdlePartitions
 {
@@ -16,7 +17,9 @@ internal sealed class IdlePartitions
     private readonly Action<string> _print;
     private readonly List<string> _topics = [];
 
-    /// <summary>Creates the partitions, restarts all nodes cleanly, and prints each step's duration and the nodes' memory use.</summary>
+    /// <summary>
+    /// Creates the partitions, restarts all nodes cleanly, and prints each step's duration and the nodes' memory use.
+    /// </summary>
     /// <param name="count">0: nothing is done.</param>
     /// <param name="print">Takes a line for each step.</param>
     public IdlePartitions(RealCluster cluster, int count, Action<string> print)
@@ -28,7 +31,8 @@ internal sealed class IdlePartitions
             PrintMemoryUse("without idle partitions");
             RunAndPrintDuration($"{count} idle partitions made and in sync", () => CreateIdleTopics(count));
             PrintMemoryUse($"with {count} idle partitions");
-            RunAndPrintDuration("all nodes stopped in order", () => Parallel.ForEach(cluster.Nodes, node => node.Stop()));
+            RunAndPrintDuration(
+                "all nodes stopped in order", () => Parallel.ForEach(cluster.Nodes, node => node.Stop()));
             RunAndPrintDuration("all nodes started", () => cluster.Start());
             RunAndPrintDuration("in sync", WaitUntilAllInSync);
             PrintMemoryUse("after the start");
@@ -44,7 +48,8 @@ internal sealed class IdlePartitions
         {
             _topics.Add(string.Create(CultureInfo.InvariantCulture, $"idle-{_topics.Count}"));
             _cluster.CreateTopic(_topics[^1], Math.Min(PerTopic, count - made));
-            // A busy machine may lose a broker over it for a moment, and a cluster of two takes no topic of three replicas.
+            // A busy machine may lose a broker over it for a moment, and a cluster of two takes no topic of three
+            // replicas.
             _cluster.WaitUntilAllInSync(_topics[^1]);
         }
     }

@@ -15,9 +15,18 @@ public sealed record Inflicted(FaultKind Kind, string What, TimeSpan From, TimeS
 /// <param name="WorstSilence">In that partition.</param>
 /// <param name="WithoutCommit">While a group could not commit.</param>
 public sealed record Outcome(
-    Inflicted Fault, int Acknowledged, Gap Silence, int WorstPartition, Gap WorstSilence, Gap WithoutCommit, IReadOnlyList<Violation> Violations)
+    Inflicted Fault,
+    int Acknowledged,
+    Gap Silence,
+    int WorstPartition,
+    Gap WorstSilence,
+    Gap WithoutCommit,
+    IReadOnlyList<Violation> Violations)
 {
-    /// <summary>Looks up what each fault cost. A violation belongs to the last fault that began before its record was acknowledged.</summary>
+    /// <summary>
+    /// Looks up what each fault cost. A violation belongs to the last fault that began before its record was
+    /// acknowledged.
+    /// </summary>
     /// <param name="commits">When a group's commits were acknowledged, ascending.</param>
     public static IReadOnlyList<Outcome> Of(
         IReadOnlyList<Inflicted> faults, IReadOnlyList<PartitionHistory> histories, IReadOnlyList<TimeSpan> commits,
@@ -29,7 +38,8 @@ public sealed record Outcome(
         {
             var until = index + 1 < faults.Count ? faults[index + 1].From : TimeSpan.MaxValue;
             var since = index == 0 ? TimeSpan.MinValue : fault.From;
-            var (partition, worst) = ofEach.Select(times => Checking.Silence.Longest(times, fault.From, fault.To)).Index()
+            var (partition, worst) = ofEach.Select(times => Checking.Silence.Longest(times, fault.From, fault.To))
+                .Index()
                 .MaxBy(entry => entry.Item.Length);
             return new Outcome(
                 fault,
@@ -38,7 +48,10 @@ public sealed record Outcome(
                 partition,
                 worst,
                 Checking.Silence.Longest(commits, fault.From, fault.To),
-                [.. violations.Where(violation => violation.At >= since && (violation.At < until || index + 1 == faults.Count))]);
+                [
+                    .. violations.Where(
+                        violation => violation.At >= since && (violation.At < until || index + 1 == faults.Count)),
+                ]);
         })];
     }
 }
@@ -46,15 +59,25 @@ public sealed record Outcome(
 /// <summary>What a campaign came to.</summary>
 /// <param name="Restarts">Producers that had to restart after a fatal error.</param>
 /// <param name="NewEpochs">
-/// How often a producer asked for a new epoch, in which it sends again whatever it has no response for: a record that was written may then be written
-/// twice.
+/// How often a producer asked for a new epoch, in which it sends again whatever it has no response for: a record that
+/// was written may then be written twice.
 /// </param>
-/// <param name="Hung">Consumers whose clients hung by themselves; where one had not seen all by then, another went on.</param>
+/// <param name="Hung">
+/// Consumers whose clients hung by themselves; where one had not seen all by then, another went on.
+/// </param>
 /// <param name="Commits">Offsets that a group's only member committed, acknowledged.</param>
 /// <param name="Assignments">How often a member of a group of several was given partitions.</param>
 public sealed record CampaignResult(
-    IReadOnlyList<Outcome> Outcomes, IReadOnlyList<Violation> Violations, int Acknowledged, int Read, int Failed, int Restarts, int NewEpochs,
-    int Hung, int Commits, int Assignments)
+    IReadOnlyList<Outcome> Outcomes,
+    IReadOnlyList<Violation> Violations,
+    int Acknowledged,
+    int Read,
+    int Failed,
+    int Restarts,
+    int NewEpochs,
+    int Hung,
+    int Commits,
+    int Assignments)
 {
     /// <summary>Delayed records that were delivered; none without writers of schedules.</summary>
     public int Schedules { get; init; }

@@ -24,7 +24,8 @@ try
         return wrong.Count == 0 ? 0 : Failed;
     }
 
-    Console.WriteLine($"{options.Nodes} nodes, {options.Partitions} partitions and {options.IdlePartitions} idle ones, {options.Writers} writers, {options.Rate} records a second; seed {options.Seed}");
+    Console.WriteLine(
+        $"{options.Nodes} nodes, {options.Partitions} partitions and {options.IdlePartitions} idle ones, {options.Writers} writers, {options.Rate} records a second; seed {options.Seed}");
     var result = Campaign.Run(options, Console.Out, stop.Token);
     Report.Write(result, Console.Out);
     return result.Violations.Count == 0 ? 0 : Failed;

@@ -22,7 +22,8 @@ public static class Report
         output.WriteLine();
         output.WriteLine(
             FormatLine(
-                "fault", "count", "acked", "lost", "dupl", "other", "silence: median", "p99", "max", "worst partition: median", "p99", "max",
+                "fault", "count", "acked", "lost", "dupl", "other", "silence: median", "p99", "max",
+                "worst partition: median", "p99", "max",
                 "no commit: median", "max", "bar"));
         foreach (var kind in result.Outcomes.GroupBy(outcome => outcome.Fault.Kind))
         {
@@ -63,9 +64,16 @@ public static class Report
         var duplicated = violations.Count(violation => violation.Kind == ViolationKind.Duplicated);
         var (ofAll, ofEach) = kind.Bar is { OfEach: true } ? ((Bar?)null, kind.Bar) : (kind.Bar, (Bar?)null);
         return FormatLine([
-            kind.Name, FormatValue(outcomes.Count), FormatValue(outcomes.Sum(outcome => outcome.Acknowledged)),
-            FormatValue(lost), FormatValue(duplicated), FormatValue(violations.Count - lost - duplicated),
-            .. FormatPercentiles(anywhere, ofAll), .. FormatPercentiles(worst, ofEach), FormatTime(Silence.Percentile(commits, 0.5), null), FormatTime(commits.Max(), null),
+            kind.Name,
+            FormatValue(outcomes.Count),
+            FormatValue(outcomes.Sum(outcome => outcome.Acknowledged)),
+            FormatValue(lost),
+            FormatValue(duplicated),
+            FormatValue(violations.Count - lost - duplicated),
+            .. FormatPercentiles(anywhere, ofAll),
+            .. FormatPercentiles(worst, ofEach),
+            FormatTime(Silence.Percentile(commits, 0.5), null),
+            FormatTime(commits.Max(), null),
             BarText(kind.Bar)]);
     }
 
@@ -89,7 +97,8 @@ public static class Report
 
     private static string FormatValue(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private static string FormatValue(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.#}");
+    private static string FormatValue(TimeSpan time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.#}");
 
     private static string FormatLine(params string[] cells) => string.Create(
         CultureInfo.InvariantCulture,

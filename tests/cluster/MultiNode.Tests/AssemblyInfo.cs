@@ -1,2 +1,3 @@
-// Clusters mostly wait for elections, gossip and failure detectors, so more tests run at once than a small machine has cores.
+// Clusters mostly wait for elections, gossip and failure detectors, so more tests run at once than a small machine has
+// cores.
 [assembly: CollectionBehavior(MaxParallelThreads = 4)]

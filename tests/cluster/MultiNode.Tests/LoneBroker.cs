@@ -31,7 +31,9 @@ internal sealed class LoneBroker : IDisposable
             [
                 new RegisterBrokerRecord
                 {
-                    BrokerId = 1, Fenced = false, EndPoints = [new() { Name = "PLAINTEXT", Host = "localhost", Port = 9092 }]
+                    BrokerId = 1,
+                    Fenced = false,
+                    EndPoints = [new() { Name = "PLAINTEXT", Host = "localhost", Port = 9092 }]
                 },
                 .. topics.Select(topic => (Name: topic, Id: IdOf(topic))).SelectMany(topic => new IMessage[]
                 {
@@ -45,12 +47,19 @@ internal sealed class LoneBroker : IDisposable
             isSnapshot: false);
         var controller = new ControllerClient();
         _replicas = new ReplicaHost(
-            1, new LogDirectories(), metadata, configs, new ClusterPartitionController(controller), new TcpLeaderConnector(1), TimeProvider.System,
+            1, new LogDirectories(), metadata, configs, new ClusterPartitionController(controller),
+            new TcpLeaderConnector(1), TimeProvider.System,
             NullLogger.Instance);
         var broker = new BrokerContext(
-            1, "cluster", configuration.Kafka, configs, metadata, controller, _replicas, TimeProvider.System, NullLoggerFactory.Instance);
+            1, "cluster", configuration.Kafka, configs, metadata, controller, _replicas, TimeProvider.System,
+            NullLoggerFactory.Instance);
         Dispatcher = BrokerHandlers.All(
-            broker, new CoordinatorDirectory(), quorum: null!, configuration, authorizer, new BrokerRequests(_replicas, new TcpLeaderConnector(1)));
+            broker,
+            new CoordinatorDirectory(),
+            quorum: null!,
+            configuration,
+            authorizer,
+            new BrokerRequests(_replicas, new TcpLeaderConnector(1)));
     }
 
     public RequestDispatcher Dispatcher { get; }

@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests;
 
-/// <summary>A fake clock that tells when a loop has begun a pause, so that a test advances it only after the timer is set.</summary>
+/// <summary>
+/// A fake clock that tells when a loop has begun a pause, so that a test advances it only after the timer is set.
+/// </summary>
 internal sealed class PausingClock : FakeTimeProvider
 {
     private readonly Channel<TimeSpan> _pauses = Channel.CreateUnbounded<TimeSpan>();

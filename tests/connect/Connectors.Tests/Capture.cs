@@ -68,7 +68,8 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         var config = connector.Config.Parse(Settings);
         await connector.StartAsync(this, config, default);
         _task = connector.CreateTask();
-        await _task.StartAsync(this, connector.Config.Parse(Assert.Single(await connector.DivideAsync(1, default))), default);
+        await _task.StartAsync(
+            this, connector.Config.Parse(Assert.Single(await connector.DivideAsync(1, default))), default);
     }
 
     /// <summary>Ends the task, and restarts behind the last record that counts.</summary>
@@ -84,14 +85,17 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
     /// <param name="arrive">Whether they reach their topics.</param>
     public async Task<List<SourceRecord>> ReadAsync(int count, bool arrive = true)
     {
-        var records = await PollLoop.RunAsync(() => PollAsync(arrive), records => records.Count >= count, () => Notes.Values);
+        var records =
+            await PollLoop.RunAsync(() => PollAsync(arrive), records => records.Count >= count, () => Notes.Values);
         Assert.Equal(count, records.Count);
         return records;
     }
 
     /// <summary>Polls until a condition holds. No record may come meanwhile.</summary>
     public async Task ReadNothingUntilAsync(Func<bool> condition) =>
-        Assert.Empty(await PollLoop.RunAsync(() => PollAsync(arrive: true), records => records.Count > 0 || condition(), () => Notes.Values));
+        Assert.Empty(
+            await PollLoop.RunAsync(
+                () => PollAsync(arrive: true), records => records.Count > 0 || condition(), () => Notes.Values));
 
     /// <summary>Polls until the database serves a query like this.</summary>
     public Task WaitForAsync(string query, string response) => ReadNothingUntilAsync(() => Query(query) == response);

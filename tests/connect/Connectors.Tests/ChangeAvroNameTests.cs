@@ -23,7 +23,9 @@ public sealed class ChangeAvroNameTests
 
     [Fact]
     public void Two_columns_never_share_a_field() =>
-        Assert.StartsWith("The columns 'a b' and 'a_b' of", Assert.Throws<ConnectException>(() => TableOf("avro", "a b", "a_b")).Message);
+        Assert.StartsWith(
+            "The columns 'a b' and 'a_b' of",
+            Assert.Throws<ConnectException>(() => TableOf("avro", "a b", "a_b")).Message);
 
     private static CapturedTable TableOf(string mode, params string[] names)
     {
@@ -36,7 +38,8 @@ public sealed class ChangeAvroNameTests
             ["field.name.adjustment.mode"] = mode,
         });
         var settings = new MySqlSettings(config, "mariadb");
-        var columns = names.Select((name, at) => new CapturedColumn(name, at, new(Schema.String, text => text, ""), false, null)).ToList();
+        var columns = names.Select(
+            (name, at) => new CapturedColumn(name, at, new(Schema.String, text => text, ""), false, null)).ToList();
         return new CapturedTable(settings, settings.SourceSchema, "db", "2026 sales", columns, [columns[0]]);
     }
 }

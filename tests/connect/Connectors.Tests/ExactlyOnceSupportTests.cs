@@ -14,18 +14,24 @@ public sealed class ExactlyOnceSupportTests
     [InlineData("bulk", false)]
     [InlineData("", false)]
     public void Tables_need_a_column_that_counts(string mode, bool expected) =>
-        Assert.Equal(expected, IsExactlyOnce(new JdbcSourceConnector(), ("connection.url", "jdbc:sqlite:/x"), ("mode", mode)));
+        Assert.Equal(
+            expected, IsExactlyOnce(new JdbcSourceConnector(), ("connection.url", "jdbc:sqlite:/x"), ("mode", mode)));
 
     [Theory]
     [InlineData("NONE", true)]
     [InlineData("MOVE", false)]
     [InlineData("DELETE", false)]
     public void Folders_need_files_that_stay(string cleanup, bool expected) =>
-        Assert.Equal(expected, IsExactlyOnce(new SpoolDirLineDelimitedSourceConnector(), ("input.path", "/x"), ("cleanup.policy", cleanup)));
+        Assert.Equal(
+            expected,
+            IsExactlyOnce(
+                new SpoolDirLineDelimitedSourceConnector(), ("input.path", "/x"), ("cleanup.policy", cleanup)));
 
     [Fact]
-    public void One_file_needs_nothing() => Assert.True(IsExactlyOnce(new FileStreamSourceConnector(), ("file", "/x"), ("topic", "x")));
+    public void One_file_needs_nothing() =>
+        Assert.True(IsExactlyOnce(new FileStreamSourceConnector(), ("file", "/x"), ("topic", "x")));
 
     private static bool? IsExactlyOnce(SourceConnector connector, params (string Name, string Value)[] settings) =>
-        connector.IsExactlyOnce(connector.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value)));
+        connector.IsExactlyOnce(
+            connector.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value)));
 }

@@ -18,8 +18,12 @@ public sealed class PlainJsonTests
 
     /// <summary>Running pipelines depend on these forms.</summary>
     [Theory]
-    [InlineData("S3", """[1.0,1E+20,0.1,12.50,"YQ==",19844,45000500,1714566600500,[[1,"é\"\n\uD83D\uDE00"]],{"a":null},true,-128]""")]
-    [InlineData("HTTP", """[1,1E+20,0.1,12.50,"YQ==",19844,45000500,1714566600500,{"1":"é\"\n\uD83D\uDE00"},{"a":null},true,-128]""")]
+    [InlineData(
+        "S3",
+        """[1.0,1E+20,0.1,12.50,"YQ==",19844,45000500,1714566600500,[[1,"é\"\n\uD83D\uDE00"]],{"a":null},true,-128]""")]
+    [InlineData(
+        "HTTP",
+        """[1,1E+20,0.1,12.50,"YQ==",19844,45000500,1714566600500,{"1":"é\"\n\uD83D\uDE00"},{"a":null},true,-128]""")]
     [InlineData(
         "Elasticsearch",
         """[1.0,1.0E20,0.1,12.50,"YQ==",1714521600000,45000500,1714566600500,[{"key":1,"value":"é\"\n\uD83D\uDE00"}],{"a":null},true,-128]""")]
@@ -27,7 +31,8 @@ public sealed class PlainJsonTests
         "MQTT",
         """[1,1E+20,0.1,12.50,"YQ==","2024-05-01","12:30:00.5000000","2024-05-01T12:30:00.5Z",{"1":"é\"\n\uD83D\uDE00"},{"a":null},true,-128]""")]
     [InlineData(
-        "JDBC", """[1,1E+20,0.1,12.50,"YQ==","2024-05-01","12:30:00.5","2024-05-01T12:30:00.5Z",{"1":"é\"\n\uD83D\uDE00"},{"a":null},true,-128]""")]
+        "JDBC",
+        """[1,1E+20,0.1,12.50,"YQ==","2024-05-01","12:30:00.5","2024-05-01T12:30:00.5Z",{"1":"é\"\n\uD83D\uDE00"},{"a":null},true,-128]""")]
     [InlineData(
         "ClickHouse",
         """[1,1E+20,0.1,12.50,"a","2024-05-01","12:30:00.5000000","2024-05-01T12:30:00.5Z",{"1":"é\"\n\uD83D\uDE00"},{"a":null},true,-128]""")]
@@ -35,8 +40,10 @@ public sealed class PlainJsonTests
     {
         List<object?> value =
         [
-            1.0, 1e20, 0.1f, BigDecimal.Parse("12.50"), "a"u8.ToArray(), new DateOnly(2024, 5, 1), new TimeOnly(12, 30, 0, 500),
-            new DateTime(2024, 5, 1, 12, 30, 0, 500, DateTimeKind.Utc), Map(1, "é\"\n😀"), Map("a", null), true, sbyte.MinValue,
+            1.0, 1e20, 0.1f, BigDecimal.Parse("12.50"), "a"u8.ToArray(), new DateOnly(2024, 5, 1),
+            new TimeOnly(12, 30, 0, 500),
+            new DateTime(2024, 5, 1, 12, 30, 0, 500, DateTimeKind.Utc), Map(1, "é\"\n😀"), Map("a", null), true,
+            sbyte.MinValue,
         ];
 
         Assert.Equal(expected, JsonOf(connector, value));
@@ -50,7 +57,8 @@ public sealed class PlainJsonTests
     [InlineData("JDBC", @"\uFFFD")]
     [InlineData("ClickHouse", @"\uFFFD")]
     public void Half_an_emoji_is_kept_unless_the_database_refuses_it(string connector, string half) => Assert.Equal(
-        $$"""[{"{{half}}":"cut \"{{half}}é\uD83D\uDE00\u0000"},1]""", JsonOf(connector, [Map("\ud83d", "cut \"\ud83dé😀\0"), 1]));
+        $$"""[{"{{half}}":"cut \"{{half}}é\uD83D\uDE00\u0000"},1]""",
+        JsonOf(connector, [Map("\ud83d", "cut \"\ud83dé😀\0"), 1]));
 
     [Theory]
     [InlineData("date", -719_162, "0001-01-01")]
@@ -67,12 +75,18 @@ public sealed class PlainJsonTests
     [InlineData("timestamp", long.MinValue, "-292275055-05-16T16:47:04.192Z")]
     public void Times_reach_as_far_as_those_of_Kafka(string type, object number, string text)
     {
-        var schema = type switch { "date" => LogicalTypes.DateSchema, "time" => LogicalTypes.TimeSchema, _ => LogicalTypes.TimestampSchema };
+        var schema = type switch
+        {
+            "date" => LogicalTypes.DateSchema,
+            "time" => LogicalTypes.TimeSchema,
+            _ => LogicalTypes.TimestampSchema,
+        };
 
         Assert.Equal($"\"{text}\"", Text.ToText(schema, number));
         Assert.Equal($"{number}", new PlainJson().ToText(schema, number));
         Assert.Equal(
-            $"{(type == "date" ? (int)number * 86_400_000L : number)}", new PlainJson { Times = JsonTimes.Milliseconds }.ToText(schema, number));
+            $"{(type == "date" ? (int)number * 86_400_000L : number)}",
+            new PlainJson { Times = JsonTimes.Milliseconds }.ToText(schema, number));
     }
 
     [Fact]
@@ -81,7 +95,8 @@ public sealed class PlainJsonTests
         var digits = new string('9', 400);
         List<object?> numbers =
         [
-            BigDecimal.Parse($"-{digits}.5"), new BigDecimal(12, int.MinValue), new BigDecimal(12, int.MaxValue), BigInteger.Parse(digits),
+            BigDecimal.Parse($"-{digits}.5"), new BigDecimal(12, int.MinValue), new BigDecimal(12, int.MaxValue),
+            BigInteger.Parse(digits),
             ulong.MaxValue, double.NaN, float.NegativeInfinity, -0.0, double.Epsilon,
         ];
 
@@ -93,10 +108,18 @@ public sealed class PlainJsonTests
     [Fact]
     public void Keys_of_all_types_have_names_of_their_own()
     {
-        var keys = new object[] { true, "a"u8.ToArray(), new byte[] { 0xFF }, new DateTime(2024, 5, 1).AddMilliseconds(1), new List<object?> { 1 } };
+        var keys = new object[]
+        {
+            true,
+            "a"u8.ToArray(),
+            new byte[] { 0xFF },
+            new DateTime(2024, 5, 1).AddMilliseconds(1),
+            new List<object?> { 1 },
+        };
 
         Assert.Equal(
-            """[{"true":0,"a":0,"/w==":0,"2024-05-01T00:00:00.001Z":0,"[1]":0}]""", JsonOf("MQTT", [keys.ToDictionary(key => key, _ => (object?)0)]));
+            """[{"true":0,"a":0,"/w==":0,"2024-05-01T00:00:00.001Z":0,"[1]":0}]""",
+            JsonOf("MQTT", [keys.ToDictionary(key => key, _ => (object?)0)]));
     }
 
     [Fact]
@@ -105,9 +128,13 @@ public sealed class PlainJsonTests
         var loop = new Dictionary<object, object?>();
         loop[1] = loop;
 
-        Assert.Matches("^NaN .*Cast", Assert.Throws<DataException>(() => JsonOf("Elasticsearch", [double.NaN])).Message);
-        Assert.Matches("^-1 .*ReplaceField", Assert.Throws<DataException>(() => Text.ToText(LogicalTypes.TimeSchema, -1)).Message);
-        Assert.Matches("1.2, .*Version.*converter", Assert.Throws<DataException>(() => Text.ToText(null, new Version(1, 2))).Message);
+        Assert.Matches(
+            "^NaN .*Cast", Assert.Throws<DataException>(() => JsonOf("Elasticsearch", [double.NaN])).Message);
+        Assert.Matches(
+            "^-1 .*ReplaceField", Assert.Throws<DataException>(() => Text.ToText(LogicalTypes.TimeSchema, -1)).Message);
+        Assert.Matches(
+            "1.2, .*Version.*converter",
+            Assert.Throws<DataException>(() => Text.ToText(null, new Version(1, 2))).Message);
         Assert.Matches("1000 levels", Assert.Throws<DataException>(() => Text.ToText(null, loop)).Message);
     }
 

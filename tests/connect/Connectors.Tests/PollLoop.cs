@@ -3,13 +3,18 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests;
 
-/// <summary>The loop in which a worker calls a source task. It has no pause, because each poll waits for the task's next records.</summary>
+/// <summary>
+/// The loop in which a worker calls a source task. It has no pause, because each poll waits for the task's next
+/// records.
+/// </summary>
 internal static class PollLoop
 {
     /// <param name="isDone">Gets all records so far, before each poll.</param>
     /// <param name="status">The task's status, for the timeout's message.</param>
     public static async Task<List<SourceRecord>> RunAsync(
-        Func<Task<IReadOnlyList<SourceRecord>>> poll, Func<List<SourceRecord>, bool> isDone, Func<IEnumerable<string?>> status)
+        Func<Task<IReadOnlyList<SourceRecord>>> poll,
+        Func<List<SourceRecord>, bool> isDone,
+        Func<IEnumerable<string?>> status)
     {
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         var records = new List<SourceRecord>();
@@ -17,7 +22,8 @@ internal static class PollLoop
         {
             if (timeout.IsCancellationRequested)
             {
-                throw new TimeoutException($"Not within {Wait.Timeout}. {records.Count} records came. Status: {string.Join(' ', status())}");
+                throw new TimeoutException(
+                    $"Not within {Wait.Timeout}. {records.Count} records came. Status: {string.Join(' ', status())}");
             }
 
             records.AddRange(await poll());

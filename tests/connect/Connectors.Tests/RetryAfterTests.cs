@@ -11,7 +11,8 @@ namespace Milena.Connectors.Tests;
 /// <summary>Each connector over HTTP passes <c>Retry-After</c> on to the worker, or waits itself.</summary>
 public sealed class RetryAfterTests
 {
-    private static readonly SinkRecord Order = TestSink.Record(0, new Dictionary<object, object?> { ["n"] = 1L }, key: "a");
+    private static readonly SinkRecord Order = TestSink.Record(
+        0, new Dictionary<object, object?> { ["n"] = 1L }, key: "a");
 
     [Theory]
     [InlineData("HTTP")]
@@ -28,17 +29,28 @@ public sealed class RetryAfterTests
             "token" => (
                 new HttpSinkConnector(),
                 [
-                    ("http.url", url), ("http.authorization.type", "oauth2"), ("oauth2.access.token.url", url), ("oauth2.client.id", "a"),
+                    ("http.url", url),
+                    ("http.authorization.type", "oauth2"),
+                    ("oauth2.access.token.url", url),
+                    ("oauth2.client.id", "a"),
                     ("oauth2.client.secret", "b")
                 ]),
             "Salesforce" => (
                 new SalesforceSObjectSinkConnector(),
-                [("salesforce.instance", url), ("salesforce.object", "Lead"), ("salesforce.consumer.key", "a"), ("salesforce.consumer.secret", "b")]),
-            _ => (new ClickHouseSinkConnector(), [("hostname", "127.0.0.1"), ("port", $"{service.Address.Port}"), ("ssl", "false")]),
+                [
+                    ("salesforce.instance", url),
+                    ("salesforce.object", "Lead"),
+                    ("salesforce.consumer.key", "a"),
+                    ("salesforce.consumer.secret", "b"),
+                ]),
+            _ => (new ClickHouseSinkConnector(),
+                [("hostname", "127.0.0.1"), ("port", $"{service.Address.Port}"), ("ssl", "false")]),
         };
         await using var task = await TestSink.StartAsync(sink.Connector, sink.Settings);
 
-        Assert.Equal(TimeSpan.FromMinutes(2), (await Assert.ThrowsAsync<RetriableException>(() => task.PutAsync(Order))).RetryAfter);
+        Assert.Equal(
+            TimeSpan.FromMinutes(2),
+            (await Assert.ThrowsAsync<RetriableException>(() => task.PutAsync(Order))).RetryAfter);
     }
 
     [Theory]
@@ -50,18 +62,22 @@ public sealed class RetryAfterTests
         await using var service = await TestService.StartAsync(_ => CreateBusyResponse(retryAfter));
         await using var source = await HttpSourceTests.SourceOf(service.Address).StartAsync();
 
-        Assert.Equal(TimeSpan.FromSeconds(seconds), (await Assert.ThrowsAsync<RetriableException>(source.PollAsync)).RetryAfter);
+        Assert.Equal(
+            TimeSpan.FromSeconds(seconds), (await Assert.ThrowsAsync<RetriableException>(source.PollAsync)).RetryAfter);
     }
 
     [Fact]
     public async Task Without_a_wish_the_pause_doubles_up_to_a_minute()
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse("", 503));
-        await using var sink = await TestSink.StartAsync(new HttpSinkConnector(), ("http.url", service.Address.ToString()));
+        await using var sink =
+            await TestSink.StartAsync(new HttpSinkConnector(), ("http.url", service.Address.ToString()));
 
         foreach (var seconds in new[] { 3, 6, 12, 24, 48, 60, 60 })
         {
-            Assert.Equal(TimeSpan.FromSeconds(seconds), (await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Order))).RetryAfter);
+            Assert.Equal(
+                TimeSpan.FromSeconds(seconds),
+                (await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Order))).RetryAfter);
         }
 
         Assert.Equal(TimeSpan.FromMinutes(1), HttpRetry.Backoff(TimeSpan.FromSeconds(59), int.MaxValue));
@@ -78,13 +94,14 @@ public sealed class RetryAfterTests
             times.Add(Stopwatch.GetTimestamp());
             return times.Count == 1 ? CreateBusyResponse("1") : new TestResponse("{}");
         });
-        using var server = new SearchServer(new ElasticsearchSinkConnector().Config.Parse(new Dictionary<string, string?>
-        {
-            ["connection.url"] = service.Address.ToString(),
-            ["retry.backoff.ms"] = "0",
-            ["read.timeout.ms"] = "60000",
-            ["connection.timeout.ms"] = "60000",
-        }));
+        using var server = new SearchServer(
+            new ElasticsearchSinkConnector().Config.Parse(new Dictionary<string, string?>
+            {
+                ["connection.url"] = service.Address.ToString(),
+                ["retry.backoff.ms"] = "0",
+                ["read.timeout.ms"] = "60000",
+                ["connection.timeout.ms"] = "60000",
+            }));
 
         await server.SendAsync(HttpMethod.Get, "", default, server.NewTimeout(), default);
 

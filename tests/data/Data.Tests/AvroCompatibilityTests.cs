@@ -21,10 +21,26 @@ public sealed class AvroCompatibilityTests
             Old
         },
         { "field removed", """{"type":"record","name":"R","fields":[]}""", Old },
-        { "field renamed with an alias", """{"type":"record","name":"R","fields":[{"name":"z","type":"int","aliases":["a"]}]}""", Old },
-        { "other namespace", """{"type":"record","name":"R","namespace":"x.y","fields":[{"name":"a","type":"int"}]}""", Old },
-        { "record renamed with an alias", """{"type":"record","name":"S","aliases":["R"],"fields":[{"name":"a","type":"int"}]}""", Old },
-        { "field becomes a union", """{"type":"record","name":"R","fields":[{"name":"a","type":["null","int"]}]}""", Old },
+        {
+            "field renamed with an alias",
+            """{"type":"record","name":"R","fields":[{"name":"z","type":"int","aliases":["a"]}]}""",
+            Old
+        },
+        {
+            "other namespace",
+            """{"type":"record","name":"R","namespace":"x.y","fields":[{"name":"a","type":"int"}]}""",
+            Old
+        },
+        {
+            "record renamed with an alias",
+            """{"type":"record","name":"S","aliases":["R"],"fields":[{"name":"a","type":"int"}]}""",
+            Old
+        },
+        {
+            "field becomes a union",
+            """{"type":"record","name":"R","fields":[{"name":"a","type":["null","int"]}]}""",
+            Old
+        },
         { "int to long", "\"long\"", "\"int\"" },
         { "int to float", "\"float\"", "\"int\"" },
         { "int to double", "\"double\"", "\"int\"" },
@@ -35,7 +51,11 @@ public sealed class AvroCompatibilityTests
         { "bytes to string", "\"string\"", "\"bytes\"" },
         { "array of promoted items", """{"type":"array","items":"long"}""", """{"type":"array","items":"int"}""" },
         { "map of promoted values", """{"type":"map","values":"string"}""", """{"type":"map","values":"bytes"}""" },
-        { "symbol added", """{"type":"enum","name":"E","symbols":["A","B"]}""", """{"type":"enum","name":"E","symbols":["A"]}""" },
+        {
+            "symbol added",
+            """{"type":"enum","name":"E","symbols":["A","B"]}""",
+            """{"type":"enum","name":"E","symbols":["A"]}"""
+        },
         {
             "symbol removed, with a default",
             """{"type":"enum","name":"E","symbols":["A"],"default":"A"}""",
@@ -56,7 +76,8 @@ public sealed class AvroCompatibilityTests
     public static TheoryData<string, string, string, string> Unreadable() => new()
     {
         {
-            "field added without a default", """{"type":"record","name":"R","fields":[{"name":"a","type":"int"},{"name":"b","type":"string"}]}""",
+            "field added without a default",
+            """{"type":"record","name":"R","fields":[{"name":"a","type":"int"},{"name":"b","type":"string"}]}""",
             Old,
             "{errorType:'READER_FIELD_MISSING_DEFAULT_VALUE', description:'Field 'b' (path '/fields/1' of the new schema) has no default, "
             + "and data of the old schema lacks it', additionalInfo:'b'}"
@@ -75,7 +96,9 @@ public sealed class AvroCompatibilityTests
         { "null to int", "\"int\"", "\"null\"", "TYPE_MISMATCH" },
         { "array to map", """{"type":"map","values":"int"}""", """{"type":"array","items":"int"}""", "TYPE_MISMATCH" },
         {
-            "symbol removed", """{"type":"enum","name":"E","symbols":["A"]}""", """{"type":"enum","name":"E","symbols":["A","C","B"]}""",
+            "symbol removed",
+            """{"type":"enum","name":"E","symbols":["A"]}""",
+            """{"type":"enum","name":"E","symbols":["A","C","B"]}""",
             "{errorType:'MISSING_ENUM_SYMBOLS', description:'The enum at path '/symbols' of the old schema has symbols that the new one cannot read: [B, C]', additionalInfo:'[B, C]'}"
         },
         {
@@ -90,15 +113,20 @@ public sealed class AvroCompatibilityTests
         },
         { "union to one of its types", "\"int\"", """["null","int"]""", "'/0'" },
         {
-            "alias in another namespace", """{"type":"record","name":"S","namespace":"n","aliases":["R"],"fields":[]}""",
-            """{"type":"record","name":"R","fields":[]}""", "NAME_MISMATCH"
+            "alias in another namespace",
+            """{"type":"record","name":"S","namespace":"n","aliases":["R"],"fields":[]}""",
+            """{"type":"record","name":"R","fields":[]}""",
+            "NAME_MISMATCH"
         },
         {
-            "two sources of one field", """{"type":"record","name":"R","fields":[{"name":"a","type":"int","aliases":["b"]}]}""",
-            """{"type":"record","name":"R","fields":[{"name":"a","type":"int"},{"name":"b","type":"int"}]}""", "several fields"
+            "two sources of one field",
+            """{"type":"record","name":"R","fields":[{"name":"a","type":"int","aliases":["b"]}]}""",
+            """{"type":"record","name":"R","fields":[{"name":"a","type":"int"},{"name":"b","type":"int"}]}""",
+            "several fields"
         },
         {
-            // Whether A reads A rests on B reading B, which rests on A again. That A fails must reach what was concluded of B meanwhile.
+            // Whether A reads A rests on B reading B, which rests on A again. That A fails must reach what was
+            // concluded of B meanwhile.
             "failure within a recursion",
             """
             [{"type":"record","name":"A","fields":[{"name":"b","type":["null",{"type":"record","name":"B","fields":[{"name":"a","type":["null","A"]}]}]},
@@ -124,7 +152,9 @@ public sealed class AvroCompatibilityTests
     public void Data_is_unreadable_after(string change, string reader, string writer, string message)
     {
         var problems = Parse(reader).FindProblemsReading(Parse(writer));
-        Assert.True(problems.Any(problem => problem.Contains(message, StringComparison.Ordinal)), $"{change}: {string.Join('\n', problems)}");
+        Assert.True(
+            problems.Any(problem => problem.Contains(message, StringComparison.Ordinal)),
+            $"{change}: {string.Join('\n', problems)}");
     }
 
     [Fact]
@@ -146,13 +176,17 @@ public sealed class AvroCompatibilityTests
     [Fact]
     public void A_check_for_forward_compatibility_calls_the_reader_old() => Assert.Contains(
         "(path '/fields/0' of the old schema) has no default, and data of the new schema lacks it",
-        Assert.Single(Parse(Old).FindProblemsReading(Parse("""{"type":"record","name":"R","fields":[]}"""), new ReadingCheck(ReaderIsOlder: true))));
+        Assert.Single(
+            Parse(Old)
+                .FindProblemsReading(
+                    Parse("""{"type":"record","name":"R","fields":[]}"""), new ReadingCheck(ReaderIsOlder: true))));
 
     [Fact]
     public void Comparing_huge_unions_ends()
     {
         var names = Enumerable.Range(0, 4000)
-            .Select(i => $$"""{"type":"record","name":"R","namespace":"n{{i}}","fields":[{"name":"f{{i}}","type":"int"}]}""");
+            .Select(
+                i => $$"""{"type":"record","name":"R","namespace":"n{{i}}","fields":[{"name":"f{{i}}","type":"int"}]}""");
         var union = Parse($"[{string.Join(',', names)}]");
         Assert.Equal("The schemas are too large to be compared.", Assert.Single(union.FindProblemsReading(union)));
     }

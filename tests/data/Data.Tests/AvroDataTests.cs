@@ -28,7 +28,8 @@ public sealed class AvroDataTests
     public void Data_is_in_the_binary_encoding_of_the_specification()
     {
         // The specification's example: the record of 27 and "foo" is 36 06 66 6f 6f.
-        var schema = Parse("""{"type":"record","name":"test","fields":[{"name":"a","type":"long"},{"name":"b","type":"string"}]}""");
+        var schema = Parse(
+            """{"type":"record","name":"test","fields":[{"name":"a","type":"long"},{"name":"b","type":"string"}]}""");
         Assert.Equal("3606666F6F", Convert.ToHexString(schema.Write("""{"b":"foo","a":27}""")));
     }
 
@@ -36,7 +37,10 @@ public sealed class AvroDataTests
     [InlineData("""["null","string"]""", "\"a\"", """{"string":"a"}""")]
     [InlineData("""["null","int","string"]""", "5", """{"int":5}""")]
     [InlineData("""["int","long"]""", "5000000000", """{"long":5000000000}""")]
-    [InlineData("""["null",{"type":"record","name":"n.R","fields":[{"name":"a","type":"int"}]}]""", """{"a":1}""", """{"n.R":{"a":1}}""")]
+    [InlineData(
+        """["null",{"type":"record","name":"n.R","fields":[{"name":"a","type":"int"}]}]""",
+        """{"a":1}""",
+        """{"n.R":{"a":1}}""")]
     // What the encoding itself accepts has its meaning.
     [InlineData("""["string",{"type":"map","values":"string"}]""", """{"string":"a"}""", """{"string":"a"}""")]
     public void A_branch_need_not_be_named_where_one_alone_fits(string union, string json, string read)
@@ -52,8 +56,14 @@ public sealed class AvroDataTests
         """{"type":"record","name":"R","fields":[{"name":"a","type":{"type":"array","items":"int"}}]}""",
         """{"a":[1,"x"]}""",
         "/a/1: \"x\" is no value of the type 'int'.")]
-    [InlineData("""{"type":"record","name":"R","fields":[{"name":"a","type":"int","default":1}]}""", """{"b":1}""", "'R' has no field 'b'.")]
-    [InlineData("""{"type":"record","name":"R","fields":[{"name":"a","type":"int"}]}""", "{}", "/a: The field 'a' is missing, and has no default.")]
+    [InlineData(
+        """{"type":"record","name":"R","fields":[{"name":"a","type":"int","default":1}]}""",
+        """{"b":1}""",
+        "'R' has no field 'b'.")]
+    [InlineData(
+        """{"type":"record","name":"R","fields":[{"name":"a","type":"int"}]}""",
+        "{}",
+        "/a: The field 'a' is missing, and has no default.")]
     [InlineData("\"int\"", "2147483648", "is no value of the type 'int'.")]
     [InlineData("\"float\"", "1e39", "is no value of the type 'float'.")]
     public void What_does_not_fit_is_refused_by_its_place(string schema, string json, string message) =>
@@ -62,13 +72,16 @@ public sealed class AvroDataTests
     [Fact]
     public void Another_schema_reads_by_aliases_defaults_promotions_and_symbols()
     {
-        var writer = Parse("""{"type":"record","name":"a.R","fields":[{"name":"old","type":"int"},{"name":"gone","type":["null","string"]},{"name":"e","type":{"type":"enum","name":"E","symbols":["A","B"]}},{"name":"u","type":["int","string"]}]}""");
+        var writer = Parse(
+            """{"type":"record","name":"a.R","fields":[{"name":"old","type":"int"},{"name":"gone","type":["null","string"]},{"name":"e","type":{"type":"enum","name":"E","symbols":["A","B"]}},{"name":"u","type":["int","string"]}]}""");
         var reader = Parse("""
             {"type":"record","name":"b.R","fields":[{"name":"u","type":["string","long","null"]},{"name":"new","aliases":["old"],"type":"double"},
             {"name":"e","type":{"type":"enum","name":"E","symbols":["Z","A"],"default":"Z"}},{"name":"d","type":["null","int"],"default":null},{"name":"m","type":{"type":"map","values":"int"},"default":{"k":1}}]}
             """);
         var data = writer.Write("""{"old":7,"gone":"x","e":"B","u":{"int":3}}""");
-        Assert.Equal("""{"new":7,"e":"Z","u":{"long":3},"d":null,"m":{"k":1}}""", reader.CreateJsonReader(writer).ReadText(data));
+        Assert.Equal(
+            """{"new":7,"e":"Z","u":{"long":3},"d":null,"m":{"k":1}}""",
+            reader.CreateJsonReader(writer).ReadText(data));
     }
 
     private static ParsedSchema Parse(string text) => ParsedSchema.Parse(SchemaFormat.Avro, text);

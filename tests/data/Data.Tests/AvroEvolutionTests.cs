@@ -7,11 +7,14 @@ using Milena.Schemas;
 
 namespace Milena.Data.Tests;
 
-/// <summary>The promise of a compatibility check, with Apache.Avro as the judge: what it allows, a reader can read.</summary>
+/// <summary>
+/// The promise of a compatibility check, with Apache.Avro as the judge: what it allows, a reader can read.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class AvroEvolutionTests
 {
-    public static TheoryData<int> Seeds() => new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
+    public static TheoryData<int> Seeds() =>
+        new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -108,13 +111,16 @@ public sealed class AvroEvolutionTests
     /// Omits the names of numeric union branches. Apache.Avro chooses the first branch that can hold a number, while
     /// Milena, like the Java library, chooses the branch of the number's own type.
     /// </summary>
-    private static string ValueOf(string json) => ValueOf(JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 1_000 }).RootElement);
+    private static string ValueOf(string json) =>
+        ValueOf(JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 1_000 }).RootElement);
 
     private static string ValueOf(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Number => json.GetSingle().ToString("R", CultureInfo.InvariantCulture),
         JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(ValueOf))}]",
-        JsonValueKind.Object when json.EnumerateObject().ToList() is [{ Name: "int" or "long" or "float" or "double" } only] => ValueOf(only.Value),
+        JsonValueKind.Object
+            when json.EnumerateObject().ToList() is [{ Name: "int" or "long" or "float" or "double" } only] =>
+                ValueOf(only.Value),
         JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(member => $"{member.Name}:{ValueOf(member.Value)}"))}}}",
         _ => json.GetRawText(),
     };
@@ -137,9 +143,12 @@ public sealed class AvroEvolutionTests
             case FixedSchema bytes:
                 return new GenericFixed(bytes, new byte[bytes.Size]);
             case ArraySchema array:
-                return Enumerable.Range(0, random.Next(3)).Select(_ => GenerateDatum(array.ItemSchema, random, depth + 1)).ToArray();
+                return Enumerable.Range(0, random.Next(3))
+                    .Select(_ => GenerateDatum(array.ItemSchema, random, depth + 1))
+                    .ToArray();
             case MapSchema map:
-                return Enumerable.Range(0, random.Next(3)).ToDictionary(i => $"k{i}", _ => GenerateDatum(map.ValueSchema, random, depth + 1));
+                return Enumerable.Range(0, random.Next(3))
+                    .ToDictionary(i => $"k{i}", _ => GenerateDatum(map.ValueSchema, random, depth + 1));
             case UnionSchema union:
                 // A branch without parts ends a recursion.
                 var end = Math.Max(0, union.Schemas.ToList().FindIndex(branch => branch.Tag < Schema.Type.Record));

@@ -49,7 +49,10 @@ public sealed class AvroSchemaTextTests
         { """{"type":"record","name":"int","fields":[]}""", "primitive" },
         { """{"type":"record","name":"R","fields":[{"name":"f"}]}""", "/fields/0: the field 'f' has no 'type'" },
         { """{"type":"record","name":"R","fields":[{"type":"int"}]}""", "/fields/0" },
-        { """{"type":"record","name":"R","fields":[{"name":"f","type":"int"},{"name":"f","type":"int"}]}""", "two fields 'f'" },
+        {
+            """{"type":"record","name":"R","fields":[{"name":"f","type":"int"},{"name":"f","type":"int"}]}""",
+            "two fields 'f'"
+        },
         { """{"type":"record","name":"R","fields":[{"name":"f","type":"int","order":"up"}]}""", "'order'" },
         { """{"type":"record","name":"R","fields":[{"name":"f","type":"int","aliases":"g"}]}""", "'aliases'" },
         {
@@ -66,24 +69,46 @@ public sealed class AvroSchemaTextTests
         { """{"type":"fixed","name":"F","size":-1}""", "'size'" },
         { """["int","int"]""", "'int' twice" },
         { """["int",["null"]]""", "a union holds a union" },
-        { """[{"type":"array","items":{"type":"fixed","name":"F","size":1}},{"type":"fixed","name":"F","size":2}]""", "defined twice" },
+        {
+            """[{"type":"array","items":{"type":"fixed","name":"F","size":1}},{"type":"fixed","name":"F","size":2}]""",
+            "defined twice"
+        },
     };
 
     public static TheoryData<string, string, bool> Defaults() => new()
     {
-        { "\"null\"", "null", true }, { "\"null\"", "0", false },
-        { "\"boolean\"", "true", true }, { "\"boolean\"", "\"true\"", false },
-        { "\"int\"", "-5", true }, { "\"int\"", "1.0", false }, { "\"int\"", "2147483648", false }, { "\"int\"", "null", false },
-        { "\"long\"", "2147483648", true }, { "\"long\"", "9223372036854775808", false },
-        { "\"double\"", "1", true }, { "\"double\"", "\"x\"", false },
-        { "\"string\"", "\"x\"", true }, { "\"string\"", "1", false },
-        { "\"bytes\"", "\"\\u00FF\"", true }, { "\"bytes\"", "\"\\u0100\"", false },
-        { """{"type":"fixed","name":"F","size":2}""", "\"ab\"", true }, { """{"type":"fixed","name":"F","size":2}""", "\"a\"", false },
-        { """{"type":"enum","name":"E","symbols":["A"]}""", "\"A\"", true }, { """{"type":"enum","name":"E","symbols":["A"]}""", "\"B\"", false },
-        { """{"type":"array","items":"int"}""", "[1,2]", true }, { """{"type":"array","items":"int"}""", "[1,\"2\"]", false },
-        { """{"type":"map","values":"int"}""", "{\"a\":1}", true }, { """{"type":"map","values":"int"}""", "[]", false },
-        { """["null","int"]""", "null", true }, { """["null","int"]""", "1", true }, { """["null","int"]""", "\"1\"", false },
-        { """{"type":"record","name":"S","fields":[{"name":"x","type":"int"},{"name":"y","type":"int","default":0}]}""", "{\"x\":1}", true },
+        { "\"null\"", "null", true },
+        { "\"null\"", "0", false },
+        { "\"boolean\"", "true", true },
+        { "\"boolean\"", "\"true\"", false },
+        { "\"int\"", "-5", true },
+        { "\"int\"", "1.0", false },
+        { "\"int\"", "2147483648", false },
+        { "\"int\"", "null", false },
+        { "\"long\"", "2147483648", true },
+        { "\"long\"", "9223372036854775808", false },
+        { "\"double\"", "1", true },
+        { "\"double\"", "\"x\"", false },
+        { "\"string\"", "\"x\"", true },
+        { "\"string\"", "1", false },
+        { "\"bytes\"", "\"\\u00FF\"", true },
+        { "\"bytes\"", "\"\\u0100\"", false },
+        { """{"type":"fixed","name":"F","size":2}""", "\"ab\"", true },
+        { """{"type":"fixed","name":"F","size":2}""", "\"a\"", false },
+        { """{"type":"enum","name":"E","symbols":["A"]}""", "\"A\"", true },
+        { """{"type":"enum","name":"E","symbols":["A"]}""", "\"B\"", false },
+        { """{"type":"array","items":"int"}""", "[1,2]", true },
+        { """{"type":"array","items":"int"}""", "[1,\"2\"]", false },
+        { """{"type":"map","values":"int"}""", "{\"a\":1}", true },
+        { """{"type":"map","values":"int"}""", "[]", false },
+        { """["null","int"]""", "null", true },
+        { """["null","int"]""", "1", true },
+        { """["null","int"]""", "\"1\"", false },
+        {
+            """{"type":"record","name":"S","fields":[{"name":"x","type":"int"},{"name":"y","type":"int","default":0}]}""",
+            "{\"x\":1}",
+            true
+        },
         { """{"type":"record","name":"S","fields":[{"name":"x","type":"int"}]}""", "{}", false },
         // Such a default holds itself, and has no end.
         { "\"R\"", "{}", false },
@@ -113,7 +138,8 @@ public sealed class AvroSchemaTextTests
         }
         else
         {
-            Assert.Contains("default of the field 'f'", Assert.Throws<InvalidSchemaException>(() => Parse(text)).Message);
+            Assert.Contains(
+                "default of the field 'f'", Assert.Throws<InvalidSchemaException>(() => Parse(text)).Message);
             Assert.Equal("R", ParsedSchema.Parse(SchemaFormat.Avro, text, isRegistered: true).Name);
         }
     }
@@ -121,8 +147,10 @@ public sealed class AvroSchemaTextTests
     [Fact]
     public void Normalized_text_does_not_depend_on_the_order_of_properties_and_aliases()
     {
-        var first = Parse("""{"type":"record","name":"R","aliases":["b","a"],"z":{"y":1,"x":2},"k":1,"doc":"","fields":[{"name":"d","type":{"type":"bytes","scale":2,"logicalType":"decimal","precision":9}},{"name":"f","type":"double","default":1}]}""");
-        var second = Parse("""{"type":"record","name":"R","aliases":["a","b"],"k":1,"z":{"x":2,"y":1},"fields":[{"name":"d","type":{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}},{"name":"f","type":"double","default":1.0}]}""");
+        var first = Parse(
+            """{"type":"record","name":"R","aliases":["b","a"],"z":{"y":1,"x":2},"k":1,"doc":"","fields":[{"name":"d","type":{"type":"bytes","scale":2,"logicalType":"decimal","precision":9}},{"name":"f","type":"double","default":1}]}""");
+        var second = Parse(
+            """{"type":"record","name":"R","aliases":["a","b"],"k":1,"z":{"x":2,"y":1},"fields":[{"name":"d","type":{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}},{"name":"f","type":"double","default":1.0}]}""");
         Assert.NotEqual(first.CanonicalText, second.CanonicalText);
         Assert.Equal(first.NormalizedText, second.NormalizedText);
         Assert.Equal(
@@ -133,9 +161,12 @@ public sealed class AvroSchemaTextTests
     [Fact]
     public void Referenced_types_stay_names_and_are_written_out_on_request()
     {
-        var street = new ReferencedSchema("street", """{"type":"record","name":"Street","namespace":"geo","fields":[]}""", []);
+        var street =
+            new ReferencedSchema("street", """{"type":"record","name":"Street","namespace":"geo","fields":[]}""", []);
         var address = new ReferencedSchema(
-            "address", """{"type":"record","name":"Address","namespace":"geo","fields":[{"name":"s","type":"Street"}]}""", [street]);
+            "address",
+            """{"type":"record","name":"Address","namespace":"geo","fields":[{"name":"s","type":"Street"}]}""",
+            [street]);
         const string text = """{"type":"record","name":"User","namespace":"app","fields":[{"name":"home","type":"geo.Address"},{"name":"work","type":"geo.Address"}]}""";
         var user = ParsedSchema.Parse(SchemaFormat.Avro, text, [address]);
         Assert.Equal(text, user.CanonicalText);
@@ -145,7 +176,8 @@ public sealed class AvroSchemaTextTests
             """{"type":"record","name":"User","namespace":"app","fields":[{"name":"home","type":{"type":"record","name":"Address","namespace":"geo","fields":[{"name":"s","type":{"type":"record","name":"Street","fields":[]}}]}},{"name":"work","type":"geo.Address"}]}""",
             resolved);
         Assert.Equal(resolved, Parse(resolved).CanonicalText);
-        Assert.Contains("'geo.Address' is not defined", Assert.Throws<InvalidSchemaException>(() => Parse(text)).Message);
+        Assert.Contains(
+            "'geo.Address' is not defined", Assert.Throws<InvalidSchemaException>(() => Parse(text)).Message);
     }
 
     [Fact]
@@ -153,7 +185,8 @@ public sealed class AvroSchemaTextTests
     {
         var references = new List<ReferencedSchema>();
         references.Add(new ReferencedSchema("a", "\"int\"", [new ReferencedSchema("b", "\"int\"", references)]));
-        var exception = Assert.Throws<InvalidSchemaException>(() => ParsedSchema.Parse(SchemaFormat.Avro, "\"int\"", references));
+        var exception = Assert.Throws<InvalidSchemaException>(
+            () => ParsedSchema.Parse(SchemaFormat.Avro, "\"int\"", references));
         Assert.Equal("References are circular: a → b → a.", exception.Message);
     }
 
@@ -163,7 +196,11 @@ public sealed class AvroSchemaTextTests
         const string text = "{\"type\": \"enum\",\r\n\"name\": \"E\", \"doc\": \"für ☃\",\r\n\"symbols\": []}";
         Encoding[] encodings =
         [
-            new UTF8Encoding(true), Encoding.Unicode, Encoding.BigEndianUnicode, new UTF32Encoding(false, true), new UTF32Encoding(true, true)
+            new UTF8Encoding(true),
+            Encoding.Unicode,
+            Encoding.BigEndianUnicode,
+            new UTF32Encoding(false, true),
+            new UTF32Encoding(true, true)
         ];
         foreach (var encoding in encodings)
         {
@@ -174,7 +211,9 @@ public sealed class AvroSchemaTextTests
             }
         }
 
-        Assert.Contains("utf-8", Assert.Throws<InvalidSchemaException>(() => SchemaText.Decode([(byte)'"', 0xFF, (byte)'"'])).Message);
+        Assert.Contains(
+            "utf-8",
+            Assert.Throws<InvalidSchemaException>(() => SchemaText.Decode([(byte)'"', 0xFF, (byte)'"'])).Message);
     }
 
     [Fact]
@@ -189,8 +228,10 @@ public sealed class AvroSchemaTextTests
     {
         // Each record holds the next one.
         var chain = Enumerable.Range(0, 20_000)
-            .Select(i => $$"""{"type":"record","name":"R{{i}}","fields":[{"name":"f","type":"{{(i == 19_999 ? "int" : $"R{i + 1}")}}"}]}""");
-        Assert.Contains("nested", Assert.Throws<InvalidSchemaException>(() => Parse($"[{string.Join(',', chain)}]")).Message);
+            .Select(
+                i => $$"""{"type":"record","name":"R{{i}}","fields":[{"name":"f","type":"{{(i == 19_999 ? "int" : $"R{i + 1}")}}"}]}""");
+        Assert.Contains(
+            "nested", Assert.Throws<InvalidSchemaException>(() => Parse($"[{string.Join(',', chain)}]")).Message);
     }
 
     private static ParsedSchema Parse(string text) => ParsedSchema.Parse(SchemaFormat.Avro, text);

@@ -3,7 +3,9 @@ using Milena.Schemas;
 
 namespace Milena.Data.Tests;
 
-/// <summary>Damaged data is refused with a <see cref="FormatException"/> and nothing else, by the check as by the reader.</summary>
+/// <summary>
+/// Damaged data is refused with a <see cref="FormatException"/> and nothing else, by the check as by the reader.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class DamagedDataTests
 {
@@ -64,7 +66,9 @@ public sealed class DamagedDataTests
             catch (FormatException exception)
             {
                 // JSON may have escapes that are no characters, where no rule looks at them.
-                Assert.True(!isData || format == SchemaFormat.Json, $"The check accepts what was not read: {Convert.ToHexString(data)} {exception}");
+                Assert.True(
+                    !isData || format == SchemaFormat.Json,
+                    $"The check accepts what was not read: {Convert.ToHexString(data)} {exception}");
                 rejected++;
             }
             catch (Exception exception) when (exception is not Xunit.Sdk.XunitException)
@@ -73,7 +77,9 @@ public sealed class DamagedDataTests
             }
         }
 
-        Assert.True(read > 20 && rejected > 20, $"{read} were read and {rejected} refused: the damage is too large or too small.");
+        Assert.True(
+            read > 20 && rejected > 20,
+            $"{read} were read and {rejected} refused: the damage is too large or too small.");
     }
 
     private static string AvroJson(int depth) =>

@@ -14,8 +14,12 @@ public sealed class DisplayJsonTests
     [InlineData("""{"type":"int","logicalType":"time-millis"}""", "66600500", "\"18:30:00.5\"")]
     [InlineData("""{"type":"int","logicalType":"time-millis"}""", "86400000", "86400000")]
     [InlineData("""{"type":"long","logicalType":"timestamp-nanos"}""", "-1", "\"1969-12-31T23:59:59.999999999Z\"")]
-    [InlineData("""{"type":"long","logicalType":"local-timestamp-micros"}""", "1000001", "\"1970-01-01T00:00:01.000001\"")]
-    [InlineData("""{"type":"fixed","name":"F","size":2,"logicalType":"decimal","precision":4,"scale":2}""", "\"\\u00ff\\u00fb\"", "-0.05")]
+    [InlineData(
+        """{"type":"long","logicalType":"local-timestamp-micros"}""", "1000001", "\"1970-01-01T00:00:01.000001\"")]
+    [InlineData(
+        """{"type":"fixed","name":"F","size":2,"logicalType":"decimal","precision":4,"scale":2}""",
+        "\"\\u00ff\\u00fb\"",
+        "-0.05")]
     [InlineData("""["null","bytes"]""", """{"bytes":"\u0000\u0001\u0002"}""", "\"AAEC\"")]
     [InlineData("""["null",{"type":"map","values":"int"}]""", """{"map":{"map":1}}""", """{"map":1}""")]
     [InlineData("\"float\"", "0.1", "0.1")]
@@ -32,16 +36,25 @@ public sealed class DisplayJsonTests
     [Fact]
     public void A_decimal_may_be_a_number_but_not_a_number_in_quotes()
     {
-        var codec = ParsedSchema.Parse(SchemaFormat.Avro, """["null",{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}]""")
+        var codec = ParsedSchema.Parse(
+            SchemaFormat.Avro, """["null",{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}]""")
             .CreateJsonCodec();
 
         Assert.Equal([2, 4, 0x30, 0x39], Write(codec, "123.45"));
         Assert.Equal([2, 4, 0x30, 0x39], Write(codec, "\"09\""));
-        Assert.Contains("without quotes", Assert.Throws<FormatException>(() => Write(codec, "\"123.45\"")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "without quotes",
+            Assert.Throws<FormatException>(() => Write(codec, "\"123.45\"")).Message,
+            StringComparison.Ordinal);
 
-        var sized = ParsedSchema.Parse(SchemaFormat.Avro, """{"type":"fixed","name":"F","size":4,"logicalType":"decimal","precision":8,"scale":2}""")
+        var sized = ParsedSchema.Parse(
+            SchemaFormat.Avro,
+            """{"type":"fixed","name":"F","size":4,"logicalType":"decimal","precision":8,"scale":2}""")
             .CreateJsonCodec();
-        Assert.Contains("without quotes", Assert.Throws<FormatException>(() => Write(sized, "\"1.25\"")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "without quotes",
+            Assert.Throws<FormatException>(() => Write(sized, "\"1.25\"")).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -64,7 +77,10 @@ public sealed class DisplayJsonTests
     [Fact]
     public void A_field_number_with_a_leading_zero_is_octal() => Assert.Equal(
         [8 << 3, 1],
-        Write(ParsedSchema.Parse(SchemaFormat.Protobuf, "syntax = 'proto3'; message M { int32 a = 010; }").CreateJsonCodec(), """{"a":1}"""));
+        Write(
+            ParsedSchema.Parse(SchemaFormat.Protobuf, "syntax = 'proto3'; message M { int32 a = 010; }")
+                .CreateJsonCodec(),
+            """{"a":1}"""));
 
     [Fact]
     public void Half_an_emoji_is_refused_with_its_place()

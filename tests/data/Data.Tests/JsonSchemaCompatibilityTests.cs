@@ -6,21 +6,35 @@ namespace Milena.Data.Tests;
 public sealed class JsonSchemaCompatibilityTests
 {
     private const string Open = """{"type":"object","properties":{"a":{"type":"string"}}}""";
-    private const string Closed = """{"type":"object","properties":{"a":{"type":"string"}},"additionalProperties":false}""";
-    private const string Partial = """{"type":"object","properties":{"a":{"type":"string"}},"additionalProperties":{"type":"string"}}""";
+    private const string Closed =
+        """{"type":"object","properties":{"a":{"type":"string"}},"additionalProperties":false}""";
+    private const string Partial =
+        """{"type":"object","properties":{"a":{"type":"string"}},"additionalProperties":{"type":"string"}}""";
 
     public static TheoryData<string, string, string> Readable() => new()
     {
         { "the same", Open, Open },
-        { "title and description changed", """{"title":"t","description":"d","type":"string"}""", """{"type":"string"}""" },
+        {
+            "title and description changed",
+            """{"title":"t","description":"d","type":"string"}""",
+            """{"type":"string"}"""
+        },
         { "property removed from an open model", """{"type":"object","properties":{}}""", Open },
         {
             "property added to a closed model",
             """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}},"additionalProperties":false}""",
             Closed
         },
-        { "required property with a default added to a closed model", """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string","default":""}},"required":["b"],"additionalProperties":false}""", Closed },
-        { "property that accepts anything added to an open model", """{"type":"object","properties":{"a":{"type":"string"},"b":{}}}""", Open },
+        {
+            "required property with a default added to a closed model",
+            """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string","default":""}},"required":["b"],"additionalProperties":false}""",
+            Closed
+        },
+        {
+            "property that accepts anything added to an open model",
+            """{"type":"object","properties":{"a":{"type":"string"},"b":{}}}""",
+            Open
+        },
         {
             "covered property added to a partially open model",
             """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}},"additionalProperties":{"type":"string"}}""",
@@ -37,11 +51,23 @@ public sealed class JsonSchemaCompatibilityTests
             Closed
         },
         { "closed model opened", Open, Closed },
-        { "property no longer required", Open, """{"type":"object","properties":{"a":{"type":"string"}},"required":["a"]}""" },
+        {
+            "property no longer required",
+            Open,
+            """{"type":"object","properties":{"a":{"type":"string"}},"required":["a"]}"""
+        },
         { "integer to number", """{"type":"number"}""", """{"type":"integer"}""" },
-        { "bounds widened", """{"type":"number","minimum":0,"maximum":10}""", """{"type":"number","minimum":1,"maximum":9}""" },
+        {
+            "bounds widened",
+            """{"type":"number","minimum":0,"maximum":10}""",
+            """{"type":"number","minimum":1,"maximum":9}"""
+        },
         { "multipleOf divided", """{"type":"number","multipleOf":0.1}""", """{"type":"number","multipleOf":0.3}""" },
-        { "length bounds dropped", """{"type":"string"}""", """{"type":"string","minLength":1,"maxLength":2,"pattern":"a"}""" },
+        {
+            "length bounds dropped",
+            """{"type":"string"}""",
+            """{"type":"string","minLength":1,"maxLength":2,"pattern":"a"}"""
+        },
         { "enum extended", """{"enum":["a","b","c"]}""", """{"enum":["b","a"]}""" },
         { "type becomes one of several", """{"type":["null","string"]}""", """{"type":"string"}""" },
         { "type becomes one of oneOf", """{"oneOf":[{"type":"null"},{"type":"string"}]}""", """{"type":"string"}""" },
@@ -75,7 +101,8 @@ public sealed class JsonSchemaCompatibilityTests
         },
         { "definition moved", """{"$ref":"#/$defs/x","$defs":{"x":{"type":"string"}}}""", """{"type":"string"}""" },
         {
-            "recursive tree", """{"type":"object","properties":{"v":{"type":"number"},"children":{"type":"array","items":{"$ref":"#"}}},"additionalProperties":false}""",
+            "recursive tree",
+            """{"type":"object","properties":{"v":{"type":"number"},"children":{"type":"array","items":{"$ref":"#"}}},"additionalProperties":false}""",
             """{"type":"object","properties":{"v":{"type":"integer"},"children":{"type":"array","items":{"$ref":"#"}}},"additionalProperties":false}"""
         },
     };
@@ -83,7 +110,9 @@ public sealed class JsonSchemaCompatibilityTests
     public static TheoryData<string, string, string, string> Unreadable() => new()
     {
         {
-            "property added to an open model", """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}}}""", Open,
+            "property added to an open model",
+            """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}}}""",
+            Open,
             "{errorType:\"OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL\", description:\"At path '#/properties/b', the old schema allows any value, "
             + "and the new one restricts it\"}"
         },
@@ -95,7 +124,8 @@ public sealed class JsonSchemaCompatibilityTests
         },
         {
             "required property added to a closed model",
-            """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}},"required":["b"],"additionalProperties":false}""", Closed,
+            """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}},"required":["b"],"additionalProperties":false}""",
+            Closed,
             "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL"
         },
         {
@@ -111,7 +141,12 @@ public sealed class JsonSchemaCompatibilityTests
             "PROPERTY_REMOVED_NOT_COVERED"
         },
         { "open model closed", Closed, Open, "ADDITIONAL_PROPERTIES_REMOVED" },
-        { "property required", """{"type":"object","properties":{"a":{"type":"string"}},"required":["a"]}""", Open, "'#/required/a'" },
+        {
+            "property required",
+            """{"type":"object","properties":{"a":{"type":"string"}},"required":["a"]}""",
+            Open,
+            "'#/required/a'"
+        },
         {
             "type changed",
             """{"type":"object","properties":{"a":{"type":"number"}}}""",
@@ -119,7 +154,12 @@ public sealed class JsonSchemaCompatibilityTests
             "At path '#/properties/a', the new schema does not accept every type"
         },
         { "number to integer", """{"type":"integer"}""", """{"type":"number"}""", "TYPE_NARROWED" },
-        { "maximum lowered", """{"type":"number","maximum":1}""", """{"type":"number","maximum":2}""", "MAXIMUM_DECREASED" },
+        {
+            "maximum lowered",
+            """{"type":"number","maximum":1}""",
+            """{"type":"number","maximum":2}""",
+            "MAXIMUM_DECREASED"
+        },
         { "minimum added", """{"type":"number","minimum":1}""", """{"type":"number"}""", "MINIMUM_ADDED" },
         {
             "maximum made exclusive in draft 4",
@@ -127,12 +167,27 @@ public sealed class JsonSchemaCompatibilityTests
             """{"type":"number","maximum":1}""",
             "EXCLUSIVE_MAXIMUM_ADDED"
         },
-        { "multipleOf multiplied", """{"type":"number","multipleOf":4}""", """{"type":"number","multipleOf":2}""", "MULTIPLE_OF_EXPANDED" },
-        { "pattern changed", """{"type":"string","pattern":"a"}""", """{"type":"string","pattern":"b"}""", "PATTERN_CHANGED" },
+        {
+            "multipleOf multiplied",
+            """{"type":"number","multipleOf":4}""",
+            """{"type":"number","multipleOf":2}""",
+            "MULTIPLE_OF_EXPANDED"
+        },
+        {
+            "pattern changed",
+            """{"type":"string","pattern":"a"}""",
+            """{"type":"string","pattern":"b"}""",
+            "PATTERN_CHANGED"
+        },
         { "enum narrowed", """{"enum":["a"]}""", """{"enum":["a","b"]}""", "ENUM_ARRAY_NARROWED" },
         { "const changed", """{"const":1}""", """{"const":2}""", "'#/const'" },
         { "type no longer one of several", """{"type":"string"}""", """{"type":["null","string"]}""", "TYPE_CHANGED" },
-        { "oneOf narrowed", """{"oneOf":[{"type":"string"}]}""", """{"oneOf":[{"type":"string"},{"type":"null"}]}""", "SUM_TYPE_NARROWED" },
+        {
+            "oneOf narrowed",
+            """{"oneOf":[{"type":"string"}]}""",
+            """{"oneOf":[{"type":"string"},{"type":"null"}]}""",
+            "SUM_TYPE_NARROWED"
+        },
         {
             "allOf extended",
             """{"allOf":[{"type":"string"},{"type":"string","pattern":"a"}]}""",
@@ -145,9 +200,24 @@ public sealed class JsonSchemaCompatibilityTests
             """{"anyOf":[{"minLength":1},{"pattern":"a"}]}""",
             "COMBINED_TYPE_CHANGED"
         },
-        { "negation strengthened", """{"not":{"type":"number"}}""", """{"not":{"type":"integer"}}""", "NOT_TYPE_EXTENDED" },
-        { "items must be unique", """{"type":"array","uniqueItems":true}""", """{"type":"array"}""", "UNIQUE_ITEMS_ADDED" },
-        { "items change", """{"type":"array","items":{"type":"null"}}""", """{"type":"array","items":{"type":"string"}}""", "'#/items'" },
+        {
+            "negation strengthened",
+            """{"not":{"type":"number"}}""",
+            """{"not":{"type":"integer"}}""",
+            "NOT_TYPE_EXTENDED"
+        },
+        {
+            "items must be unique",
+            """{"type":"array","uniqueItems":true}""",
+            """{"type":"array"}""",
+            "UNIQUE_ITEMS_ADDED"
+        },
+        {
+            "items change",
+            """{"type":"array","items":{"type":"null"}}""",
+            """{"type":"array","items":{"type":"string"}}""",
+            "'#/items'"
+        },
         { "items restricted", """{"type":"array","items":{"type":"null"}}""", """{"type":"array"}""", "SCHEMA_ADDED" },
         {
             "item removed from a closed tuple",
@@ -155,8 +225,18 @@ public sealed class JsonSchemaCompatibilityTests
             """{"type":"array","items":[{"type":"string"}],"additionalItems":false}""",
             "'#/items/0'"
         },
-        { "further items refused", """{"type":"array","additionalItems":false}""", """{"type":"array"}""", "ADDITIONAL_ITEMS_REMOVED" },
-        { "dependency added", """{"type":"object","dependentRequired":{"a":["b"]}}""", """{"type":"object"}""", "'#/dependencies/a'" },
+        {
+            "further items refused",
+            """{"type":"array","additionalItems":false}""",
+            """{"type":"array"}""",
+            "ADDITIONAL_ITEMS_REMOVED"
+        },
+        {
+            "dependency added",
+            """{"type":"object","dependentRequired":{"a":["b"]}}""",
+            """{"type":"object"}""",
+            "'#/dependencies/a'"
+        },
     };
 
     [Theory]
@@ -172,7 +252,9 @@ public sealed class JsonSchemaCompatibilityTests
     public void Data_may_be_invalid_after(string change, string reader, string writer, string message)
     {
         var problems = Parse(reader).FindProblemsReading(Parse(writer));
-        Assert.True(problems.Any(problem => problem.Contains(message, StringComparison.Ordinal)), $"{change}: {string.Join('\n', problems)}");
+        Assert.True(
+            problems.Any(problem => problem.Contains(message, StringComparison.Ordinal)),
+            $"{change}: {string.Join('\n', problems)}");
     }
 
     [Fact]
@@ -180,9 +262,12 @@ public sealed class JsonSchemaCompatibilityTests
     {
         var two = """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}}}""";
         Assert.Empty(Parse(two).FindProblemsReading(Parse(Open), new ReadingCheck(Lenient: true)));
-        Assert.Empty(Parse("""{"type":"object","additionalProperties":false}""").FindProblemsReading(Parse(Closed), new ReadingCheck(Lenient: true)));
+        Assert.Empty(
+            Parse("""{"type":"object","additionalProperties":false}""")
+                .FindProblemsReading(Parse(Closed), new ReadingCheck(Lenient: true)));
         Assert.NotEmpty(
-            Parse("""{"type":"object","properties":{"a":{"type":"null"}}}""").FindProblemsReading(Parse(Open), new ReadingCheck(Lenient: true)));
+            Parse("""{"type":"object","properties":{"a":{"type":"null"}}}""")
+                .FindProblemsReading(Parse(Open), new ReadingCheck(Lenient: true)));
     }
 
     [Fact]
@@ -191,12 +276,19 @@ public sealed class JsonSchemaCompatibilityTests
         ReferencedSchema Address(string text) => new("address.json", text, []);
         var schema = (string reference) => $$$"""{"$id":"http://acme.com/user.json","type":"object","properties":{"home":{"$ref":"{{{reference}}}"}},"additionalProperties":false}""";
         var street = """{"$id":"http://acme.com/address.json","definitions":{"street":{"$anchor":"s","type":"string"}},"type":"object"}""";
-        var written = ParsedSchema.Parse(SchemaFormat.Json, schema("address.json#/definitions/street"), [Address(street)]);
+        var written = ParsedSchema.Parse(
+            SchemaFormat.Json, schema("address.json#/definitions/street"), [Address(street)]);
         Assert.Empty(
-            Parse("""{"type":"object","properties":{"home":{"type":"string"}},"additionalProperties":false}""").FindProblemsReading(written));
-        Assert.Empty(ParsedSchema.Parse(SchemaFormat.Json, schema("http://acme.com/address.json#s"), [Address(street)]).FindProblemsReading(written));
-        Assert.NotEmpty(ParsedSchema.Parse(SchemaFormat.Json, schema("address.json"), [Address(street)]).FindProblemsReading(written));
-        Assert.Contains("leads nowhere", Assert.Throws<InvalidSchemaException>(() => Parse(schema("address.json"))).Message);
+            Parse("""{"type":"object","properties":{"home":{"type":"string"}},"additionalProperties":false}""")
+                .FindProblemsReading(written));
+        Assert.Empty(
+            ParsedSchema.Parse(SchemaFormat.Json, schema("http://acme.com/address.json#s"), [Address(street)])
+                .FindProblemsReading(written));
+        Assert.NotEmpty(
+            ParsedSchema.Parse(SchemaFormat.Json, schema("address.json"), [Address(street)])
+                .FindProblemsReading(written));
+        Assert.Contains(
+            "leads nowhere", Assert.Throws<InvalidSchemaException>(() => Parse(schema("address.json"))).Message);
     }
 
     [Theory]
@@ -207,7 +299,8 @@ public sealed class JsonSchemaCompatibilityTests
     [InlineData("""{"items":{"anyOf":[1]}}""", "#/items/anyOf/0")]
     [InlineData("""{"$ref":"#/definitions/x"}""", "'#/definitions/x' leads nowhere")]
     [InlineData("""{"$ref":"#"}""", "leads to itself")]
-    [InlineData("""{"$ref":"#/$defs/a","$defs":{"a":{"$ref":"#/$defs/b"},"b":{"$ref":"#/$defs/a"}}}""", "leads to itself")]
+    [InlineData(
+        """{"$ref":"#/$defs/a","$defs":{"a":{"$ref":"#/$defs/b"},"b":{"$ref":"#/$defs/a"}}}""", "leads to itself")]
     public void An_invalid_schema_is_refused_with_its_place(string text, string message) =>
         Assert.Contains(message, Assert.Throws<InvalidSchemaException>(() => Parse(text)).Message);
 

@@ -23,8 +23,18 @@ public sealed class JsonSchemaDataTests
             """{"b":1}""",
             "/b: the schema has no such property (additionalProperties)."
         },
-        { """{"$schema":"http://json-schema.org/draft-04/schema#","maximum":5,"exclusiveMaximum":true}""", "4.9", "5", "exclusiveMaximum" },
-        { """{"items":[{"type":"string"}],"additionalItems":false}""", """["a"]""", """["a",1]""", "/1: nothing is allowed here" },
+        {
+            """{"$schema":"http://json-schema.org/draft-04/schema#","maximum":5,"exclusiveMaximum":true}""",
+            "4.9",
+            "5",
+            "exclusiveMaximum"
+        },
+        {
+            """{"items":[{"type":"string"}],"additionalItems":false}""",
+            """["a"]""",
+            """["a",1]""",
+            "/1: nothing is allowed here"
+        },
         { """{"enum":[1,{"b":[2],"a":"x"}]}""", """{"a":"x","b":[2.0]}""", "\"1\"", "(enum)" },
         { """{"uniqueItems":true}""", """[1,"1"]""", "[1,1.0]", "/1: 1.0 stands more than once (uniqueItems)." },
         { """{"maxLength":1}""", "\"\\uD83D\\uDE00\"", "\"ab\"", "(maxLength)" },
@@ -49,7 +59,8 @@ public sealed class JsonSchemaDataTests
 
     [Theory]
     [MemberData(nameof(Rejected))]
-    public void What_does_not_fit_is_refused_by_its_place_and_its_rule(string text, string valid, string invalid, string message)
+    public void What_does_not_fit_is_refused_by_its_place_and_its_rule(
+        string text, string valid, string invalid, string message)
     {
         var schema = ParsedSchema.Parse(SchemaFormat.Json, text);
         if (valid.Length > 0)
@@ -58,20 +69,25 @@ public sealed class JsonSchemaDataTests
         }
 
         Assert.Contains(message, Assert.Throws<FormatException>(() => schema.Write(invalid)).Message);
-        Assert.Contains(message, Assert.Throws<FormatException>(() => schema.Read(System.Text.Encoding.UTF8.GetBytes(invalid))).Message);
+        Assert.Contains(
+            message,
+            Assert.Throws<FormatException>(() => schema.Read(System.Text.Encoding.UTF8.GetBytes(invalid))).Message);
     }
 
     [Fact]
     public void The_document_keeps_its_numbers_and_its_characters() =>
         Assert.Equal("""{"a":1.50,"b":"ä<","c":12345678901234567890}""", System.Text.Encoding.UTF8.GetString(
-            ParsedSchema.Parse(SchemaFormat.Json, "{}").Write("""{ "a": 1.50, "b": "\u00e4<", "c": 12345678901234567890 }""")));
+            ParsedSchema.Parse(SchemaFormat.Json, "{}")
+                .Write("""{ "a": 1.50, "b": "\u00e4<", "c": 12345678901234567890 }""")));
 
     [Theory]
     [InlineData("12.50")]
     [InlineData("\"BOI=\"")]
     public void Decimals_of_Connect_are_numbers_or_their_bytes(string price)
     {
-        var schema = ParsedSchema.Parse(SchemaFormat.Json, """{"type":"object","properties":{"price":{"type":"number","title":"org.apache.kafka.connect.data.Decimal","connect.type":"bytes","connect.parameters":{"scale":"2"}}}}""");
+        var schema = ParsedSchema.Parse(
+            SchemaFormat.Json,
+            """{"type":"object","properties":{"price":{"type":"number","title":"org.apache.kafka.connect.data.Decimal","connect.type":"bytes","connect.parameters":{"scale":"2"}}}}""");
         Assert.True(schema.IsData(System.Text.Encoding.UTF8.GetBytes($$"""{"price":{{price}}}""")));
         Assert.False(schema.IsData("""{"price":true}"""u8));
     }
@@ -79,7 +95,8 @@ public sealed class JsonSchemaDataTests
     [Fact]
     public void References_lead_to_the_schemas_that_were_given()
     {
-        var schema = ParsedSchema.Parse(SchemaFormat.Json, """{"properties":{"a":{"$ref":"other.json#/definitions/x"}}}""",
+        var schema = ParsedSchema.Parse(
+            SchemaFormat.Json, """{"properties":{"a":{"$ref":"other.json#/definitions/x"}}}""",
             [new ReferencedSchema("other.json", """{"definitions":{"x":{"type":"string"}}}""", [])]);
         Assert.True(schema.IsData("""{"a":"b"}"""u8));
         Assert.False(schema.IsData("""{"a":1}"""u8));
@@ -87,7 +104,10 @@ public sealed class JsonSchemaDataTests
 
     [Theory]
     [InlineData("""{"allOf":[{"$ref":"#"}]}""", "1", "without end")]
-    [InlineData("""{"pattern":"^(?=a)(a+)+$"}""", "\"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!\"", "takes too long")]
+    [InlineData(
+        """{"pattern":"^(?=a)(a+)+$"}""",
+        "\"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!\"",
+        "takes too long")]
     [InlineData("""{"pattern":"("}""", "\"a\"", "is not understood")]
     public void A_schema_that_cannot_be_checked_refuses_all(string text, string json, string message)
     {
@@ -103,11 +123,13 @@ public sealed class JsonSchemaDataTests
             "d{{i}}":{"anyOf":[{"$ref":"#/definitions/d{{i + 1}}"},{"$ref":"#/definitions/d{{i + 1}}"}]}
             """));
         var schema = ParsedSchema.Parse(
-            SchemaFormat.Json, $$"""{"$ref":"#/definitions/d0","definitions":{ {{definitions}},"d60":{"type":"string"} } }""");
+            SchemaFormat.Json,
+            $$"""{"$ref":"#/definitions/d0","definitions":{ {{definitions}},"d60":{"type":"string"} } }""");
         Assert.Contains("too long", Assert.Throws<FormatException>(() => schema.Write("1")).Message);
     }
 
-    public static TheoryData<int> Seeds() => new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
+    public static TheoryData<int> Seeds() =>
+        new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
 
     /// <summary>With JsonSchema.Net as the judge.</summary>
     [Theory]

@@ -4,12 +4,14 @@ using Milena.Schemas;
 namespace Milena.Data.Tests;
 
 /// <summary>
-/// The promise of a compatibility check, with JsonSchema.Net as the judge: what is valid by the old schema is valid by the new one.
+/// The promise of a compatibility check, with JsonSchema.Net as the judge: what is valid by the old schema is valid by
+/// the new one.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class JsonSchemaEvolutionTests
 {
-    public static TheoryData<int> Seeds() => new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
+    public static TheoryData<int> Seeds() =>
+        new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -35,9 +37,11 @@ public sealed class JsonSchemaEvolutionTests
             for (var j = 0; j < 10; j++)
             {
                 var data = JsonSerializer.SerializeToElement(schemas.Data(older));
-                Assert.True(before.Evaluate(data).IsValid, $"The test made invalid data: {data}\n{older.ToJsonString()}");
+                Assert.True(
+                    before.Evaluate(data).IsValid, $"The test made invalid data: {data}\n{older.ToJsonString()}");
                 Assert.True(reader.IsData(JsonSerializer.SerializeToUtf8Bytes(data)));
-                Assert.True(after.Evaluate(data).IsValid, $"{data}\nold: {older.ToJsonString()}\nnew: {newer.ToJsonString()}");
+                Assert.True(
+                    after.Evaluate(data).IsValid, $"{data}\nold: {older.ToJsonString()}\nnew: {newer.ToJsonString()}");
             }
         }
 

@@ -46,12 +46,18 @@ public sealed class MaliciousDataTests
             type = $$"""{"type":"record","name":"R{{i}}","fields":[{"name":"a","type":{{type}},"default":{} },{"name":"b","type":"{{(i == 0 ? "R" : $"R{i - 1}")}}","default":{} }]}""";
         }
 
-        Assert.Contains("more than", Assert.Throws<FormatException>(() => ParsedSchema.Parse(SchemaFormat.Avro, type).Write("{}")).Message);
+        Assert.Contains(
+            "more than",
+            Assert.Throws<FormatException>(() => ParsedSchema.Parse(SchemaFormat.Avro, type).Write("{}")).Message);
     }
 
     [Theory]
-    [InlineData(SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"r","type":["null","R"]}]}""", "02")]
-    [InlineData(SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"r","type":{"type":"array","items":"R"}}]}""", "02")]
+    [InlineData(
+        SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"r","type":["null","R"]}]}""", "02")]
+    [InlineData(
+        SchemaFormat.Avro,
+        """{"type":"record","name":"R","fields":[{"name":"r","type":{"type":"array","items":"R"}}]}""",
+        "02")]
     [InlineData(SchemaFormat.Protobuf, "message M { repeated group G = 1 { repeated M m = 1; } }", "0B")]
     [InlineData(SchemaFormat.Json, "{}", "5B")]
     public void Depth_is_bounded(SchemaFormat format, string text, string level)
@@ -69,22 +75,30 @@ public sealed class MaliciousDataTests
     [InlineData(SchemaFormat.Avro, """{"type":"map","values":"int"}""", "{%:1}")]
     [InlineData(SchemaFormat.Protobuf, "message M { optional bytes a = 1; }", """{"a":%}""")]
     [InlineData(SchemaFormat.Protobuf, "message M { optional double a = 1; }", """{"a":%}""")]
-    [InlineData(SchemaFormat.Protobuf, "import \"google/protobuf/any.proto\"; message M { optional google.protobuf.Any a = 1; }", """{"a":{%:1}}""")]
+    [InlineData(
+        SchemaFormat.Protobuf,
+        "import \"google/protobuf/any.proto\"; message M { optional google.protobuf.Any a = 1; }",
+        """{"a":{%:1}}""")]
     [InlineData(SchemaFormat.Json, """{"type":"number"}""", "%")]
     [InlineData(SchemaFormat.Json, "{}", "%")]
     public void Escapes_that_are_no_characters_are_refused(SchemaFormat format, string text, string json) =>
-        Assert.Throws<FormatException>(() => ParsedSchema.Parse(format, text).Write(json.Replace("%", "\"\\uD800\"", StringComparison.Ordinal)));
+        Assert.Throws<FormatException>(
+            () => ParsedSchema.Parse(format, text).Write(json.Replace("%", "\"\\uD800\"", StringComparison.Ordinal)));
 
     [Fact]
     public void Checking_allocates_nothing()
     {
-        var avro = ParsedSchema.Parse(SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"s","type":["null","string"]},{"name":"a","type":{"type":"array","items":"double"}},{"name":"r","type":["null","R"]}]}""");
-        var protobuf = ParsedSchema.Parse(SchemaFormat.Protobuf, "syntax = \"proto3\"; message M { string s = 1; repeated double a = 2; M r = 3; }");
+        var avro = ParsedSchema.Parse(
+            SchemaFormat.Avro,
+            """{"type":"record","name":"R","fields":[{"name":"s","type":["null","string"]},{"name":"a","type":{"type":"array","items":"double"}},{"name":"r","type":["null","R"]}]}""");
+        var protobuf = ParsedSchema.Parse(
+            SchemaFormat.Protobuf, "syntax = \"proto3\"; message M { string s = 1; repeated double a = 2; M r = 3; }");
         const string json = """{"s":"text","a":[1,2,3],"r":{"s":"x","a":[],"r":null}}""";
         var avroData = avro.Write(json);
         var protobufData = protobuf.Write(json);
         int[] indexes = [0];
         // The first calls fill caches and run the JIT compiler.
-        Assert.Equal(0, Allocation.Of(() => Assert.True(avro.IsData(avroData) & protobuf.IsData(protobufData, indexes))));
+        Assert.Equal(
+            0, Allocation.Of(() => Assert.True(avro.IsData(avroData) & protobuf.IsData(protobufData, indexes))));
     }
 }

@@ -7,20 +7,26 @@ public sealed class PatternTimeoutTests
     private const int Count = 60;
 
     /// <summary>
-    /// 200 KB that took minutes, while the registry that compares them writes nothing else. Few repetitions in a pattern are many states.
+    /// 200 KB that took minutes, while the registry that compares them writes nothing else. Few repetitions in a
+    /// pattern are many states.
     /// </summary>
     [Fact]
     public void Names_are_held_against_patterns_for_a_short_time_only()
     {
         var random = new Random(1);
-        var names = Enumerable.Range(0, Count).Select(_ => string.Concat(Enumerable.Range(0, 3000).Select(_ => random.Next(2) == 0 ? 'a' : 'b')));
-        var reader = CreateObjectSchema("patternProperties", Enumerable.Range(0, Count).Select(number => $"(.*a.{{400}}c{number})"));
-        Assert.Equal(["The schemas are too large to be compared."], reader.FindProblemsReading(CreateObjectSchema("properties", names)));
+        var names = Enumerable.Range(0, Count)
+            .Select(_ => string.Concat(Enumerable.Range(0, 3000).Select(_ => random.Next(2) == 0 ? 'a' : 'b')));
+        var reader = CreateObjectSchema(
+            "patternProperties", Enumerable.Range(0, Count).Select(number => $"(.*a.{{400}}c{number})"));
+        Assert.Equal(
+            ["The schemas are too large to be compared."],
+            reader.FindProblemsReading(CreateObjectSchema("properties", names)));
     }
 
     private static ParsedSchema CreateObjectSchema(string keyword, IEnumerable<string> members)
     {
         var schemas = string.Join(',', members.Select(member => $$""" "{{member}}":{"type":"string"}"""));
-        return ParsedSchema.Parse(SchemaFormat.Json, $$"""{"type":"object","additionalProperties":false,"{{keyword}}":{ {{schemas}} } }""");
+        return ParsedSchema.Parse(
+            SchemaFormat.Json, $$"""{"type":"object","additionalProperties":false,"{{keyword}}":{ {{schemas}} } }""");
     }
 }

@@ -50,7 +50,8 @@ public sealed class ProtobufDataTests
         Assert.True(schema.IsData(data));
         Assert.Equal(EveryData[..40], Convert.ToHexStringLower(schema.Write(schema.Read(data)))[..40]);
         using var read = JsonDocument.Parse(schema.Read(data));
-        foreach (var member in JsonDocument.Parse(json).RootElement.EnumerateObject().Where(member => member.Name is not ("m" or "g" or "right")))
+        foreach (var member in JsonDocument.Parse(json).RootElement.EnumerateObject()
+            .Where(member => member.Name is not ("m" or "g" or "right")))
         {
             Assert.Equal(member.Value.ToString(), read.RootElement.GetProperty(member.Name).ToString());
         }
@@ -99,7 +100,10 @@ public sealed class ProtobufDataTests
                 Methods =
                 {
                     new Method { Name = "x", RequestStreaming = true },
-                    new Method { Options = { new Option { Name = "o", Value = Any.Pack(new Duration { Seconds = 5 }) } } }
+                    new Method
+                    {
+                        Options = { new Option { Name = "o", Value = Any.Pack(new Duration { Seconds = 5 }) } },
+                    }
                 },
             }
         },
@@ -110,7 +114,13 @@ public sealed class ProtobufDataTests
                 Name = "t", Oneofs = { "a", "b" },
                 Fields =
                 {
-                    new Field { Kind = Field.Types.Kind.TypeBool, Cardinality = Field.Types.Cardinality.Repeated, Number = -3, Packed = true }
+                    new Field
+                    {
+                        Kind = Field.Types.Kind.TypeBool,
+                        Cardinality = Field.Types.Cardinality.Repeated,
+                        Number = -3,
+                        Packed = true,
+                    }
                 },
             }
         },
@@ -120,7 +130,8 @@ public sealed class ProtobufDataTests
     [MemberData(nameof(Messages))]
     public void Google_Protobuf_reads_what_is_written_and_writes_what_is_read(string file, IMessage message)
     {
-        var schema = Parse($"syntax = \"proto3\"; import \"{file}\"; message M {{ google.protobuf.{message.Descriptor.Name} m = 1; }}");
+        var schema = Parse(
+            $"syntax = \"proto3\"; import \"{file}\"; message M {{ google.protobuf.{message.Descriptor.Name} m = 1; }}");
         var types = Google.Protobuf.Reflection.TypeRegistry.FromMessages(Duration.Descriptor);
         var json = new JsonFormatter(JsonFormatter.Settings.Default.WithTypeRegistry(types)).Format(message);
         // The message stands behind the tag and the length of the one that holds it.
@@ -144,15 +155,19 @@ public sealed class ProtobufDataTests
     [Fact]
     public void Fields_come_in_any_order_packed_or_not_and_the_last_of_one_counts()
     {
-        var schema = Parse("syntax = \"proto3\"; message M { repeated int32 r = 1; string s = 2; M m = 3; oneof o { M a = 4; int32 b = 5; } map<string, int32> e = 6; }");
+        var schema = Parse(
+            "syntax = \"proto3\"; message M { repeated int32 r = 1; string s = 2; M m = 3; oneof o { M a = 4; int32 b = 5; } map<string, int32> e = 6; }");
         // s, packed r, m with s, unknown 15, unpacked r, s, m with r, a, b, a, a map's key twice.
         var data = Convert.FromHexString(
-            "120161" + "0A020102" + "1A03120178" + "7801" + "0803" + "120162" + "1A020804" + "2203120179" + "2807" + "22020805" + "32050A016B1001"
+            "120161" + "0A020102" + "1A03120178" + "7801" + "0803" + "120162" + "1A020804" + "2203120179" + "2807"
+                + "22020805" + "32050A016B1001"
                 + "32050A016B1002");
         using var read = JsonDocument.Parse(schema.Read(data));
         Assert.Equal("[1,2,3]", read.RootElement.GetProperty("r").ToString());
         Assert.Equal("b", read.RootElement.GetProperty("s").ToString());
-        Assert.Equal("x4", $"{read.RootElement.GetProperty("m").GetProperty("s")}{read.RootElement.GetProperty("m").GetProperty("r")[0]}");
+        Assert.Equal(
+            "x4",
+            $"{read.RootElement.GetProperty("m").GetProperty("s")}{read.RootElement.GetProperty("m").GetProperty("r")[0]}");
         Assert.Equal("", read.RootElement.GetProperty("a").GetProperty("s").ToString());
         Assert.False(read.RootElement.TryGetProperty("b", out _));
         Assert.Equal("{\"k\":2}", read.RootElement.GetProperty("e").ToString());
@@ -161,10 +176,13 @@ public sealed class ProtobufDataTests
     [Fact]
     public void Fields_with_their_default_are_written_by_presence_alone_and_always_read()
     {
-        var three = Parse("syntax = \"proto3\"; message M { int32 a = 1; optional int32 b = 2; string c = 3; repeated int32 d = 4; M e = 5; optional bytes f = 6; }");
-        Assert.Equal("1000" + "3200", Convert.ToHexString(three.Write("""{"a":0,"b":0,"c":"","d":[],"e":null,"f":""}""")));
+        var three = Parse(
+            "syntax = \"proto3\"; message M { int32 a = 1; optional int32 b = 2; string c = 3; repeated int32 d = 4; M e = 5; optional bytes f = 6; }");
+        Assert.Equal(
+            "1000" + "3200", Convert.ToHexString(three.Write("""{"a":0,"b":0,"c":"","d":[],"e":null,"f":""}""")));
         Assert.Equal("""{"a":0,"b":0,"c":"","d":[]}""", three.Read(Convert.FromHexString("1000")));
-        var two = Parse("message M { optional int32 a = 1 [default = -7]; optional string b = 2 [default = \"x\"]; optional E c = 3; enum E { P = 5; Q = 6; } optional double d = 4 [default = inf]; }");
+        var two = Parse(
+            "message M { optional int32 a = 1 [default = -7]; optional string b = 2 [default = \"x\"]; optional E c = 3; enum E { P = 5; Q = 6; } optional double d = 4 [default = inf]; }");
         Assert.Equal("""{"a":-7,"b":"x","c":"P","d":"Infinity"}""", two.Read([]));
     }
 
@@ -219,10 +237,12 @@ public sealed class ProtobufDataTests
         var schema = Parse("""
             syntax = "proto3"; message M { string padding = 1; N inner = 2; repeated fixed64 packed = 3; } message N { string text = 1; }
             """);
-        // The padding moves both values over the first three sizes of the buffer. They differ each time, because a pooled array keeps old bytes.
+        // The padding moves both values over the first three sizes of the buffer. They differ each time, because a
+        // pooled array keeps old bytes.
         for (var length = 1; length < 4200; length++)
         {
-            var json = $$"""{"padding":"{{new string('x', length)}}","inner":{"text":"{{length}}"},"packed":["{{length}}"]}""";
+            var json =
+                $$"""{"padding":"{{new string('x', length)}}","inner":{"text":"{{length}}"},"packed":["{{length}}"]}""";
             Assert.Equal(json, schema.Read(schema.Write(json)));
         }
     }

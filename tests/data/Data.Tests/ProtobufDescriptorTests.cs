@@ -4,10 +4,13 @@ using Milena.Schemas;
 
 namespace Milena.Data.Tests;
 
-/// <summary>Confluent's serializers register each file as a descriptor in base64, and each of its imports too.</summary>
+/// <summary>
+/// Confluent's serializers register each file as a descriptor in base64, and each of its imports too.
+/// </summary>
 public sealed class ProtobufDescriptorTests
 {
-    private const string Person = "syntax = \"proto3\"; package p; import \"name.proto\"; message Person { p.Name name = 1; }";
+    private const string Person =
+        "syntax = \"proto3\"; package p; import \"name.proto\"; message Person { p.Name name = 1; }";
 
     private static readonly string[] Declarations =
     [
@@ -54,7 +57,8 @@ public sealed class ProtobufDescriptorTests
 
     [Fact]
     public void The_descriptor_of_an_empty_file_is_a_schema() =>
-        Assert.Empty(Parse(Convert.ToBase64String(new FileDescriptorProto { Name = "a.proto" }.ToByteArray())).CanonicalText);
+        Assert.Empty(
+            Parse(Convert.ToBase64String(new FileDescriptorProto { Name = "a.proto" }.ToByteArray())).CanonicalText);
 
     [Theory]
     [InlineData("nonsense")]
@@ -64,10 +68,12 @@ public sealed class ProtobufDescriptorTests
     [Fact]
     public void A_reference_may_be_named_after_its_message()
     {
-        static ParsedSchema With(string name, string message) => Parse(Person, new ReferencedSchema(name, $"package p; message {message}", []));
+        static ParsedSchema With(string name, string message) =>
+            Parse(Person, new ReferencedSchema(name, $"package p; message {message}", []));
         const string text = "Name { optional string text = 1; }";
         Assert.Empty(With("p.Name", text).FindProblemsReading(With("name.proto", text)));
-        Assert.NotEmpty(With("p.Name", "Name { optional int32 text = 1; }").FindProblemsReading(With("name.proto", text)));
+        Assert.NotEmpty(
+            With("p.Name", "Name { optional int32 text = 1; }").FindProblemsReading(With("name.proto", text)));
         Assert.Contains("p.Name", Assert.Throws<InvalidSchemaException>(() => With("p.Other", "Other {}")).Message);
     }
 

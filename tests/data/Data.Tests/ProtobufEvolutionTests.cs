@@ -2,11 +2,14 @@ using Milena.Schemas;
 
 namespace Milena.Data.Tests;
 
-/// <summary>The promise of a compatibility check: data of one schema is read with the other, and what was read is data again.</summary>
+/// <summary>
+/// The promise of a compatibility check: data of one schema is read with the other, and what was read is data again.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class ProtobufEvolutionTests
 {
-    public static TheoryData<int> Seeds() => new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
+    public static TheoryData<int> Seeds() =>
+        new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
 
     [Theory]
     [MemberData(nameof(Seeds))]

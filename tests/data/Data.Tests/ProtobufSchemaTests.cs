@@ -10,11 +10,27 @@ public sealed class ProtobufSchemaTests
     public static TheoryData<string, string, string> Readable() => new()
     {
         { "the same", Old, Old },
-        { "field added", "syntax = \"proto3\"; message M { int32 a = 1; int32 b = 2; }", "syntax = \"proto3\"; message M { int32 a = 1; }" },
+        {
+            "field added",
+            "syntax = \"proto3\"; message M { int32 a = 1; int32 b = 2; }",
+            "syntax = \"proto3\"; message M { int32 a = 1; }"
+        },
         { "field removed", "syntax = \"proto3\"; message M { }", "syntax = \"proto3\"; message M { int32 a = 1; }" },
-        { "field renamed", "syntax = \"proto3\"; message M { int32 z = 1; }", "syntax = \"proto3\"; message M { int32 a = 1; }" },
-        { "number type of the same encoding", "syntax = \"proto3\"; message M { int64 a = 1; }", "syntax = \"proto3\"; message M { bool a = 1; }" },
-        { "enum to number", "syntax = \"proto3\"; message M { int32 a = 1; }", "syntax = \"proto3\"; message M { E a = 1; enum E { A = 0; } }" },
+        {
+            "field renamed",
+            "syntax = \"proto3\"; message M { int32 z = 1; }",
+            "syntax = \"proto3\"; message M { int32 a = 1; }"
+        },
+        {
+            "number type of the same encoding",
+            "syntax = \"proto3\"; message M { int64 a = 1; }",
+            "syntax = \"proto3\"; message M { bool a = 1; }"
+        },
+        {
+            "enum to number",
+            "syntax = \"proto3\"; message M { int32 a = 1; }",
+            "syntax = \"proto3\"; message M { E a = 1; enum E { A = 0; } }"
+        },
         {
             "string to bytes, repeated",
             "syntax = \"proto3\"; message M { repeated bytes a = 1; }",
@@ -23,7 +39,11 @@ public sealed class ProtobufSchemaTests
         { "message added", "message M {} message N {}", "message M {}" },
         { "enum removed", "message M {}", "message M {} enum E { A = 0; }" },
         { "constants changed", "message M {} enum E { B = 0; }", "message M {} enum E { A = 0; C = 1; }" },
-        { "one field moved into a new oneof", "message M { oneof o { int32 a = 1; int32 b = 2; } }", "message M { optional int32 a = 1; }" },
+        {
+            "one field moved into a new oneof",
+            "message M { oneof o { int32 a = 1; int32 b = 2; } }",
+            "message M { optional int32 a = 1; }"
+        },
         {
             "field moved out of a oneof",
             "message M { optional int32 a = 1; oneof o { int32 b = 2; } }",
@@ -57,14 +77,24 @@ public sealed class ProtobufSchemaTests
             "message M { optional string a = 7; }",
             "The scalar at path '#/M/7'"
         },
-        { "signed encoding", "message M { optional sint32 a = 1; }", "message M { optional int32 a = 1; }", "FIELD_SCALAR_KIND_CHANGED" },
+        {
+            "signed encoding",
+            "message M { optional sint32 a = 1; }",
+            "message M { optional int32 a = 1; }",
+            "FIELD_SCALAR_KIND_CHANGED"
+        },
         {
             "another message",
             "message M { optional O n = 1; } message N {} message O {}",
             "message M { optional N n = 1; } message N {}",
             "FIELD_NAMED_TYPE_CHANGED"
         },
-        { "number repeated", "message M { repeated int32 a = 1; }", "message M { optional int32 a = 1; }", "FIELD_NUMERIC_LABEL_CHANGED" },
+        {
+            "number repeated",
+            "message M { repeated int32 a = 1; }",
+            "message M { optional int32 a = 1; }",
+            "FIELD_NUMERIC_LABEL_CHANGED"
+        },
         { "required field added", "message M { required int32 a = 1; }", "message M { }", "REQUIRED_FIELD_ADDED" },
         { "required field removed", "message M { }", "message M { required int32 a = 1; }", "REQUIRED_FIELD_REMOVED" },
         {
@@ -85,7 +115,12 @@ public sealed class ProtobufSchemaTests
             "message M { oneof o { int32 a = 1; } optional int32 b = 2; }",
             "FIELD_MOVED_TO_EXISTING_ONEOF"
         },
-        { "values of a map", "message M { map<string, string> a = 1; }", "message M { map<string, int32> a = 1; }", "FIELD_SCALAR_KIND_CHANGED" },
+        {
+            "values of a map",
+            "message M { map<string, string> a = 1; }",
+            "message M { map<string, int32> a = 1; }",
+            "FIELD_SCALAR_KIND_CHANGED"
+        },
         {
             "map to message",
             "message M { optional N a = 1; } message N {}",
@@ -107,7 +142,9 @@ public sealed class ProtobufSchemaTests
     public void Data_is_unreadable_after(string change, string reader, string writer, string message)
     {
         var problems = Parse(reader).FindProblemsReading(Parse(writer));
-        Assert.True(problems.Any(problem => problem.Contains(message, StringComparison.Ordinal)), $"{change}: {string.Join('\n', problems)}");
+        Assert.True(
+            problems.Any(problem => problem.Contains(message, StringComparison.Ordinal)),
+            $"{change}: {string.Join('\n', problems)}");
     }
 
     [Fact]
@@ -116,12 +153,17 @@ public sealed class ProtobufSchemaTests
         ParsedSchema With(string imported) => ParsedSchema.Parse(
             SchemaFormat.Protobuf, "import \"n.proto\"; message M { optional x.N n = 1; }",
             [new ReferencedSchema("n.proto", "package x; " + imported, [])]);
-        Assert.Empty(With("message N { optional int64 a = 1; }").FindProblemsReading(With("message N { optional int32 a = 1; }")));
+        Assert.Empty(
+            With("message N { optional int64 a = 1; }")
+                .FindProblemsReading(With("message N { optional int32 a = 1; }")));
         Assert.Contains(
-            With("message N { optional string a = 1; }").FindProblemsReading(With("message N { optional int32 a = 1; }")),
+            With("message N { optional string a = 1; }")
+                .FindProblemsReading(With("message N { optional int32 a = 1; }")),
             problem => problem.Contains("'#/M/1/1'"));
         Assert.Contains(
-            "'n.proto'", Assert.Throws<InvalidSchemaException>(() => Parse("import \"n.proto\"; message M { optional x.N n = 1; }")).Message);
+            "'n.proto'",
+            Assert.Throws<InvalidSchemaException>(() => Parse("import \"n.proto\"; message M { optional x.N n = 1; }"))
+                .Message);
     }
 
     [Fact]
@@ -184,19 +226,24 @@ public sealed class ProtobufSchemaTests
     [Fact]
     public void Normalized_text_does_not_depend_on_order_and_on_how_types_are_named() => Assert.Equal(
         Parse("package p; message M { optional int32 a = 1; optional N n = 2; } message N {}").NormalizedText,
-        Parse("syntax = \"proto2\"; package p; message M { optional .p.N n = 2; optional int32 a = 1; } message N {}").NormalizedText);
+        Parse("syntax = \"proto2\"; package p; message M { optional .p.N n = 2; optional int32 a = 1; } message N {}")
+            .NormalizedText);
 
     [Fact]
     public void Normalized_text_has_one_way_to_write_an_option()
     {
         const string start = "syntax = \"proto2\"; package p; import \"google/protobuf/descriptor.proto\"; message O { optional int32 min = 1; optional int32 max = 2; repeated string tags = 3; } ";
         const string extend = " extend google.protobuf.FieldOptions { optional O o = 50000; }";
-        var expected = Parse(start + "message M { optional int32 a = 1 [(p.o) = {tags: [\"x\", \"y\"], max: 2.0, min: 1}]; }" + extend);
-        Assert.Contains("[(p.o) = {\n    max: 2,\n    min: 1,\n    tags: [\n      \"x\",\n      \"y\"\n    ]\n  }]", expected.NormalizedText);
+        var expected = Parse(
+            start + "message M { optional int32 a = 1 [(p.o) = {tags: [\"x\", \"y\"], max: 2.0, min: 1}]; }" + extend);
+        Assert.Contains(
+            "[(p.o) = {\n    max: 2,\n    min: 1,\n    tags: [\n      \"x\",\n      \"y\"\n    ]\n  }]",
+            expected.NormalizedText);
         Assert.Equal(
             expected.NormalizedText,
             Parse(
-                start + "message M { optional int32 a = 1 [(o).min = 1, (o).max = 2, (o).tags = \"x\", (o).tags = \"y\"]; }"
+                start
+                    + "message M { optional int32 a = 1 [(o).min = 1, (o).max = 2, (o).tags = \"x\", (o).tags = \"y\"]; }"
                     + extend).NormalizedText);
     }
 
@@ -214,7 +261,8 @@ public sealed class ProtobufSchemaTests
 
         // Google's own library accepts the descriptor, with all names resolved.
         var file = FileDescriptor.BuildFromByteStrings([
-            Google.Protobuf.WellKnownTypes.AnyReflection.Descriptor.SerializedData, Google.Protobuf.ByteString.FromBase64(serialized)])[^1];
+            Google.Protobuf.WellKnownTypes.AnyReflection.Descriptor.SerializedData,
+            Google.Protobuf.ByteString.FromBase64(serialized)])[^1];
         var message = Assert.Single(file.MessageTypes);
         Assert.True(message.FindFieldByName("the_map").IsMap);
         Assert.True(message.FindFieldByName("t").HasPresence);

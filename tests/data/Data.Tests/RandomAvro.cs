@@ -42,10 +42,16 @@ internal sealed class RandomAvro(Random random)
         0 or 1 or 2 => Primitives[random.Next(1, Primitives.Length)],
         3 => new JsonObject { ["type"] = "array", ["items"] = GenerateType(depth - 1) },
         4 => new JsonObject { ["type"] = "map", ["values"] = GenerateType(depth - 1) },
-        5 => new JsonObject { ["type"] = "enum", ["name"] = $"E{_names++}", ["symbols"] = new JsonArray("A", "B", "C") },
+        5 => new JsonObject
+        {
+            ["type"] = "enum",
+            ["name"] = $"E{_names++}",
+            ["symbols"] = new JsonArray("A", "B", "C"),
+        },
         6 => new JsonObject { ["type"] = "fixed", ["name"] = $"F{_names++}", ["size"] = random.Next(1, 4) },
         7 => Record(depth - 1),
-        _ => new JsonArray([.. Primitives.Where(_ => random.Next(3) == 0).Append("int").Distinct().Select(name => (JsonNode)name)]),
+        _ => new JsonArray(
+            [.. Primitives.Where(_ => random.Next(3) == 0).Append("int").Distinct().Select(name => (JsonNode)name)]),
     };
 
     private void Change(JsonObject type)
@@ -127,7 +133,8 @@ internal sealed class RandomAvro(Random random)
         if (type is JsonArray union)
         {
             var branches = union.Select(branch => branch!.DeepClone()).ToList();
-            var missing = Primitives.Where(name => branches.All(branch => branch.ToJsonString() != $"\"{name}\"")).ToList();
+            var missing = Primitives.Where(name => branches.All(branch => branch.ToJsonString() != $"\"{name}\""))
+                .ToList();
             if (missing.Count > 0 && (random.Next(2) == 0 || branches.Count < 2))
             {
                 branches.Insert(random.Next(branches.Count + 1), missing[random.Next(missing.Count)]);
@@ -142,7 +149,10 @@ internal sealed class RandomAvro(Random random)
 
         return random.Next(3) switch
         {
-            0 => new JsonArray(random.Next(2) == 0 && type.ToJsonString() != "\"null\"" ? ["null", type.DeepClone()] : [type.DeepClone()]),
+            0 => new JsonArray(
+                random.Next(2) == 0 && type.ToJsonString() != "\"null\""
+                    ? ["null", type.DeepClone()]
+                    : [type.DeepClone()]),
             1 => Primitives[random.Next(2, 6)],
             _ => type.ToJsonString() switch
             {
@@ -156,7 +166,10 @@ internal sealed class RandomAvro(Random random)
 
     private static IEnumerable<JsonObject> EnumerateTypedObjects(JsonNode? node) => node switch
     {
-        JsonObject type => type.Select(member => member.Value).SelectMany(EnumerateTypedObjects).Prepend(type).Where(found => found.ContainsKey("type")),
+        JsonObject type => type.Select(member => member.Value)
+            .SelectMany(EnumerateTypedObjects)
+            .Prepend(type)
+            .Where(found => found.ContainsKey("type")),
         JsonArray array => array.SelectMany(EnumerateTypedObjects),
         _ => [],
     };

@@ -12,7 +12,12 @@ internal sealed class RandomJsonSchema(Random random)
         switch (depth <= 0 ? random.Next(5) : random.Next(9))
         {
             case 0:
-                return new JsonObject { ["type"] = "string", ["minLength"] = random.Next(3), ["maxLength"] = random.Next(3, 6) };
+                return new JsonObject
+                {
+                    ["type"] = "string",
+                    ["minLength"] = random.Next(3),
+                    ["maxLength"] = random.Next(3, 6),
+                };
             case 1:
                 return new JsonObject
                 {
@@ -27,9 +32,19 @@ internal sealed class RandomJsonSchema(Random random)
             case 4:
                 return new JsonObject { ["type"] = new JsonArray("null", "string") };
             case 5:
-                return new JsonObject { ["type"] = "array", ["items"] = Schema(depth - 1), ["maxItems"] = random.Next(2, 4) };
+                return new JsonObject
+                {
+                    ["type"] = "array",
+                    ["items"] = Schema(depth - 1),
+                    ["maxItems"] = random.Next(2, 4),
+                };
             default:
-                var schema = new JsonObject { ["type"] = "object", ["properties"] = new JsonObject(), ["required"] = new JsonArray() };
+                var schema = new JsonObject
+                {
+                    ["type"] = "object",
+                    ["properties"] = new JsonObject(),
+                    ["required"] = new JsonArray(),
+                };
                 foreach (var name in Names.Where(_ => random.Next(2) == 0))
                 {
                     schema["properties"]![name] = Schema(depth - 1);
@@ -84,11 +99,17 @@ internal sealed class RandomJsonSchema(Random random)
             case "integer":
             case "number":
                 var number = random.Next((int?)type["minimum"] ?? -99, ((int?)type["maximum"] ?? 99) + 1);
-                return (string)type["type"]! == "number" && number < ((int?)type["maximum"] ?? 99) ? number + 0.5 : number;
+                return (string)type["type"]! == "number" && number < ((int?)type["maximum"] ?? 99)
+                    ? number + 0.5
+                    : number;
             case "boolean":
                 return true;
             case "array":
-                return new JsonArray([.. Enumerable.Range(0, random.Next(((int?)type["maxItems"] ?? 5) + 1)).Select(_ => Data(type["items"]))]);
+                return new JsonArray(
+                [
+                    .. Enumerable.Range(0, random.Next(((int?)type["maxItems"] ?? 5) + 1))
+                        .Select(_ => Data(type["items"])),
+                ]);
             default:
                 var properties = type["properties"]!.AsObject();
                 var required = type["required"]!.AsArray().Select(name => (string)name!).ToHashSet();
@@ -130,7 +151,8 @@ internal sealed class RandomJsonSchema(Random random)
                     schema["additionalProperties"] = random.Next(2) == 0 ? false : Schema(0);
                     break;
                 default:
-                    schema["required"] = new JsonArray([.. properties.Where(_ => random.Next(2) == 0).Select(property => (JsonNode)property.Key)]);
+                    schema["required"] = new JsonArray(
+                        [.. properties.Where(_ => random.Next(2) == 0).Select(property => (JsonNode)property.Key)]);
                     break;
             }
         }
@@ -147,7 +169,9 @@ internal sealed class RandomJsonSchema(Random random)
             var bounds = schema.Select(member => member.Key).Where(key => key.StartsWith('m')).ToList();
             if (bounds.Count == 0 || random.Next(4) == 0)
             {
-                schema["type"] = (string)schema["type"]! == "integer" ? "number" : new JsonArray(schema["type"]!.DeepClone(), "null");
+                schema["type"] = (string)schema["type"]! == "integer"
+                    ? "number"
+                    : new JsonArray(schema["type"]!.DeepClone(), "null");
             }
             else if (random.Next(2) == 0)
             {
@@ -162,6 +186,9 @@ internal sealed class RandomJsonSchema(Random random)
     }
 
     private static IEnumerable<JsonObject> EnumerateSchemas(JsonObject schema) =>
-        (schema["properties"]?.AsObject().Select(property => property.Value) ?? []).Append(schema["items"]).OfType<JsonObject>().SelectMany(EnumerateSchemas)
+        (schema["properties"]?.AsObject().Select(property => property.Value) ?? [])
+            .Append(schema["items"])
+            .OfType<JsonObject>()
+            .SelectMany(EnumerateSchemas)
             .Prepend(schema);
 }

@@ -2,12 +2,15 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Data.Tests;
 
-/// <summary>Random Protobuf schemas of two messages, changes that people make to them, and data of theirs as JSON.</summary>
+/// <summary>
+/// Random Protobuf schemas of two messages, changes that people make to them, and data of theirs as JSON.
+/// </summary>
 internal sealed class RandomProtobuf(Random random)
 {
     private static readonly string[] Types =
     [
-        "int32", "int64", "uint32", "uint64", "sint32", "sint64", "fixed32", "fixed64", "sfixed32", "sfixed64", "float", "double", "bool", "string",
+        "int32", "int64", "uint32", "uint64", "sint32", "sint64", "fixed32", "fixed64", "sfixed32", "sfixed64",
+        "float", "double", "bool", "string",
         "bytes", "E", "N", "M",
     ];
 
@@ -21,7 +24,9 @@ internal sealed class RandomProtobuf(Random random)
 
         private static string FormatFields(IReadOnlyList<Field> fields)
         {
-            var members = fields.Where(field => field.Label == "oneof").Select(field => $"{field.Type} f{field.Number} = {field.Number};").ToList();
+            var members = fields.Where(field => field.Label == "oneof")
+                .Select(field => $"{field.Type} f{field.Number} = {field.Number};")
+                .ToList();
             var text = string.Join(' ', fields.Where(field => field.Label != "oneof").Select(FormatField));
             return members.Count > 0 ? $"{text} oneof o {{ {string.Join(' ', members)} }}" : text;
         }
@@ -35,7 +40,8 @@ internal sealed class RandomProtobuf(Random random)
 
     public Schema Make() => new(GenerateFields(), GenerateFields());
 
-    public Schema Evolve(Schema schema) => random.Next(3) == 0 ? schema with { N = Change(schema.N) } : schema with { M = Change(schema.M) };
+    public Schema Evolve(Schema schema) =>
+        random.Next(3) == 0 ? schema with { N = Change(schema.N) } : schema with { M = Change(schema.M) };
 
     public JsonObject Data(Schema schema, IReadOnlyList<Field> fields, int depth = 0)
     {
@@ -50,9 +56,12 @@ internal sealed class RandomProtobuf(Random random)
 
             data[$"f{field.Number}"] = field.Label switch
             {
-                "repeated" => new JsonArray([.. Enumerable.Range(0, random.Next(3)).Select(_ => GenerateValue(schema, field.Type, depth))]),
+                "repeated" => new JsonArray(
+                    [.. Enumerable.Range(0, random.Next(3)).Select(_ => GenerateValue(schema, field.Type, depth))]),
                 "map" =>
-                    new JsonObject(Enumerable.Range(0, random.Next(3)).Select(i => KeyValuePair.Create($"k{i}", GenerateValue(schema, field.Type, depth)))),
+                    new JsonObject(
+                        Enumerable.Range(0, random.Next(3))
+                            .Select(i => KeyValuePair.Create($"k{i}", GenerateValue(schema, field.Type, depth)))),
                 _ => GenerateValue(schema, field.Type, depth),
             };
         }
@@ -80,10 +89,19 @@ internal sealed class RandomProtobuf(Random random)
         _ => -random.Next(),
     };
 
-    private IReadOnlyList<Field> GenerateFields() => [.. Enumerable.Range(1, random.Next(1, 7)).Select(number => NewField(number * 50))];
+    private IReadOnlyList<Field> GenerateFields() =>
+        [.. Enumerable.Range(1, random.Next(1, 7)).Select(number => NewField(number * 50))];
 
     private Field NewField(int number) =>
-        new(number, Types[random.Next(Types.Length)], new[] { "", "", "optional", "repeated", "map", "oneof" }[random.Next(6)]);
+        new(number, Types[random.Next(Types.Length)], new[]
+        {
+            "",
+            "",
+            "optional",
+            "repeated",
+            "map",
+            "oneof",
+        }[random.Next(6)]);
 
     private IReadOnlyList<Field> Change(IReadOnlyList<Field> fields)
     {

@@ -2,7 +2,9 @@ using Milena.Schemas;
 
 namespace Milena.Data.Tests;
 
-/// <summary>Damaged schemas: a parser returns a schema or throws <see cref="InvalidSchemaException"/>, and nothing else.</summary>
+/// <summary>
+/// Damaged schemas: a parser returns a schema or throws <see cref="InvalidSchemaException"/>, and nothing else.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class SchemaParserFuzzTests
 {
@@ -65,8 +67,12 @@ public sealed class SchemaParserFuzzTests
                 // What is accepted can be stored and read again.
                 var stored = ParsedSchema.Parse(format, schema.CanonicalText, isRegistered: true);
                 Assert.Equal(schema.CanonicalText, stored.CanonicalText);
-                Assert.Equal(schema.NormalizedText, ParsedSchema.Parse(format, schema.NormalizedText, isRegistered: true).NormalizedText);
-                Assert.True(isRegistered || schema.FindProblemsReading(stored).Count == 0, $"It cannot read its own data:\n{text}");
+                Assert.Equal(
+                    schema.NormalizedText,
+                    ParsedSchema.Parse(format, schema.NormalizedText, isRegistered: true).NormalizedText);
+                Assert.True(
+                    isRegistered || schema.FindProblemsReading(stored).Count == 0,
+                    $"It cannot read its own data:\n{text}");
                 read++;
             }
             catch (InvalidSchemaException)
@@ -79,7 +85,9 @@ public sealed class SchemaParserFuzzTests
             }
         }
 
-        Assert.True(read > 20 && rejected > 20, $"{read} were read and {rejected} refused: the damage is too large or too small.");
+        Assert.True(
+            read > 20 && rejected > 20,
+            $"{read} were read and {rejected} refused: the damage is too large or too small.");
     }
 
     private static string Damage(string text, string other, Random random)

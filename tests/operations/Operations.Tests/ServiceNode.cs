@@ -70,7 +70,8 @@ public sealed class ServiceNode : IAsyncDisposable
                 .. Defaults.Concat(settings).SelectMany(setting => new[] { "--set", setting }),
             ]);
         var configuration = cluster[1].Context.Configuration;
-        var health = await HealthEndpoints.StartAsync(configuration.MetricsListen!, configuration.Http.AllowedHosts, NullLoggerFactory.Instance);
+        var health = await HealthEndpoints.StartAsync(
+            configuration.MetricsListen!, configuration.Http.AllowedHosts, NullLoggerFactory.Instance);
         return new ServiceNode(cluster, health);
     }
 

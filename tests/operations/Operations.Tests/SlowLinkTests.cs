@@ -71,7 +71,8 @@ public sealed class SlowLinkTests : IAsyncLifetime
         await File.WriteAllLinesAsync(source, DistantBroker.Values);
         using var node = new NodeProcess();
         var commands = StartService(
-            node, "connect", "--set", $"connect.exactly.once.source.support={exactlyOnce}", "--set", "connect.offset.flush.interval.ms=40");
+            node, "connect", "--set", $"connect.exactly.once.source.support={exactlyOnce}", "--set",
+            "connect.offset.flush.interval.ms=40");
 
         await commands.SucceedAsync(
             $"connect apply source --set connector.class=FileStreamSource --set topic=output --set 'file={source}' {AsText} "
@@ -95,10 +96,15 @@ public sealed class SlowLinkTests : IAsyncLifetime
     [Fact]
     public async Task The_scheduler_delivers_in_batches()
     {
-        var settings = new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["milena.schedule.target"] = "output" };
+        var settings = new Dictionary<string, string>
+        {
+            ["cleanup.policy"] = "compact",
+            ["milena.schedule.target"] = "output",
+        };
         await _broker.Near.Admin.CreateTopicAsync("later", 1, 1, settings);
         var due = DateTimeOffset.UtcNow;
-        await Task.WhenAll(DistantBroker.Values.Select(value => _broker.Near.ScheduleAsync("later", value, value, due).AsTask()));
+        await Task.WhenAll(
+            DistantBroker.Values.Select(value => _broker.Near.ScheduleAsync("later", value, value, due).AsTask()));
         var topic = await _broker.Near.Admin.DescribeTopicAsync("later");
 
         await using var scheduler = new PartitionScheduler(
@@ -117,7 +123,11 @@ public sealed class SlowLinkTests : IAsyncLifetime
     {
         await _broker.FillInputAsync();
         await using var copy = await MilenaTestBroker.StartAsync();
-        var settings = new Dictionary<string, string> { ["bootstrap.servers"] = _broker.Link.Address, ["topics"] = "input" };
+        var settings = new Dictionary<string, string>
+        {
+            ["bootstrap.servers"] = _broker.Link.Address,
+            ["topics"] = "input",
+        };
         await copy.Client.Admin.StartMirrorAsync("distant", settings);
 
         await copy.WhenCopiedAsync("input", DistantBroker.Records);
@@ -144,7 +154,10 @@ public sealed class SlowLinkTests : IAsyncLifetime
         var commands = new NodeCommands(node);
         commands.AddServices();
         node.StartCommand(
-            [node.Executable, "start", "--roles", role, "--data", node.Data, "--bootstrap-server", _broker.Link.Address, .. arguments]);
+            [
+                node.Executable, "start", "--roles", role, "--data", node.Data, "--bootstrap-server",
+                _broker.Link.Address, .. arguments,
+            ]);
         return commands;
     }
 }

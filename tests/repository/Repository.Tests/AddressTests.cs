@@ -3,14 +3,18 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// What a node makes of a listener without a host, on a machine of its own: a namespace with a host name and nothing but a loopback interface.
+/// What a node makes of a listener without a host, on a machine of its own: a namespace with a host name and nothing
+/// but a loopback interface.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class AddressTests : IDisposable
 {
     private const int Port = 9092;
     private static readonly string[] OwnMachine =
-        ["--user", "--map-root-user", "--uts", "--net", "sh", "-c", "hostname kafka1.example.com && ip link set lo up && exec \"$@\"", "sh"];
+        [
+            "--user", "--map-root-user", "--uts", "--net", "sh", "-c",
+            "hostname kafka1.example.com && ip link set lo up && exec \"$@\"", "sh",
+        ];
 
     private readonly NodeProcess _node = new();
 
@@ -20,14 +24,19 @@ public sealed class AddressTests : IDisposable
         Skip.If(
             !OperatingSystem.IsLinux() || ExternalProgram.Run("unshare", [.. OwnMachine, "true"]).ExitCode != 0,
             "Namespaces are not permitted here.");
-        _node.StartCommand(["unshare", .. OwnMachine, "milena", "start", "--data", _node.Data, "--set", $"listeners=PLAINTEXT://:{Port}"]);
+        _node.StartCommand(
+        [
+            "unshare", .. OwnMachine, "milena", "start", "--data", _node.Data, "--set",
+            $"listeners=PLAINTEXT://:{Port}",
+        ]);
         _node.AwaitOutput("kcat -b");
         Assert.Contains($"kcat -b kafka1.example.com:{Port}", _node.Greeting, StringComparison.Ordinal);
 
         string[] beside = ["--target", $"{_node.ProcessId}", "--user", "--net", "--preserve-credentials"];
         Assert.All(
             ["127.0.0.1", "::1"],
-            (string address) => ExternalProgram.Run("nsenter", [.. beside, "bash", "-c", $"exec 3<>/dev/tcp/{address}/{Port}"]).EnsureSuccess());
+            (string address) => ExternalProgram.Run(
+                "nsenter", [.. beside, "bash", "-c", $"exec 3<>/dev/tcp/{address}/{Port}"]).EnsureSuccess());
     }
 
     public void Dispose() => _node.Dispose();

@@ -17,6 +17,7 @@ public sealed class AheadOfTimeTests
             "-t:FindAheadOfTimeInputs", "-getProperty:Crossgen2Tools",
         ];
         var build = await ExternalProgram.RunAsync("dotnet", arguments);
-        Assert.StartsWith("/packages/microsoft.netcore.app.crossgen2.", build.Output.Replace('\\', '/'), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "/packages/microsoft.netcore.app.crossgen2.", build.Output.Replace('\\', '/'), StringComparison.Ordinal);
     }
 }

@@ -10,7 +10,8 @@ namespace Milena.Repository.Tests;
 internal static class BuildScript
 {
     /// <summary>
-    /// The tests that restore tools, start PowerShell, or run MSBuild in the working copy. They write the same files, so they run one at a time.
+    /// The tests that restore tools, start PowerShell, or run MSBuild in the working copy. They write the same files,
+    /// so they run one at a time.
     /// </summary>
     public const string Collection = "MSBuild";
 
@@ -31,9 +32,17 @@ internal static class BuildScript
     /// <param name="arguments">What is typed after the script's name, within PowerShell.</param>
     /// <param name="script">A copy in another folder, which is then the one that it works in.</param>
     public static Task<Result> RunAsync(string arguments, string? script = null) =>
-        StartAsync("dotnet", PowerShell, "-NoProfile", "-NonInteractive", "-Command", $"& '{script ?? File}' {arguments}; exit $LASTEXITCODE");
+        StartAsync(
+            "dotnet",
+            PowerShell,
+            "-NoProfile",
+            "-NonInteractive",
+            "-Command",
+            $"& '{script ?? File}' {arguments}; exit $LASTEXITCODE");
 
-    /// <summary>As <see cref="RunAsync"/> for each call in turn, in one PowerShell: its start takes longer than most calls.</summary>
+    /// <summary>
+    /// As <see cref="RunAsync"/> for each call in turn, in one PowerShell: its start takes longer than most calls.
+    /// </summary>
     public static async Task<Result[]> RunEachAsync(IReadOnlyCollection<string> calls, string? script = null)
     {
         var lines = calls.Select(arguments => $"""
@@ -42,7 +51,8 @@ internal static class BuildScript
             '{EndOfCall}' + $LASTEXITCODE
             [Console]::Error.Write('{EndOfCall}')
             """);
-        var all = await StartAsync("dotnet", PowerShell, "-NoProfile", "-NonInteractive", "-Command", string.Join('\n', lines));
+        var all = await StartAsync(
+            "dotnet", PowerShell, "-NoProfile", "-NonInteractive", "-Command", string.Join('\n', lines));
         var errors = all.Error.Split(EndOfCall);
         var results = new List<Result>();
         var output = new List<string>();
@@ -50,7 +60,11 @@ internal static class BuildScript
         {
             if (line.StartsWith(EndOfCall, StringComparison.Ordinal))
             {
-                results.Add(new Result(output, errors[results.Count], int.Parse(line[EndOfCall.Length..], CultureInfo.InvariantCulture)));
+                results.Add(
+                    new Result(
+                        output,
+                        errors[results.Count],
+                        int.Parse(line[EndOfCall.Length..], CultureInfo.InvariantCulture)));
                 output = [];
             }
             else
@@ -59,7 +73,9 @@ internal static class BuildScript
             }
         }
 
-        Assert.True(results.Count == calls.Count, $"PowerShell ended after {results.Count} of {calls.Count} calls: {all.Text}\n{all.Error}");
+        Assert.True(
+            results.Count == calls.Count,
+            $"PowerShell ended after {results.Count} of {calls.Count} calls: {all.Text}\n{all.Error}");
         return [.. results];
     }
 
@@ -69,15 +85,20 @@ internal static class BuildScript
         start.Environment["POWERSHELL_TELEMETRY_OPTOUT"] = "1";
         start.Environment["POWERSHELL_UPDATECHECK"] = "Off";
         var result = await ExternalProgram.RunAsync(start);
-        return new Result(result.Output.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries), result.Error, result.ExitCode);
+        return new Result(
+            result.Output.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries), result.Error, result.ExitCode);
     }
 
     private static string Restore()
     {
         var manifest = Checkout.PathOf(".config", "dotnet-tools.json");
         Clients.Run("dotnet", null, ["tool", "restore", "--tool-manifest", manifest]);
-        var cache = Clients.Run("dotnet", null, ["nuget", "locals", "global-packages", "--list"]).Split(": ")[^1].Trim();
-        var version = (string)JsonNode.Parse(System.IO.File.ReadAllText(manifest))!["tools"]!["powershell"]!["version"]!;
-        return Path.Combine(cache, "powershell", version, "tools", "net10.0", "any", OperatingSystem.IsWindows() ? "win" : "unix", "pwsh.dll");
+        var cache = Clients.Run("dotnet", null, ["nuget", "locals", "global-packages", "--list"])
+            .Split(": ")[^1].Trim();
+        var version =
+            (string)JsonNode.Parse(System.IO.File.ReadAllText(manifest))!["tools"]!["powershell"]!["version"]!;
+        return Path.Combine(
+            cache, "powershell", version, "tools", "net10.0", "any", OperatingSystem.IsWindows() ? "win" : "unix",
+            "pwsh.dll");
     }
 }

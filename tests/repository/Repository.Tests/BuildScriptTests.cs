@@ -6,7 +6,8 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class BuildScriptTests
 {
-    private static readonly string[] Targets = ["build", "test", "bench", "publish", "pack", "release", "clean", "help"];
+    private static readonly string[] Targets =
+        ["build", "test", "bench", "publish", "pack", "release", "clean", "help"];
 
     private static readonly (string Arguments, string Command)[] DryRuns =
     [
@@ -57,7 +58,8 @@ public sealed class BuildScriptTests
         // Both shells read these quotation marks alike.
         string[] typed =
         [
-            "--filter", "'*'", "'build.ps?'", "'~'", "-p:X=1", "-p:Y='a b;c'", "-p:Version=1.2.0", "-p:List=a,b", "-v", "q", "-m:01",
+            "--filter", "'*'", "'build.ps?'", "'~'", "-p:X=1", "-p:Y='a b;c'", "-p:Version=1.2.0", "-p:List=a,b", "-v",
+            "q", "-m:01",
             "-t:Rebuild", "-d", "--logger", "a,b", "1.10", "''", "'say \"so\"'", "'$HOME'", "--", "-c", "-DryRun",
         ];
         var expected = Array.ConvertAll(typed, word => word.Replace("'", "", StringComparison.Ordinal));
@@ -65,7 +67,8 @@ public sealed class BuildScriptTests
         copy.AddFile("tests/benchmarks/Benchmarks/Benchmarks.csproj");
         copy.AddFile("bin/dotnet", "#!/bin/sh\nprintf '[%s]\\n' \"$@\"\nexit 3\n");
         copy.AddFile("bin/pwsh", $"#!/bin/sh\nexec \"$REAL_DOTNET\" '{BuildScript.PowerShell}' \"$@\"\n");
-        // Copies are run: a child that another test starts meanwhile may hold open what this process has written, and it could not be run.
+        // Copies are run: a child that another test starts meanwhile may hold open what this process has written, and
+        // it could not be run.
         const string Setup = """
             cd "${0%/*}"
             for file in build.ps1 bin/*; do cp "$file" copy; chmod +x copy; mv -f copy "$file"; done
@@ -73,7 +76,13 @@ public sealed class BuildScriptTests
             """;
 
         var result = await BuildScript.StartAsync(
-            "bash", ["-c", $"{Setup} {command}", copy.Script, .. command.StartsWith("pwsh", StringComparison.Ordinal) ? typed : expected]);
+            "bash",
+            [
+                "-c",
+                $"{Setup} {command}",
+                copy.Script,
+                .. command.StartsWith("pwsh", StringComparison.Ordinal) ? typed : expected,
+            ]);
 
         Assert.Equal(("", 3), (result.Error, result.ExitCode));
         Assert.Equal(expected.Select(word => $"[{word}]"), result.Output.SkipWhile(line => line != "[--]").Skip(1));
@@ -91,7 +100,9 @@ public sealed class BuildScriptTests
     public async Task Benchmarks_are_run_where_there_are_some()
     {
         using var copy = new ScriptCopy();
-        Assert.Equal("Nothing to run: there is no tests/benchmarks/Benchmarks.", (await BuildScript.RunAsync("bench", copy.Script)).Text);
+        Assert.Equal(
+            "Nothing to run: there is no tests/benchmarks/Benchmarks.",
+            (await BuildScript.RunAsync("bench", copy.Script)).Text);
         copy.AddFile("tests/benchmarks/Benchmarks/Benchmarks.csproj");
         var result = await BuildScript.RunAsync("bench --filter '*' -DryRun", copy.Script);
         Assert.Equal("dotnet run -c Release --project tests/benchmarks/Benchmarks -- --filter '*'", result.Text);
@@ -105,9 +116,12 @@ public sealed class BuildScriptTests
         string[] written = ["src/A/A.cs", "tests/A.Tests/bin.cs", "data/00000000000000000000.log"];
         Array.ForEach([.. built, .. written], copy.AddFile);
 
-        var harmless = await BuildScript.RunEachAsync(["clean -DryRun", "clean -Dry:true", "clean --only-some"], copy.Script);
+        var harmless =
+            await BuildScript.RunEachAsync(["clean -DryRun", "clean -Dry:true", "clean --only-some"], copy.Script);
         var dryRun = harmless[0];
-        Assert.Equal(["delete out", "delete src/A/bin", "delete src/A/obj", "delete tests/A.Tests/bin"], dryRun.Output.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["delete out", "delete src/A/bin", "delete src/A/obj", "delete tests/A.Tests/bin"],
+            dryRun.Output.Order(StringComparer.Ordinal));
         Assert.Equal(dryRun.Output, harmless[1].Output);
         Assert.Equal(2, harmless[2].ExitCode);
         Assert.All(built, file => Assert.True(copy.Has(file), file));
@@ -125,15 +139,21 @@ public sealed class BuildScriptTests
         try
         {
             // The tests' own build is published: building again would replace files that other tests are running.
-            var result = await BuildScript.RunAsync($"publish -Configuration {Checkout.Configuration} -Output {folder.FullName} --no-build");
+            var result = await BuildScript.RunAsync(
+                $"publish -Configuration {Checkout.Configuration} -Output {folder.FullName} --no-build");
             Assert.True(result.ExitCode == 0, result.Text + result.Error);
             var program = Path.GetFileName(NodeProcess.Program);
             // Compiled ahead of time where the build was.
             var built = Checkout.PathOf("src", "Node", "bin", Checkout.Configuration, "net10.0");
-            Assert.Equal(File.ReadAllBytes(Path.Combine(built, "milena.dll")), File.ReadAllBytes(Path.Combine(folder.FullName, "milena.dll")));
-            Assert.Equal(File.ReadAllBytes(Path.Combine(built, "Akka.dll")), File.ReadAllBytes(Path.Combine(folder.FullName, "Akka.dll")));
+            Assert.Equal(
+                File.ReadAllBytes(Path.Combine(built, "milena.dll")),
+                File.ReadAllBytes(Path.Combine(folder.FullName, "milena.dll")));
+            Assert.Equal(
+                File.ReadAllBytes(Path.Combine(built, "Akka.dll")),
+                File.ReadAllBytes(Path.Combine(folder.FullName, "Akka.dll")));
             var notice = File.ReadAllText(Path.Combine(folder.FullName, "THIRD-PARTY-NOTICES.txt"));
-            ReleaseTests.AssertNoticeCovers(File.ReadAllText(Path.Combine(folder.FullName, "milena.deps.json")), notice);
+            ReleaseTests.AssertNoticeCovers(
+                File.ReadAllText(Path.Combine(folder.FullName, "milena.deps.json")), notice);
             Assert.Contains("\n.NET and ASP.NET Core", notice, StringComparison.Ordinal);
             using var node = new NodeProcess { Executable = Path.Combine(folder.FullName, program) }.Start();
             await ConfluentClient.AssertServesAsync(node.Address);
@@ -148,7 +168,9 @@ public sealed class BuildScriptTests
     public async Task Pack_says_so_where_no_project_is_packable()
     {
         using var copy = new ScriptCopy();
-        copy.AddFile("A.csproj", """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework><IsPackable>false</IsPackable></PropertyGroup></Project>""");
+        copy.AddFile(
+            "A.csproj",
+            """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework><IsPackable>false</IsPackable></PropertyGroup></Project>""");
         copy.AddFile("Cluster.sln", SolutionOf("A.csproj"));
         var result = await BuildScript.RunAsync("pack", copy.Script);
         Assert.True(result.ExitCode == 0, result.Text + result.Error);

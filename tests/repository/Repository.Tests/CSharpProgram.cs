@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>Compiles and runs a program of top-level statements, as a new console project would with the packages of this test.</summary>
+/// <summary>
+/// Compiles and runs a program of top-level statements, as a new console project would with the packages of this test.
+/// </summary>
 internal static class CSharpProgram
 {
     public const string ImplicitUsings = """
@@ -49,15 +51,19 @@ internal static class CSharpProgram
     private static Assembly Compile(string source)
     {
         var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
-            .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries).Select(path => MetadataReference.CreateFromFile(path));
+            .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+            .Select(path => MetadataReference.CreateFromFile(path));
         var compilation = CSharpCompilation.Create(
             "readme",
             [CSharpSyntaxTree.ParseText(ImplicitUsings), CSharpSyntaxTree.ParseText(source)],
             references,
-            new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
+            new CSharpCompilationOptions(
+                OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
         var assembly = new MemoryStream();
         var result = compilation.Emit(assembly);
-        Assert.True(result.Success, string.Join('\n', result.Diagnostics.Where(problem => problem.Severity == DiagnosticSeverity.Error)));
+        Assert.True(
+            result.Success,
+            string.Join('\n', result.Diagnostics.Where(problem => problem.Severity == DiagnosticSeverity.Error)));
         return Assembly.Load(assembly.ToArray());
     }
 }

@@ -15,7 +15,8 @@ public sealed class CiScriptTests
     public async Task The_tests_of_the_Python_scripts_pass(string testClass)
     {
         Clients.Need("python3", "apt-get install python3");
-        var result = await ExternalProgram.RunAsync("python3", "-B", Checkout.InProject("Repository.Tests", "ci_tests.py"), testClass);
+        var result = await ExternalProgram.RunAsync(
+            "python3", "-B", Checkout.InProject("Repository.Tests", "ci_tests.py"), testClass);
         Assert.True(result.ExitCode == 0, result.Text);
     }
 
@@ -32,12 +33,16 @@ public sealed class CiScriptTests
             ("src/Unused/New.cs", "=Repository.Tests"),
         ];
         using var copy = new ScriptCopy();
-        copy.AddFile(".ci/find-affected-tests.ps1", File.ReadAllText(Checkout.PathOf(".ci", "find-affected-tests.ps1")));
+        copy.AddFile(
+            ".ci/find-affected-tests.ps1", File.ReadAllText(Checkout.PathOf(".ci", "find-affected-tests.ps1")));
         copy.AddFile("src/Low/Low.csproj", "<Project />");
         copy.AddFile("src/Unused/Unused.csproj", "<Project />");
         copy.AddFile("src/High/High.csproj", """<Project><ProjectReference Include="../Low/Low.csproj" /></Project>""");
-        copy.AddFile("tests/A/A.Tests.csproj", """<Project><ProjectReference Include="../../src/High/High.csproj" /></Project>""");
-        copy.AddFile("tests/B/B.Tests.csproj", """<Project><Compile Include="Own.cs;../../src/High/Link*.cs" /></Project>""");
+        copy.AddFile(
+            "tests/A/A.Tests.csproj",
+            """<Project><ProjectReference Include="../../src/High/High.csproj" /></Project>""");
+        copy.AddFile(
+            "tests/B/B.Tests.csproj", """<Project><Compile Include="Own.cs;../../src/High/Link*.cs" /></Project>""");
         copy.AddFile("tests/B/Own.cs", "Checkout.PathOf");
         copy.AddFile("tests/Repository/Repository.Tests.csproj", "<Project />");
         copy.AddFile("Cluster.sln", """
@@ -59,11 +64,15 @@ public sealed class CiScriptTests
             ./build.ps1 test --changed -DryRun -v q
             """;
 
-        var result = await BuildScript.StartAsync("dotnet", BuildScript.PowerShell, "-NoProfile", "-NonInteractive", "-Command", script);
+        var result = await BuildScript.StartAsync(
+            "dotnet", BuildScript.PowerShell, "-NoProfile", "-NonInteractive", "-Command", script);
 
         Assert.True(result.Output.Count == changes.Length + 2, result.Text + result.Error);
-        Assert.All(changes, (change, index) => Assert.EndsWith(change.Ending, result.Output[index], StringComparison.Ordinal));
+        Assert.All(
+            changes, (change, index) => Assert.EndsWith(change.Ending, result.Output[index], StringComparison.Ordinal));
         Assert.Equal("Nothing to run: no change affects a test project.", result.Output[^2]);
-        Assert.Equal("dotnet test Cluster.sln -c Release -p:MilenaTests=A.Tests+B.Tests+Repository.Tests -v q", result.Output[^1]);
+        Assert.Equal(
+            "dotnet test Cluster.sln -c Release -p:MilenaTests=A.Tests+B.Tests+Repository.Tests -v q",
+            result.Output[^1]);
     }
 }

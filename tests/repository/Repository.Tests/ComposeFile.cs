@@ -18,15 +18,20 @@ internal static class ComposeFile
             host.Connect(name);
             foreach (var port in service!["ports"]?.AsArray() ?? [])
             {
-                host.Publish(int.Parse((string)port!["published"]!, CultureInfo.InvariantCulture), name, (int)port["target"]!);
+                host.Publish(
+                    int.Parse((string)port!["published"]!, CultureInfo.InvariantCulture), name, (int)port["target"]!);
             }
         }
 
         var first = services.SelectMany(service => service.Value!["depends_on"]?.AsObject() ?? [])
-            .Where(need => (string?)need.Value!["condition"] == "service_completed_successfully").Select(need => need.Key).Distinct().ToList();
+            .Where(need => (string?)need.Value!["condition"] == "service_completed_successfully")
+            .Select(need => need.Key)
+            .Distinct()
+            .ToList();
         first.ForEach(name => Complete(host, path, name));
         return services.Where(service => !first.Contains(service.Key))
-            .ToDictionary(service => service.Key, service => host.Start(CreateContainerSpec(host, service.Key, service.Value!)));
+            .ToDictionary(
+                service => service.Key, service => host.Start(CreateContainerSpec(host, service.Key, service.Value!)));
     }
 
     /// <summary>Runs one service to its end.</summary>
@@ -39,8 +44,10 @@ internal static class ComposeFile
     public static JsonObject Read(string path)
     {
         DeploymentTools.Need("docker-compose");
-        // Kafka's examples take their image from this variable. Its output is a compose file again, in which $$ stands for $.
-        var json = Clients.Run("env", null, ["IMAGE=milena", "docker-compose", "-f", path, "config", "--format", "json"]);
+        // Kafka's examples take their image from this variable. Its output is a compose file again, in which $$ stands
+        // for $.
+        var json = Clients.Run(
+            "env", null, ["IMAGE=milena", "docker-compose", "-f", path, "config", "--format", "json"]);
         return JsonNode.Parse(json.Replace("$$", "$", StringComparison.Ordinal))!["services"]!.AsObject();
     }
 
@@ -51,7 +58,8 @@ internal static class ComposeFile
         {
             Command = command.Length > 0 ? command : null,
             User = (string?)service["user"],
-            Variables = (service["environment"]?.AsObject() ?? []).ToDictionary(pair => pair.Key, pair => (string)pair.Value!),
+            Variables = (service["environment"]?.AsObject() ?? [])
+                .ToDictionary(pair => pair.Key, pair => (string)pair.Value!),
             Mounts = [.. (service["volumes"]?.AsArray() ?? []).Select(volume => CreateMount(host, volume!))],
         };
     }

@@ -13,7 +13,8 @@ public sealed class ComposeTests
     [InlineData("compose.services.yaml")]
     public void HTTP_services_without_logins_are_published_on_this_machine_alone(string file)
     {
-        var ports = ComposeFile.Read(Checkout.PathOf("deploy", "compose", file)).SelectMany(service => service.Value!["ports"]!.AsArray())
+        var ports = ComposeFile.Read(Checkout.PathOf("deploy", "compose", file))
+            .SelectMany(service => service.Value!["ports"]!.AsArray())
             .Where(port => (int)port!["target"]! is not (9092 or 9093 or 9094)).ToList();
         Assert.NotEmpty(ports);
         Assert.All(ports, port => Assert.Equal("127.0.0.1", (string?)port!["host_ip"]));
@@ -22,9 +23,13 @@ public sealed class ComposeTests
     [SkippableFact]
     public void No_node_with_TLS_has_the_key_of_the_certificate_authority_or_the_volume_of_another()
     {
-        var nodes = ComposeFile.Read(Checkout.PathOf("deploy", "compose", "compose.tls.yaml")).Where(service => service.Key != "setup").ToList();
+        var nodes = ComposeFile.Read(Checkout.PathOf("deploy", "compose", "compose.tls.yaml"))
+            .Where(service => service.Key != "setup")
+            .ToList();
         Assert.Equal(3, nodes.Count);
-        Assert.All(nodes, node => Assert.Equal(node.Key, (string?)Assert.Single(node.Value!["volumes"]!.AsArray())!["source"]));
+        Assert.All(
+            nodes,
+            node => Assert.Equal(node.Key, (string?)Assert.Single(node.Value!["volumes"]!.AsArray())!["source"]));
     }
 
     [SkippableFact]
@@ -34,7 +39,8 @@ public sealed class ComposeTests
         host.Await("for port in 9404 9405 9406; do curl -fsS localhost:$port/health/ready; done");
         AssertServes(host, "-b localhost:9093");
         host.Connect("client");
-        var client = host.Start(new ContainerSpec("client") { Command = ["kcat", "-b", "node3:19092", "-t", "probe", "-C", "-c", "1"] });
+        var client = host.Start(
+            new ContainerSpec("client") { Command = ["kcat", "-b", "node3:19092", "-t", "probe", "-C", "-c", "1"] });
         client.AwaitOutput("hello\n");
     }
 
@@ -58,8 +64,10 @@ public sealed class ComposeTests
     {
         using var host = StartServices(Checkout.PathOf("deploy", "compose", "compose.services.yaml"));
         AssertServes(host, "-b localhost:9094");
-        host.Await("curl -fsS localhost:8082/topics | grep probe; curl -fsS localhost:8083/connectors; curl -fsS localhost:9021");
-        host.Await("""milena sql -e "CREATE STREAM IF NOT EXISTS s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO', PARTITIONS=10);" """);
+        host.Await(
+            "curl -fsS localhost:8082/topics | grep probe; curl -fsS localhost:8083/connectors; curl -fsS localhost:9021");
+        host.Await(
+            """milena sql -e "CREATE STREAM IF NOT EXISTS s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO', PARTITIONS=10);" """);
         host.Await("curl -fsS localhost:8081/subjects | grep s-value");
 
         var cluster = JsonNode.Parse(host.Run("kcat -b localhost:9092 -L -J"))!;

@@ -19,8 +19,8 @@ internal sealed record ContainerSpec(string Name)
 }
 
 /// <summary>
-/// A machine with containers, made of Linux's namespaces and without an engine. Each container has its own files, processes, name and address.
-/// Their network leads nowhere else, so they have the ports that their files name.
+/// A machine with containers, made of Linux's namespaces and without an engine. Each container has its own files,
+/// processes, name and address. Their network leads nowhere else, so they have the ports that their files name.
 /// </summary>
 internal sealed class ContainerHost : IDisposable
 {
@@ -34,9 +34,11 @@ internal sealed class ContainerHost : IDisposable
 
     public ContainerHost()
     {
-        Skip.IfNot(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "Only root on Linux may make namespaces.");
+        Skip.IfNot(
+            OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "Only root on Linux may make namespaces.");
         Clients.Need("ip", "apt-get install iproute2");
-        using (var probe = new RunningProgram("unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "ip", "link", "add", "type", "veth"))
+        using (var probe = new RunningProgram(
+            "unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "ip", "link", "add", "type", "veth"))
         {
             Skip.If(probe.WaitForExit() != 0, $"This machine permits no namespaces: {probe.Text}");
         }
@@ -53,7 +55,9 @@ internal sealed class ContainerHost : IDisposable
 
     /// <summary>What the programs have printed last, for the message of a failure.</summary>
     public string Logs =>
-        string.Join("\n----\n", _programs.Select(program => program.Text).Select(text => text[Math.Max(0, text.Length - 3000)..]));
+        string.Join(
+            "\n----\n",
+            _programs.Select(program => program.Text).Select(text => text[Math.Max(0, text.Length - 3000)..]));
 
     private string Hosts => Path.Combine(Folder, "hosts");
 
@@ -79,7 +83,9 @@ internal sealed class ContainerHost : IDisposable
         Start("socat", $"TCP4-LISTEN:{port},fork,reuseaddr", $"TCP4:{_known[container].Address}:{target}");
     }
 
-    /// <summary>A named volume. As in Docker, an empty one gets the owner of the image's folder that it covers.</summary>
+    /// <summary>
+    /// A named volume. As in Docker, an empty one gets the owner of the image's folder that it covers.
+    /// </summary>
     public Mount Volume(string name, string target)
     {
         var volume = Directory.CreateDirectory(Path.Combine(Folder, "volumes", name));
@@ -96,8 +102,10 @@ internal sealed class ContainerHost : IDisposable
     {
         var root = Path.Combine(Folder, $"root-{_programs.Count}");
         Clients.Run("cp", null, ["-al", _image.Root, root]);
-        var launch = _image.Launch(root, container with { Mounts = [new(Hosts, "/etc/hosts", IsReadOnly: true), .. container.Mounts] });
-        var program = TrackForDisposal(new RunningProgram(["nsenter", "-n", "-t", _known[container.Name].Network, .. launch]));
+        var launch = _image.Launch(
+            root, container with { Mounts = [new(Hosts, "/etc/hosts", IsReadOnly: true), .. container.Mounts] });
+        var program = TrackForDisposal(
+            new RunningProgram(["nsenter", "-n", "-t", _known[container.Name].Network, .. launch]));
         _pidFiles[program] = Path.Combine(root, "pid");
         return program;
     }
@@ -124,7 +132,8 @@ internal sealed class ContainerHost : IDisposable
 
         bool Succeeds()
         {
-            using var attempt = new RunningProgram(OnMachine("bash", "-c", $"( set -eo pipefail; {script} ); [ $? = 0 ] || ! sleep 1"));
+            using var attempt =
+                new RunningProgram(OnMachine("bash", "-c", $"( set -eo pipefail; {script} ); [ $? = 0 ] || ! sleep 1"));
             var code = attempt.WaitForExit();
             lastOutput = attempt.Text;
             return code == 0;

@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The last stage of the Dockerfile, carried out into a folder. The tests' own build stands in for the first stage.</summary>
+/// <summary>
+/// The last stage of the Dockerfile, carried out into a folder. The tests' own build stands in for the first stage.
+/// </summary>
 internal sealed class ContainerImage
 {
     /// <summary>The user that Microsoft's base images have.</summary>
@@ -16,7 +18,9 @@ internal sealed class ContainerImage
         Root = Directory.CreateDirectory(folder).FullName;
         RunShell("mkdir -p etc usr/local/bin && mkdir -m 1777 tmp");
         var lines = File.ReadAllLines(Checkout.PathOf("deploy", "image", "Dockerfile"));
-        foreach (var line in lines[(Array.FindLastIndex(lines, line => line.StartsWith("FROM ", StringComparison.Ordinal)) + 1)..])
+        foreach (var line in lines[(Array.FindLastIndex(
+            lines, line => line.StartsWith("FROM ", StringComparison.Ordinal))
+            + 1)..])
         {
             RunInstruction(line);
         }
@@ -24,7 +28,11 @@ internal sealed class ContainerImage
 
     public string Root { get; }
 
-    public Dictionary<string, string> Variables { get; } = new() { ["PATH"] = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", ["APP_UID"] = AppUser };
+    public Dictionary<string, string> Variables { get; } = new()
+    {
+        ["PATH"] = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+        ["APP_UID"] = AppUser,
+    };
 
     public string User { get; private set; } = "0";
 
@@ -32,13 +40,17 @@ internal sealed class ContainerImage
 
     public IReadOnlyList<string> Command { get; private set; } = [];
 
-    /// <summary>The command line that runs <paramref name="container"/> with <paramref name="root"/>, a copy of this image.</summary>
+    /// <summary>
+    /// The command line that runs <paramref name="container"/> with <paramref name="root"/>, a copy of this image.
+    /// </summary>
     public string[] Launch(string root, ContainerSpec container) =>
     [
         "unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child",
         "bash", Checkout.InProject("Repository.Tests", "container.sh"),
-        root, Path.GetFullPath("../../..", RuntimeEnvironment.GetRuntimeDirectory()), container.Name, container.User ?? User, WorkingDirectory,
-        .. container.Mounts.SelectMany(mount => new[] { mount.Source, mount.Target, mount.IsReadOnly ? "ro" : "rw" }), "--",
+        root, Path.GetFullPath("../../..", RuntimeEnvironment.GetRuntimeDirectory()), container.Name,
+        container.User ?? User, WorkingDirectory,
+        .. container.Mounts.SelectMany(mount => new[] { mount.Source, mount.Target, mount.IsReadOnly ? "ro" : "rw" }),
+        "--",
         .. Variables.Concat(container.Variables).Select(variable => $"{variable.Key}={variable.Value}"),
         .. container.Command ?? Command,
     ];
@@ -51,13 +63,19 @@ internal sealed class ContainerImage
                 break;
             case ["COPY", "--from=build", _, var target]:
                 // Links spare the copy where both are on one file system.
-                RunShell("""mkdir -p ".$2" && { cp -al "$1/." ".$2" || cp -a "$1/." ".$2"; }""", Path.GetDirectoryName(NodeProcess.Program)!, target);
+                RunShell(
+                    """mkdir -p ".$2" && { cp -al "$1/." ".$2" || cp -a "$1/." ".$2"; }""",
+                    Path.GetDirectoryName(NodeProcess.Program)!,
+                    target);
                 break;
             case ["COPY", var mode, var source, var target] when mode.StartsWith("--chmod=", StringComparison.Ordinal):
                 RunShell("""install -D -m "$1" "$2" ".$3" """, mode.Split('=')[1], Checkout.PathOf(source), target);
                 break;
             case ["RUN", ..]:
-                Clients.Run("env", null, Launch(Root, new ContainerSpec("build") { Command = ["sh", "-c", line["RUN ".Length..]] }));
+                Clients.Run(
+                    "env",
+                    null,
+                    Launch(Root, new ContainerSpec("build") { Command = ["sh", "-c", line["RUN ".Length..]] }));
                 // The copies of the image must not share these files.
                 RunShell("rm pid && rm -r dev");
                 break;
@@ -78,5 +96,6 @@ internal sealed class ContainerImage
         }
     }
 
-    private void RunShell(string script, params string[] arguments) => Clients.Run("env", null, ["-C", Root, "sh", "-ec", script, "sh", .. arguments]);
+    private void RunShell(string script, params string[] arguments) =>
+        Clients.Run("env", null, ["-C", Root, "sh", "-ec", script, "sh", .. arguments]);
 }

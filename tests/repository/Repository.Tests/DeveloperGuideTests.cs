@@ -18,7 +18,10 @@ public sealed class DeveloperGuideTests(SharedReader shared)
         Clients.Need("javac", "apt-get install default-jdk-headless");
         var reader = shared.Reader;
         Save(reader, "java", "Books.java");
-        Assert.Equal("Emma\n", reader.Run($"java {string.Join(' ', QuickJava.ClientOptions)} -cp '{KafkaProcess.Libraries}/*' Books.java"));
+        Assert.Equal(
+            "Emma\n",
+            reader.Run(
+                $"java {string.Join(' ', QuickJava.ClientOptions)} -cp '{KafkaProcess.Libraries}/*' Books.java"));
     }
 
     [SkippableFact]
@@ -28,7 +31,8 @@ public sealed class DeveloperGuideTests(SharedReader shared)
         var reader = shared.Reader;
         var source = Save(reader, "go", "books.go");
         // With an empty cache, Go compiles the client library too.
-        var output = Clients.Run("env", null, ["GO111MODULE=off", "GOPATH=/usr/share/gocode", "go", "run", source], 3 * Wait.Timeout);
+        var output = Clients.Run(
+            "env", null, ["GO111MODULE=off", "GOPATH=/usr/share/gocode", "go", "run", source], 3 * Wait.Timeout);
         Assert.Equal("Emma\n", output);
     }
 
@@ -46,7 +50,8 @@ public sealed class DeveloperGuideTests(SharedReader shared)
         var reader = shared.Reader;
         var output = reader.Run(Page.Guide("develop/schemas").TheBlock("bash", "milena schema register"));
         Assert.EndsWith("{\"title\":\"Emma\"}\n", output, StringComparison.Ordinal);
-        var failure = Assert.Throws<InvalidOperationException>(() => reader.Run("milena produce books-catalog --value Emma --value-format text"));
+        var failure = Assert.Throws<InvalidOperationException>(
+            () => reader.Run("milena produce books-catalog --value Emma --value-format text"));
         Assert.Contains("names no schema", failure.Message, StringComparison.Ordinal);
     }
 
@@ -70,10 +75,12 @@ public sealed class DeveloperGuideTests(SharedReader shared)
         Clients.Need("curl", "apt-get install curl");
         var page = Page.Guide("develop/schema-rules");
         var reader = shared.Reader;
-        var failure = Assert.Throws<InvalidOperationException>(() => reader.Run(page.TheBlock("bash", "milena produce")));
+        var failure = Assert.Throws<InvalidOperationException>(
+            () => reader.Run(page.TheBlock("bash", "milena produce")));
         // The exception also quotes the script, whose comment has only the beginning of this text.
         Assert.Contains("Rule failed: positive. Expr failed", failure.Message, StringComparison.Ordinal);
-        Assert.Contains("\"version\":1", reader.Run(page.TheBlock("bash", "encrypt.kek.name")), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"version\":1", reader.Run(page.TheBlock("bash", "encrypt.kek.name")), StringComparison.Ordinal);
     }
 
     [SkippableTheory]
@@ -95,14 +102,22 @@ public sealed class DeveloperGuideTests(SharedReader shared)
         Clients.Need("jq", "apt-get install jq");
         var page = Page.Guide("develop/event-store-access");
         var reader = shared.Reader;
-        Assert.EndsWith("{\"amount\":-30}\n{\"amount\":5}\n", reader.Run(page.TheBlock("bash", "milena key")), StringComparison.Ordinal);
-        Assert.StartsWith("""{"version":3}{"version":3,"records":[{""", reader.Run(page.TheBlock("bash", "curl")), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "{\"amount\":-30}\n{\"amount\":5}\n",
+            reader.Run(page.TheBlock("bash", "milena key")),
+            StringComparison.Ordinal);
+        Assert.StartsWith(
+            """{"version":3}{"version":3,"records":[{""",
+            reader.Run(page.TheBlock("bash", "curl")),
+            StringComparison.Ordinal);
         var lines = SqlGuideTests.Run(reader, page.TheBlock("sql", "EXPLAIN"));
-        Assert.Contains(lines, line => line.Contains("Key index lookup on ACCOUNT_EVENTS: 1 key", StringComparison.Ordinal));
+        Assert.Contains(
+            lines, line => line.Contains("Key index lookup on ACCOUNT_EVENTS: 1 key", StringComparison.Ordinal));
         Assert.Equal(["BALANCE", "95"], lines[^2..]);
     }
 
     /// <returns>The path of the file, in the reader's folder.</returns>
     private static string Save(ReaderOfGuide reader, string language, string file) =>
-        reader.Run($"cat > {file} <<'END'\n{KafkaClients.TheBlock(language, Page.Address).Text}END\nrealpath {file}").TrimEnd();
+        reader.Run($"cat > {file} <<'END'\n{KafkaClients.TheBlock(language, Page.Address).Text}END\nrealpath {file}")
+            .TrimEnd();
 }

@@ -18,7 +18,8 @@ public sealed class DocumentedPathTests : IDisposable
     [InlineData("helm/Chart.yaml")]
     [InlineData("helm/values.yaml")]
     [InlineData("monitoring/prometheus.yml")]
-    public void A_file_that_cannot_forward_stays_in_its_place(string file) => Assert.True(File.Exists(Checkout.PathOf("deploy", file)));
+    public void A_file_that_cannot_forward_stays_in_its_place(string file) =>
+        Assert.True(File.Exists(Checkout.PathOf("deploy", file)));
 
     [SkippableTheory]
     [Trait("Set", "Full")]
@@ -30,12 +31,19 @@ public sealed class DocumentedPathTests : IDisposable
         DeploymentTools.Need("docker-compose");
         var documented = Read(Checkout.PathOf("deploy", file));
         var current = Read(Checkout.PathOf("deploy", "compose", file));
-        Assert.All(["name", "services", "volumes"], part => Assert.Equal(current[part]!.ToJsonString(), documented[part]!.ToJsonString()));
-        Assert.All(documented["volumes"]!.AsObject(), volume => Assert.Equal($"{project}_{volume.Key}", (string?)volume.Value!["name"]));
+        Assert.All(
+            ["name", "services", "volumes"],
+            part => Assert.Equal(current[part]!.ToJsonString(), documented[part]!.ToJsonString()));
+        Assert.All(
+            documented["volumes"]!.AsObject(),
+            volume => Assert.Equal($"{project}_{volume.Key}", (string?)volume.Value!["name"]));
         var mounts = documented["services"]!.AsObject().SelectMany(service => service.Value!["volumes"]!.AsArray());
-        Assert.All(mounts.Where(mount => (string?)mount!["type"] == "bind"), mount => Assert.True(File.Exists((string?)mount!["source"])));
+        Assert.All(
+            mounts.Where(mount => (string?)mount!["type"] == "bind"),
+            mount => Assert.True(File.Exists((string?)mount!["source"])));
 
-        static JsonNode Read(string path) => JsonNode.Parse(Clients.Run("docker-compose", null, ["-f", path, "config", "--format", "json"]))!;
+        static JsonNode Read(string path) =>
+            JsonNode.Parse(Clients.Run("docker-compose", null, ["-f", path, "config", "--format", "json"]))!;
     }
 
     [Theory]
@@ -59,7 +67,9 @@ public sealed class DocumentedPathTests : IDisposable
     public async Task The_script_for_Windows_gets_its_named_arguments_also_behind_a_link()
     {
         // Windows permits links only to administrators.
-        var script = OperatingSystem.IsWindows() ? Checkout.PathOf("deploy", "windows-service.ps1") : LinkTo("windows-service.ps1");
+        var script = OperatingSystem.IsWindows()
+            ? Checkout.PathOf("deploy", "windows-service.ps1")
+            : LinkTo("windows-service.ps1");
         var result = await BuildScript.RunAsync("install -Program milena.exe -Data 'a folder' -DryRun", script);
         Assert.Equal("", result.Error);
         Assert.EndsWith("a folder\"", result.Output[0], StringComparison.Ordinal);

@@ -10,7 +10,8 @@ public sealed partial class ExampleTests
 {
     private static string Configurations => Path.Combine(AppContext.BaseDirectory, "config");
 
-    public static TheoryData<string> Examples() => new(Directory.GetFiles(Configurations, "*.conf").Select(path => Path.GetFileName(path)));
+    public static TheoryData<string> Examples() =>
+        new(Directory.GetFiles(Configurations, "*.conf").Select(path => Path.GetFileName(path)));
 
     [Theory]
     [MemberData(nameof(Examples))]
@@ -39,7 +40,13 @@ public sealed partial class ExampleTests
         node.Start("--config", file);
         await ConfluentClient.AssertServesAsync(node.Address);
         Assert.All(
-            ["process.roles", "controller.quorum.voters", "controller.listener.names", "num.io.threads", "zookeeper.connect"],
+            [
+                "process.roles",
+                "controller.quorum.voters",
+                "controller.listener.names",
+                "num.io.threads",
+                "zookeeper.connect",
+            ],
             name => node.AwaitMatch($"Warning .*{Regex.Escape(name)}"));
     }
 

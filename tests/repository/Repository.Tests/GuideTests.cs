@@ -19,7 +19,8 @@ public sealed class GuideTests(SharedReader shared)
         ["from an offset"] = output => Assert.Equal(Numbers(99_991, 100_000), output),
         ["with a key"] = output => Assert.Equal("", output),
         ["as a member of a group"] = output => Assert.Equal(Numbers(1, 10), output),
-        ["brokers, topics and leaders"] = output => Assert.Contains("topic \"numbers\" with 1 partitions", output, StringComparison.Ordinal),
+        ["brokers, topics and leaders"] = output =>
+            Assert.Contains("topic \"numbers\" with 1 partitions", output, StringComparison.Ordinal),
     };
 
     [Fact]
@@ -29,7 +30,9 @@ public sealed class GuideTests(SharedReader shared)
     [Fact]
     public void Beside_the_files_of_the_shop_the_tutorial_has_only_its_picture_and_its_requests() =>
         Assert.Equal(
-            ["text", "bash"], ShopSample.Tutorial.Blocks.ExceptBy(ShopSample.Files.Values, block => block.Text).Select(block => block.Language));
+            ["text", "bash"],
+            ShopSample.Tutorial.Blocks.ExceptBy(ShopSample.Files.Values, block => block.Text)
+                .Select(block => block.Language));
 
     [Fact]
     public void The_tutorial_shows_each_file_of_the_shop_whole_and_under_its_name()
@@ -38,7 +41,8 @@ public sealed class GuideTests(SharedReader shared)
         Assert.Contains("Shop/Program.cs", ShopSample.Files.Keys);
         Assert.All(
             ShopSample.Files.Where(file => !file.Key.Contains("/Released/", StringComparison.Ordinal)),
-            file => Assert.Matches($@"\[`{Regex.Escape(file.Key)}`\]\S+\n\n```\w+\n{Regex.Escape(file.Value)}```", page));
+            file => Assert.Matches(
+                $@"\[`{Regex.Escape(file.Key)}`\]\S+\n\n```\w+\n{Regex.Escape(file.Value)}```", page));
     }
 
     [SkippableFact]
@@ -60,7 +64,8 @@ public sealed class GuideTests(SharedReader shared)
         Clients.Need("sqlite3", "apt-get install sqlite3");
         const string Worker = """connect() { milena connect "$@" --worker http://127.0.0.1:8083; }""";
         string[] expected = ["""{"id":2,"title":"Ulysses","copies":5}""", "Dracula", "1|Alice", "running"];
-        var blocks = Page.Guide("connect/README").Blocks.Select(block => $"{Worker}\n{block.With("milena connect", "connect").Text}").ToList();
+        var blocks = Page.Guide("connect/README").Blocks.Select(
+            block => $"{Worker}\n{block.With("milena connect", "connect").Text}").ToList();
         Assert.Equal(expected.Length, blocks.Count);
         var reader = shared.Reader;
         foreach (var (block, printed) in blocks.Zip(expected))
@@ -84,21 +89,35 @@ public sealed class GuideTests(SharedReader shared)
     public void Each_command_for_troubleshooting_has_its_help()
     {
         var commands = Page.Guide("operate/troubleshooting").Quotations.Select(text => text.Split(' '))
-            .Where(words => words is ["milena", _]).Select(words => words[1]).Where(word => !word.StartsWith('-')).Distinct().ToList();
+            .Where(words => words is ["milena", _])
+            .Select(words => words[1])
+            .Where(word => !word.StartsWith('-'))
+            .Distinct()
+            .ToList();
         Assert.Contains("doctor", commands);
         Assert.All(commands, command =>
-            Assert.Matches($@"usage: milena \[?{command}\b", Clients.Run(NodeProcess.Program, null, [command, "--help"])));
+            Assert.Matches(
+                $@"usage: milena \[?{command}\b", Clients.Run(NodeProcess.Program, null, [command, "--help"])));
     }
 
     [Fact]
     public void Each_file_that_is_named_is_there()
     {
         string[] folders = ["src/", "tests/", "config/", "deploy/"];
-        Page[] pages = [Page.Readme, Start, Page.Guide("connect/README"), Page.Guide("operate/deploy"), Page.Guide("operate/migrate")];
+        Page[] pages =
+        [
+            Page.Readme,
+            Start,
+            Page.Guide("connect/README"),
+            Page.Guide("operate/deploy"),
+            Page.Guide("operate/migrate"),
+        ];
         var paths = pages.SelectMany(page => page.Quotations).Select(text => text.Split(' ')[0])
             .Where(text => folders.Any(folder => text.StartsWith(folder, StringComparison.Ordinal))).ToList();
         Assert.Contains("config/node.conf", paths);
-        Assert.All(paths, path => Assert.True(Path.Exists(Checkout.PathOf(path)), $"A page names {path}, which does not exist."));
+        Assert.All(
+            paths,
+            path => Assert.True(Path.Exists(Checkout.PathOf(path)), $"A page names {path}, which does not exist."));
     }
 
     internal static void FindLargerOrder(ReaderOfGuide reader)
@@ -114,7 +133,8 @@ public sealed class GuideTests(SharedReader shared)
         Assert.Equal(Tour.Keys, lines.Select(line => line.Comment));
         foreach (var line in lines)
         {
-            Tour[line.Comment](Clients.Run("bash", null, ["-o", "pipefail", "-c", $"{Clients.KcatFunction}\n{line.Command}"]));
+            Tour[line.Comment](
+                Clients.Run("bash", null, ["-o", "pipefail", "-c", $"{Clients.KcatFunction}\n{line.Command}"]));
         }
 
         Assert.Equal(("alice", "hello"), ConfluentClient.ReadFirst(node.Address, "chat"));
@@ -122,7 +142,8 @@ public sealed class GuideTests(SharedReader shared)
 
     internal static void LoadAndQueryCrates(ReaderOfGuide reader)
     {
-        var load = Start.TheBlock("bash", "milena connect").With("connect apply", "connect apply --worker http://127.0.0.1:8083");
+        var load = Start.TheBlock("bash", "milena connect")
+            .With("connect apply", "connect apply --worker http://127.0.0.1:8083");
         Assert.Contains("""{"fruit":"apple","origin":"Poland","kg":25}""", reader.Run(load), StringComparison.Ordinal);
 
         var output = reader.Run($"milena sql --output csv <<'END'\n{Start.TheBlock("sql", "crates").Text}END");
@@ -130,10 +151,12 @@ public sealed class GuideTests(SharedReader shared)
         output = Regex.Replace(output, @"CSAS_HEAVY_CRATES_\d+", "CSAS_HEAVY_CRATES_N");
         string[] expected =
         [
-            "Stream created", "FRUIT,TOTAL", "apple,65", "pear,15", "Created query with ID CSAS_HEAVY_CRATES_N", "FRUIT,ORIGIN,KG", "apple,Italy,40",
+            "Stream created", "FRUIT,TOTAL", "apple,65", "pear,15", "Created query with ID CSAS_HEAVY_CRATES_N",
+            "FRUIT,ORIGIN,KG", "apple,Italy,40",
         ];
         Assert.Equal(expected, output.ReplaceLineEndings("\n").Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }
 
-    private static string Numbers(int first, int last) => string.Concat(Enumerable.Range(first, last - first + 1).Select(number => $"{number}\n"));
+    private static string Numbers(int first, int last) =>
+        string.Concat(Enumerable.Range(first, last - first + 1).Select(number => $"{number}\n"));
 }

@@ -3,7 +3,10 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>Runs several guides on one <c>milena demo</c>, where an example fails if the demo or another guide has taken its names.</summary>
+/// <summary>
+/// Runs several guides on one <c>milena demo</c>, where an example fails if the demo or another guide has taken its
+/// names.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class GuidesOnDemoTests
 {
@@ -13,7 +16,10 @@ public sealed class GuidesOnDemoTests
         Clients.Need("curl", "apt-get install curl");
         Clients.Need("sqlite3", "apt-get install sqlite3");
         using var reader = new ReaderOfGuide(
-            new CodeBlock("bash", $"milena demo --console-listen 127.0.0.1:{FreePorts.One()}"), "registry", "connect", "sql");
+            new CodeBlock("bash", $"milena demo --console-listen 127.0.0.1:{FreePorts.One()}"),
+            "registry",
+            "connect",
+            "sql");
         reader.Node.AwaitOutput("Ctrl+C");
 
         const string Worker = """connect() { milena connect "$@" --worker http://127.0.0.1:8083; }""";
@@ -22,7 +28,10 @@ public sealed class GuidesOnDemoTests
             reader.Run($"{Worker}\n{block.With("milena connect", "connect").Text}");
         }
 
-        Assert.Contains("customers-copy", reader.Run(Page.Guide("connect/rest-api").TheBlock("bash", "curl")), StringComparison.Ordinal);
+        Assert.Contains(
+            "customers-copy",
+            reader.Run(Page.Guide("connect/rest-api").TheBlock("bash", "curl")),
+            StringComparison.Ordinal);
 
         SqlGuideTests.Run(reader, SqlGuideTests.SqlOf("README"));
         SqlGuideTests.Run(reader, SqlGuideTests.SqlOf("queries"));
@@ -30,8 +39,12 @@ public sealed class GuidesOnDemoTests
 
         var resources = Page.Guide("operate/resources");
         reader.Run($"cat > payments.yaml <<'END'\n{resources.TheBlock("yaml", "payments_large").Text}END");
-        Assert.Contains("+ stream PAYMENTS_LARGE", reader.Run($"milena apply payments.yaml {reader.ServiceOptions}"), StringComparison.Ordinal);
-        var roundTrip = resources.TheBlock("bash", "milena export").Lines.Select(line => $"{line.Command} {reader.ServiceOptions}");
+        Assert.Contains(
+            "+ stream PAYMENTS_LARGE",
+            reader.Run($"milena apply payments.yaml {reader.ServiceOptions}"),
+            StringComparison.Ordinal);
+        var roundTrip = resources.TheBlock("bash", "milena export").Lines.Select(
+            line => $"{line.Command} {reader.ServiceOptions}");
         Assert.StartsWith("Nothing would change.", reader.Run(string.Join('\n', roundTrip)), StringComparison.Ordinal);
     }
 }

@@ -4,12 +4,16 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The chart, rendered by Helm and installed into Kubernetes' own API server. The tests run its pods, since there is no kubelet.</summary>
+/// <summary>
+/// The chart, rendered by Helm and installed into Kubernetes' own API server. The tests run its pods, since there is no
+/// kubelet.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class HelmTests
 {
     private const string Server = $"https://{ContainerHost.Address}:6443";
-    private const string Api = $"curl -fsS --cacert certificates/apiserver.crt -H 'Authorization: Bearer test' {Server}";
+    private const string Api =
+        $"curl -fsS --cacert certificates/apiserver.crt -H 'Authorization: Bearer test' {Server}";
 
     private static readonly string Chart = Checkout.PathOf("deploy", "helm");
 
@@ -36,7 +40,14 @@ public sealed class HelmTests
             external: { type: LoadBalancer, host: "kafka-{n}.example.com", annotations: { name: "kafka-{n}" } }
             """u8;
         var rendered = Clients.Run("helm", values.ToArray(), ["template", "streams", Chart, "-f", "-"]);
-        string[] expected = ["bytes=1073741824\"", "ratio=0.25\"", "password=a$$$$b\"", "\"kafka-2.example.com:9094\"", "\"kafka-bootstrap\""];
+        string[] expected =
+        [
+            "bytes=1073741824\"",
+            "ratio=0.25\"",
+            "password=a$$$$b\"",
+            "\"kafka-2.example.com:9094\"",
+            "\"kafka-bootstrap\"",
+        ];
         Assert.All(expected, text => Assert.Contains(text, rendered, StringComparison.Ordinal));
     }
 
@@ -47,7 +58,10 @@ public sealed class HelmTests
         var rendered = Clients.Run("helm", "{}"u8.ToArray(), ["template", "streams", Chart, "-f", "-"]);
         string[] expected =
         [
-            "runAsNonRoot: true", "seccompProfile: { type: RuntimeDefault }", "allowPrivilegeEscalation: false", "drop: [ALL]",
+            "runAsNonRoot: true",
+            "seccompProfile: { type: RuntimeDefault }",
+            "allowPrivilegeEscalation: false",
+            "drop: [ALL]",
             "runAsUser: 1654, runAsGroup: 1654, fsGroup: 1654",
         ];
         Assert.All(expected, text => Assert.Contains(text, rendered, StringComparison.Ordinal));
@@ -74,11 +88,14 @@ public sealed class HelmTests
             ingress: { className: nginx, tlsSecret: web, annotations: { a: true }, hosts: { console: c.example.com, registry: r.example.com } }
             """);
 
-        var set = JsonNode.Parse(host.Run($"{Api}/apis/apps/v1/namespaces/default/statefulsets/streams-nodes"))!["spec"]!;
+        var set =
+            JsonNode.Parse(host.Run($"{Api}/apis/apps/v1/namespaces/default/statefulsets/streams-nodes"))!["spec"]!;
         var pod = set["template"]!["spec"]!;
         var names = Enumerable.Range(0, (int)set["replicas"]!).Select(number => $"streams-nodes-{number}").ToList();
-        names.ForEach(name => host.Connect(name, $"{name}.{set["serviceName"]}", $"{name}.{set["serviceName"]}.default.svc"));
-        foreach (var service in JsonNode.Parse(host.Run($"{Api}/api/v1/namespaces/default/services"))!["items"]!.AsArray()
+        names.ForEach(
+            name => host.Connect(name, $"{name}.{set["serviceName"]}", $"{name}.{set["serviceName"]}.default.svc"));
+        foreach (var service in JsonNode.Parse(
+            host.Run($"{Api}/api/v1/namespaces/default/services"))!["items"]!.AsArray()
             .Select(node => node!["spec"]!).Where(spec => (string?)spec["type"] == "NodePort"))
         {
             var port = service["ports"]![0]!;
@@ -90,13 +107,20 @@ public sealed class HelmTests
         var kcat = $"kcat -b {ContainerHost.Address}:30090";
         host.Await($"{kcat} -L | grep ' 3 brokers'");
         var brokers = host.Run($"{kcat} -L");
-        Assert.All([1, 2, 3], id => Assert.Contains($"broker {id} at {ContainerHost.Address}:3009{id}", brokers, StringComparison.Ordinal));
+        Assert.All(
+            [1, 2, 3],
+            id => Assert.Contains(
+                $"broker {id} at {ContainerHost.Address}:3009{id}", brokers, StringComparison.Ordinal));
         host.Await($"echo hello | {kcat} -t probe -P");
         Assert.Equal("hello\n", host.Run($"{kcat} -t probe -C -c 1 -q"));
 
-        // The hook before a stop, which shares the pod's network, returns as soon as the others can do without the node.
+        // The hook before a stop, which shares the pod's network, returns as soon as the others can do without the
+        // node.
         var hook = pod["containers"]![0]!["lifecycle"]!["preStop"]!["exec"]!["command"]!;
-        Assert.Equal(0, host.Start(new ContainerSpec(names[0]) { Command = [.. hook.AsArray().GetValues<string>()] }).WaitForExit());
+        Assert.Equal(
+            0,
+            host.Start(new ContainerSpec(names[0]) { Command = [.. hook.AsArray().GetValues<string>()] })
+                .WaitForExit());
     }
 
     private static void StartApiServer(ContainerHost host)
@@ -104,8 +128,10 @@ public sealed class HelmTests
         host.Run("echo test,admin,1,system:masters >tokens.csv; openssl genrsa -out accounts.key 2048");
         host.Start("etcd", "--data-dir=etcd");
         host.Start(
-            "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--cert-dir=certificates", "--token-auth-file=tokens.csv",
-            $"--advertise-address={ContainerHost.Address}", "--service-cluster-ip-range=10.98.0.0/24", "--service-account-issuer=test",
+            "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--cert-dir=certificates",
+            "--token-auth-file=tokens.csv",
+            $"--advertise-address={ContainerHost.Address}", "--service-cluster-ip-range=10.98.0.0/24",
+            "--service-account-issuer=test",
             "--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key");
         host.Await($"{Api}/readyz; {Api}/api/v1/namespaces/default");
     }
@@ -126,7 +152,10 @@ public sealed class HelmTests
         return new ContainerSpec(name)
         {
             User = $"{pod["securityContext"]!["runAsUser"]}",
-            Command = [.. container["command"]!.AsArray().Concat(container["args"]!.AsArray()).Select(word => (string)word!)],
+            Command =
+            [
+                .. container["command"]!.AsArray().Concat(container["args"]!.AsArray()).Select(word => (string)word!),
+            ],
             Variables = container["env"]!.AsArray().ToDictionary(
                 variable => (string)variable!["name"]!,
                 variable => (string?)variable!["valueFrom"]?["fieldRef"]?["fieldPath"] == "status.hostIP"

@@ -12,7 +12,8 @@ public sealed class ImageTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     /// <remarks>
-    /// The variables are those that Testcontainers' modules for Kafka set, in .NET and in Java; the ports are free ones of this machine.
+    /// The variables are those that Testcontainers' modules for Kafka set, in .NET and in Java; the ports are free ones
+    /// of this machine.
     /// </remarks>
     [SkippableFact]
     public async Task It_takes_the_settings_of_Kafkas_image_and_says_what_is_waited_for()
@@ -22,7 +23,8 @@ public sealed class ImageTests : IDisposable
         using var node = Start(
             [],
             ("CLUSTER_ID", "4L6g3nShT-eMCtK--X86sw"),
-            ("KAFKA_LISTENERS", $"PLAINTEXT://127.0.0.1:{port},BROKER://127.0.0.1:{port + 1},CONTROLLER://127.0.0.1:{port + 2}"),
+            ("KAFKA_LISTENERS",
+                $"PLAINTEXT://127.0.0.1:{port},BROKER://127.0.0.1:{port + 1},CONTROLLER://127.0.0.1:{port + 2}"),
             ("KAFKA_ADVERTISED_LISTENERS", $"PLAINTEXT://localhost:{port},BROKER://127.0.0.1:{port + 1},"),
             ("KAFKA_LISTENER_SECURITY_PROTOCOL_MAP", "BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT"),
             ("KAFKA_INTER_BROKER_LISTENER_NAME", "BROKER"),
@@ -64,7 +66,11 @@ public sealed class ImageTests : IDisposable
             """);
         var broker = new ContainerSpec("broker")
         {
-            Mounts = [new(Path.Combine(host.Folder, "secrets"), "/etc/kafka/secrets", IsReadOnly: true), host.Volume("data", "/var/lib/kafka/data")],
+            Mounts =
+            [
+                new(Path.Combine(host.Folder, "secrets"), "/etc/kafka/secrets", IsReadOnly: true),
+                host.Volume("data", "/var/lib/kafka/data"),
+            ],
             Variables =
             {
                 ["CLUSTER_ID"] = "MkU3OEVBNTcwNTJENDM2Qk",
@@ -103,7 +109,12 @@ public sealed class ImageTests : IDisposable
             const string Client = "kcat -b broker:9093 -t probe -m 120 -X security.protocol=SASL_SSL -X ssl.ca.location=/etc/kafka/secrets/ca.pem "
                 + "-X sasl.mechanism=PLAIN -X sasl.username=alice -X sasl.password=a;b}";
             var client = host.Start(
-                new ContainerSpec("client") { Command = ["sh", "-c", script], Variables = { ["kcat"] = Client }, Mounts = [broker.Mounts[0]] });
+                new ContainerSpec("client")
+                {
+                    Command = ["sh", "-c", script],
+                    Variables = { ["kcat"] = Client },
+                    Mounts = [broker.Mounts[0]],
+                });
             Assert.True(client.WaitForExit() == 0, host.Logs);
             return client.Text;
         }
@@ -128,7 +139,12 @@ public sealed class ImageTests : IDisposable
         Array.ForEach(ids, id => host.Connect($"node{id}"));
         var nodes = Array.ConvertAll(ids, id => host.Start(new ContainerSpec($"node{id}")
         {
-            Variables = { ["CLUSTER_ID"] = $"id{id}", ["KAFKA_NODE_ID"] = id, ["KAFKA_CONTROLLER_QUORUM_VOTERS"] = "1@node1:9093,2@node2:9093" },
+            Variables =
+            {
+                ["CLUSTER_ID"] = $"id{id}",
+                ["KAFKA_NODE_ID"] = id,
+                ["KAFKA_CONTROLLER_QUORUM_VOTERS"] = "1@node1:9093,2@node2:9093",
+            },
         }));
         Wait.Until(() => host.Logs.Contains("with milena.cluster-id=id2", StringComparison.Ordinal), () => host.Logs);
         Assert.All(nodes, node => Assert.DoesNotContain("Kafka Server started", node.Text, StringComparison.Ordinal));
@@ -143,6 +159,7 @@ public sealed class ImageTests : IDisposable
             node.Variables[name] = value;
         }
 
-        return node.StartCommand(["bash", Checkout.PathOf("deploy", "image", "run"), .. arguments, "--cluster-listen", "127.0.0.1:0"]);
+        return node.StartCommand(
+            ["bash", Checkout.PathOf("deploy", "image", "run"), .. arguments, "--cluster-listen", "127.0.0.1:0"]);
     }
 }

@@ -11,8 +11,13 @@ public sealed partial class LinkTests
     [Fact]
     public void Each_relative_link_leads_to_a_file_and_each_anchor_to_a_heading()
     {
-        var links = Folders.SelectMany(folder => PagesBelow(Checkout.PathOf(folder))).Concat(Directory.EnumerateFiles(Checkout.Root, "*.md"))
-            .SelectMany(page => Link().Matches(CodeSpan().Replace(ReadProse(page), "")).Select(link => (Page: page, Link: link))).ToList();
+        var links = Folders.SelectMany(folder => PagesBelow(Checkout.PathOf(folder)))
+            .Concat(Directory.EnumerateFiles(Checkout.Root, "*.md"))
+            .SelectMany(
+                page => Link()
+                    .Matches(CodeSpan().Replace(ReadProse(page), ""))
+                    .Select(link => (Page: page, Link: link)))
+            .ToList();
         Assert.Contains(links, link => link.Link.Groups["anchor"].Success);
         var broken = links.Where(link => !Resolves(link.Page, link.Link))
             .Select(link => $"{Path.GetRelativePath(Checkout.Root, link.Page)}: {link.Link.Value[1..]}").ToList();
@@ -24,7 +29,10 @@ public sealed partial class LinkTests
     {
         var index = Checkout.PathOf("docs", "README.md");
         var linked = Link().Matches(ReadProse(index)).Select(link => ResolveTarget(index, link)).Append(index);
-        var missing = PagesBelow(Checkout.PathOf("docs")).Except(linked).Select(page => Path.GetRelativePath(Checkout.Root, page)).ToList();
+        var missing = PagesBelow(Checkout.PathOf("docs"))
+            .Except(linked)
+            .Select(page => Path.GetRelativePath(Checkout.Root, page))
+            .ToList();
         Assert.True(missing.Count == 0, $"docs/README.md lacks these pages:\n{string.Join('\n', missing)}");
     }
 
@@ -46,7 +54,8 @@ public sealed partial class LinkTests
     private static IEnumerable<string> ListAnchors(string page) => Heading().Matches(ReadProse(page))
         .Select(heading => Punctuation().Replace(heading.Groups[1].Value.ToLowerInvariant(), "").Replace(' ', '-'));
 
-    private static string ReadProse(string page) => Fenced().Replace(File.ReadAllText(page).ReplaceLineEndings("\n"), "");
+    private static string ReadProse(string page) =>
+        Fenced().Replace(File.ReadAllText(page).ReplaceLineEndings("\n"), "");
 
     private static IEnumerable<string> PagesBelow(string folder) => Directory.EnumerateDirectories(folder)
         .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "node_modules"))

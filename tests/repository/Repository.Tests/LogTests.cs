@@ -6,7 +6,9 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>What a node tells an operator who did not write it: enough when something is wrong, and little when all is well.</summary>
+/// <summary>
+/// What a node tells an operator who did not write it: enough when something is wrong, and little when all is well.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed partial class LogTests
 {
@@ -51,14 +53,18 @@ public sealed partial class LogTests
             var data = Path.Combine(parent.FullName, "a \"quoted\"\n{\"level\":\"Forged\"}\u001b[31m \u00e9");
             using var node = new NodeProcess(data).Start("--set", "milena.log-format=json");
             Assert.Equal(0, node.Stop());
-            var lines = node.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement).ToList();
+            var lines = node.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(line => JsonDocument.Parse(line).RootElement)
+                .ToList();
             Assert.All(lines, line =>
             {
                 Assert.Equal(TimeSpan.Zero, line.GetProperty("time").GetDateTimeOffset().Offset);
                 Assert.Equal("Information", line.GetProperty("level").GetString());
                 Assert.StartsWith("Milena.", line.GetProperty("category").GetString(), StringComparison.Ordinal);
             });
-            var began = Assert.Single(lines, line => line.GetProperty("message").GetString()!.Contains("held no data", StringComparison.Ordinal));
+            var began = Assert.Single(
+                lines,
+                line => line.GetProperty("message").GetString()!.Contains("held no data", StringComparison.Ordinal));
             Assert.Equal(data, began.GetProperty("fields").GetProperty("Directory").GetString());
             Assert.Contains(data, began.GetProperty("message").GetString(), StringComparison.Ordinal);
         }
@@ -76,7 +82,8 @@ public sealed partial class LogTests
         {
             string[] ownMounts =
             [
-                "--user", "--map-root-user", "--mount", "sh", "-c", "mount -t tmpfs -o size=12m tmpfs \"$0\" && exec \"$@\"", data.FullName
+                "--user", "--map-root-user", "--mount", "sh", "-c",
+                "mount -t tmpfs -o size=12m tmpfs \"$0\" && exec \"$@\"", data.FullName
             ];
             Skip.If(!CanRun("unshare", [.. ownMounts, "true"]), "Mounts in a namespace are not permitted here.");
             using var node = new NodeProcess(data.FullName) { Launcher = ["unshare", .. ownMounts] };
@@ -91,7 +98,8 @@ public sealed partial class LogTests
             }
 
             node.AwaitOutput("No space left on device");
-            Assert.Contains(GetFailureLines(node), line => line.Contains("until a shortage ends", StringComparison.Ordinal));
+            Assert.Contains(
+                GetFailureLines(node), line => line.Contains("until a shortage ends", StringComparison.Ordinal));
             Assert.All(GetFailureLines(node), line => Assert.Contains(" Warning ", line, StringComparison.Ordinal));
             Assert.True(node.IsRunning);
         }
@@ -105,15 +113,24 @@ public sealed partial class LogTests
         OperatingSystem.IsLinux() && ExternalProgram.Run(program, arguments).ExitCode == 0;
 
     /// <returns>Null where the node closed the connection.</returns>
-    private static ErrorCode? Produce(WireClient client, int valueBytes) => (client.Ask(ApiKey.Produce, 9, new ProduceRequest
-    {
-        Acks = -1,
-        TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
-        TopicData = [new() { Name = Topic, PartitionData = [new() { Records = new Records(Batches.Plain(valueBytes: valueBytes)) }] }],
-    }) as ProduceResponse)?.Responses[0].PartitionResponses[0].ErrorCode;
+    private static ErrorCode? Produce(WireClient client, int valueBytes) =>
+        (client.Ask(ApiKey.Produce, 9, new ProduceRequest
+        {
+            Acks = -1,
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
+            TopicData =
+            [
+                new()
+                {
+                    Name = Topic,
+                    PartitionData = [new() { Records = new Records(Batches.Plain(valueBytes: valueBytes)) }],
+                },
+            ],
+        }) as ProduceResponse)?.Responses[0].PartitionResponses[0].ErrorCode;
 
     /// <summary>Its lines above information, and those of stack traces.</summary>
-    private static IEnumerable<string> GetFailureLines(NodeProcess node) => node.Output.Split('\n').Where(line => Failure().IsMatch(line));
+    private static IEnumerable<string> GetFailureLines(NodeProcess node) =>
+        node.Output.Split('\n').Where(line => Failure().IsMatch(line));
 
     [GeneratedRegex(@"^\S+ (Warning|Error|Critical) |^   at ")]
     private static partial Regex Failure();

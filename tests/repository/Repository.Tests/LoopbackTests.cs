@@ -2,7 +2,9 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The ports of a node with default addresses, in a network namespace that has nothing but a loopback interface.</summary>
+/// <summary>
+/// The ports of a node with default addresses, in a network namespace that has nothing but a loopback interface.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class LoopbackTests : IDisposable
 {
@@ -23,16 +25,24 @@ public sealed class LoopbackTests : IDisposable
     {
         Skip.IfNot(hasIPv6 || TestProfile.IsNightly, "It starts another node.");
         var setup = hasIPv6 ? "ip address show lo | grep -q ::1" : "echo 1 > /proc/sys/net/ipv6/conf/lo/disable_ipv6";
-        string[] machine = ["--user", "--map-root-user", "--net", "sh", "-c", $"ip link set lo up && {setup} && exec \"$@\"", "sh"];
+        string[] machine =
+            ["--user", "--map-root-user", "--net", "sh", "-c", $"ip link set lo up && {setup} && exec \"$@\"", "sh"];
         Skip.If(
             !OperatingSystem.IsLinux() || ExternalProgram.Run("unshare", [.. machine, "true"]).ExitCode != 0,
             "Namespaces with IPv6 are not permitted here.");
         _node.Variables.Clear();
-        _node.StartCommand(["unshare", .. machine, "milena", "start", "--data", _node.Data, "--metrics-listen", $"localhost:{Metrics}"]);
+        _node.StartCommand(
+        [
+            "unshare", .. machine, "milena", "start", "--data", _node.Data, "--metrics-listen", $"localhost:{Metrics}",
+        ]);
 
         string[] hosts = hasIPv6 ? ["127.0.0.1", "[::1]"] : ["127.0.0.1"];
-        var expected = hosts.SelectMany(_ => Ports, (host, port) => $"{host}:{port}").Append($"127.0.0.1:{Akka}").ToHashSet();
-        Wait.Until(() => expected.SetEquals(ListBoundAddresses()), () => $"all ports are bound; these are: {string.Join(' ', ListBoundAddresses())}");
+        var expected = hosts.SelectMany(_ => Ports, (host, port) => $"{host}:{port}")
+            .Append($"127.0.0.1:{Akka}")
+            .ToHashSet();
+        Wait.Until(
+            () => expected.SetEquals(ListBoundAddresses()),
+            () => $"all ports are bound; these are: {string.Join(' ', ListBoundAddresses())}");
         foreach (var host in hosts)
         {
             // The first bytes of the responses to an HTTP request, to ApiVersions, and to PostgreSQL's request for TLS.
@@ -43,7 +53,9 @@ public sealed class LoopbackTests : IDisposable
     }
 
     private string RunBesideNode(string script) =>
-        ExternalProgram.Run("nsenter", "--target", $"{_node.ProcessId}", "--user", "--net", "--preserve-credentials", "bash", "-c", script).Output;
+        ExternalProgram.Run(
+            "nsenter", "--target", $"{_node.ProcessId}", "--user", "--net", "--preserve-credentials", "bash", "-c",
+            script).Output;
 
     private IEnumerable<string> ListBoundAddresses() => RunBesideNode("ss --listening --tcp --numeric --no-header")
         .Split('\n', StringSplitOptions.RemoveEmptyEntries)
@@ -51,5 +63,6 @@ public sealed class LoopbackTests : IDisposable
         .Select(address => address.Replace("[::ffff:127.0.0.1]", "127.0.0.1", StringComparison.Ordinal));
 
     private string Exchange(string host, int port, string request, int responseBytes) =>
-        RunBesideNode($"exec 3<>/dev/tcp/{host.Trim('[', ']')}/{port} && printf '{request}' >&3 && head -c {responseBytes} <&3");
+        RunBesideNode(
+            $"exec 3<>/dev/tcp/{host.Trim('[', ']')}/{port} && printf '{request}' >&3 && head -c {responseBytes} <&3");
 }

@@ -5,11 +5,14 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>Carries out the guides to migration, failback and failover between Apache Kafka and a node, with Kafka's own tools.</summary>
+/// <summary>
+/// Carries out the guides to migration, failback and failover between Apache Kafka and a node, with Kafka's own tools.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class MirrorGuideTests
 {
-    private static readonly Page[] Guides = [Page.Guide("operate/migrate"), Page.Guide("operate/failback"), Page.Guide("operate/failover")];
+    private static readonly Page[] Guides =
+        [Page.Guide("operate/migrate"), Page.Guide("operate/failback"), Page.Guide("operate/failover")];
 
     /// <summary>The scripts of a Kafka distribution, and the classes that they start.</summary>
     private static readonly Dictionary<string, string> Tools = new()
@@ -28,7 +31,9 @@ public sealed class MirrorGuideTests
         Skip.IfNot(TestProfile.IsNightly, "It starts Kafka, and its tools twenty times.");
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
         using var kafka = new KafkaProcess(
-            "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.replication.factor=1",
+            "group.initial.rebalance.delay.ms=0",
+            "offsets.topic.num.partitions=1",
+            "transaction.state.log.replication.factor=1",
             "transaction.state.log.min.isr=1");
         using var next = new ReaderOfGuide(services: ["registry", "connect"]);
         var unread = Guides.SelectMany(guide => guide.Blocks).ToHashSet();
@@ -44,7 +49,9 @@ public sealed class MirrorGuideTests
         Assert.Matches(@"preorders\s+following\s+in sync\s+0\s", RunGuideBlock(next, "milena mirror status old"));
         var responses = RunGuideBlock(next, "for cluster in").Split("== ", StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(2, responses.Length);
-        Assert.All(responses, response => Assert.Matches(@"(?s)preorders:0:150\n.*billing\s+preorders\s+0\s+40\s+150\s", response));
+        Assert.All(
+            responses,
+            response => Assert.Matches(@"(?s)preorders:0:150\n.*billing\s+preorders\s+0\s+40\s+150\s", response));
         Assert.Single(responses.Select(response => Regex.Match(response, "[0-9a-f]{64}").Value).Distinct());
 
         var moved = RunGuideBlock(next, "--state");
@@ -54,7 +61,9 @@ public sealed class MirrorGuideTests
 
         RunGuideBlock(next, "back old preorders\n");
         RunGuideBlock(next, "--finish");
-        Assert.Matches(@"(?s)preorders:0:151\n.*billing\s+preorders\s+0\s+50\s+151\s", RunGuideBlock(next, "as in the new cluster"));
+        Assert.Matches(
+            @"(?s)preorders:0:151\n.*billing\s+preorders\s+0\s+50\s+151\s",
+            RunGuideBlock(next, "as in the new cluster"));
 
         Assert.Contains("Stopped the mirror 'old'.", RunGuideBlock(next, "stop old"), StringComparison.Ordinal);
 
@@ -63,7 +72,9 @@ public sealed class MirrorGuideTests
         WaitForStatus(second, "first", @"(?s)health\W+in sync.*refunds");
         Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(second, "drill first"));
         kafka.Stop();
-        Wait.Until(() => Run(second, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal), () => "an alert");
+        Wait.Until(
+            () => Run(second, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal),
+            () => "an alert");
         Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(second, "--now"));
         Assert.Equal(Lines(51, 100) + "the first order here\nat the second site\n", Run(second, """
             echo 'at the second site' | kafka-console-producer.sh --bootstrap-server milena:9092 --topic preorders
@@ -73,7 +84,8 @@ public sealed class MirrorGuideTests
 
         string RunGuideBlock(ReaderOfGuide reader, string mark)
         {
-            var block = Assert.Single(Guides.SelectMany(guide => guide.Blocks), block => block.Text.Contains(mark, StringComparison.Ordinal));
+            var block = Assert.Single(
+                Guides.SelectMany(guide => guide.Blocks), block => block.Text.Contains(mark, StringComparison.Ordinal));
             unread.Remove(block);
             return Run(reader, block.Text);
         }
@@ -91,13 +103,17 @@ public sealed class MirrorGuideTests
         }
 
         string Run(ReaderOfGuide reader, string commands) => reader.Run(
-            string.Concat(Tools.Select(tool => $"kafka-{tool.Key}.sh() {{ {Java} org.apache.kafka.tools.{tool.Value} \"$@\"; }}\n"))
+            string.Concat(
+                Tools.Select(
+                    tool => $"kafka-{tool.Key}.sh() {{ {Java} org.apache.kafka.tools.{tool.Value} \"$@\"; }}\n"))
             + commands.Replace("kafka:9092", $"127.0.0.1:{kafka.Port}", StringComparison.Ordinal)
                 .Replace("milena:9092", reader.Node.Address, StringComparison.Ordinal));
     }
 
-    private static string Java => $"java {string.Join(' ', QuickJava.ClientOptions)} -Xmx256M -cp '{KafkaProcess.Libraries}/*'";
+    private static string Java =>
+        $"java {string.Join(' ', QuickJava.ClientOptions)} -Xmx256M -cp '{KafkaProcess.Libraries}/*'";
 
     private static string Lines(int first, int count) =>
-        string.Concat(Enumerable.Range(first, count).Select(number => $"{number.ToString(CultureInfo.InvariantCulture)}\n"));
+        string.Concat(
+            Enumerable.Range(first, count).Select(number => $"{number.ToString(CultureInfo.InvariantCulture)}\n"));
 }

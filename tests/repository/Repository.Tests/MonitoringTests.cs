@@ -7,7 +7,10 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The alerts and the dashboard in <c>deploy/monitoring</c>, with a real Prometheus that collects the metrics of a real node.</summary>
+/// <summary>
+/// The alerts and the dashboard in <c>deploy/monitoring</c>, with a real Prometheus that collects the metrics of a real
+/// node.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed partial class MonitoringTests : IDisposable
 {
@@ -23,7 +26,8 @@ public sealed partial class MonitoringTests : IDisposable
         var metrics = FreePorts.One();
         node.Start(["--metrics-listen", $"127.0.0.1:{metrics}", .. NodeProcess.SmallCoordinators]);
         Clients.Kcat("a\nb\nc\n"u8.ToArray(), "-b", node.Address, "-t", "orders", "-P");
-        Clients.Kcat(null, "-b", node.Address, "-G", "billing", "-q", "-c", "2", "-X", "auto.offset.reset=earliest", "orders");
+        Clients.Kcat(
+            null, "-b", node.Address, "-G", "billing", "-q", "-c", "2", "-X", "auto.offset.reset=earliest", "orders");
 
         string[] reported =
         [
@@ -46,13 +50,17 @@ public sealed partial class MonitoringTests : IDisposable
         {
             // "up" and what the dashboard fills in are Prometheus' own.
             Assert.All(Name().Matches(expression).Select(match => match.Value), name => Assert.Contains(name, names));
-            var response = await RequestAsync(port, expression.Replace("$__rate_interval", "1m", StringComparison.Ordinal));
+            var response =
+                await RequestAsync(port, expression.Replace("$__rate_interval", "1m", StringComparison.Ordinal));
             Assert.True(response.GetProperty("status").GetString() == "success", $"{expression}: {response}");
         }
 
         // Collected by Prometheus too, and not only written.
         Wait.Until(
-            () => RequestAsync(port, "kafka_topic_partition_current_offset{topic=\"orders\"}").GetAwaiter().GetResult().GetProperty("data")
+            () => RequestAsync(port, "kafka_topic_partition_current_offset{topic=\"orders\"}")
+                .GetAwaiter()
+                .GetResult()
+                .GetProperty("data")
                 .GetProperty("result").GetArrayLength() == 1,
             () => "the metrics are collected");
     }
@@ -88,13 +96,18 @@ public sealed partial class MonitoringTests : IDisposable
         }
     }
 
-    /// <summary>Starts it with the repository's own configuration, which collects from one node here, and more often.</summary>
+    /// <summary>
+    /// Starts it with the repository's own configuration, which collects from one node here, and more often.
+    /// </summary>
     private async Task<int> StartPrometheusAsync(int metrics)
     {
         var source = Path.Combine(AppContext.BaseDirectory, "deploy", "monitoring");
         var configuration = (await File.ReadAllTextAsync(Path.Combine(source, "prometheus.yml")))
             .Replace("scrape_interval: 15s", "scrape_interval: 1s", StringComparison.Ordinal)
-            .Replace("[\"127.0.0.1:9404\", \"127.0.0.1:9405\", \"127.0.0.1:9406\"]", $"[\"127.0.0.1:{metrics}\"]", StringComparison.Ordinal);
+            .Replace(
+                "[\"127.0.0.1:9404\", \"127.0.0.1:9405\", \"127.0.0.1:9406\"]",
+                $"[\"127.0.0.1:{metrics}\"]",
+                StringComparison.Ordinal);
         Assert.Contains($"{metrics}", configuration, StringComparison.Ordinal);
         await File.WriteAllTextAsync(Path.Combine(_folder.FullName, "prometheus.yml"), configuration);
         File.Copy(Path.Combine(source, "alerts.yml"), Path.Combine(_folder.FullName, "alerts.yml"));
@@ -102,7 +115,8 @@ public sealed partial class MonitoringTests : IDisposable
         _prometheus = Process.Start(new ProcessStartInfo(
             "prometheus",
             [
-                $"--config.file={Path.Combine(_folder.FullName, "prometheus.yml")}", $"--storage.tsdb.path={Path.Combine(_folder.FullName, "data")}",
+                $"--config.file={Path.Combine(_folder.FullName, "prometheus.yml")}",
+                $"--storage.tsdb.path={Path.Combine(_folder.FullName, "data")}",
                 $"--web.listen-address=127.0.0.1:{port}",
                 "--log.level=error",
             ]));
@@ -126,7 +140,8 @@ public sealed partial class MonitoringTests : IDisposable
 
     private async Task<JsonElement> RequestAsync(int port, string expression)
     {
-        using var response = await _http.GetAsync(new Uri($"http://127.0.0.1:{port}/api/v1/query?query={Uri.EscapeDataString(expression)}"));
+        using var response = await _http.GetAsync(
+            new Uri($"http://127.0.0.1:{port}/api/v1/query?query={Uri.EscapeDataString(expression)}"));
         return JsonDocument.Parse(await response.Content.ReadAsStringAsync()).RootElement;
     }
 

@@ -19,11 +19,13 @@ public sealed class NodeMetricsTests
         var registry = FreePorts.One();
         using var node = new NodeProcess().Start(
             "--metrics-listen", $"127.0.0.1:{metrics}", "--registry-listen", $"127.0.0.1:{registry}",
-            "--set", $"listeners=PLAINTEXT://127.0.0.1:{plain},SSL://127.0.0.1:{tls}", "--set", "ssl.keystore.type=PEM", "--set",
+            "--set", $"listeners=PLAINTEXT://127.0.0.1:{plain},SSL://127.0.0.1:{tls}", "--set",
+            "ssl.keystore.type=PEM", "--set",
             $"ssl.keystore.location={keys}");
         using var http = new HttpClient();
         using var schema = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");
-        using var registered = await http.PostAsync(new Uri($"http://127.0.0.1:{registry}/subjects/numbers/versions"), schema);
+        using var registered =
+            await http.PostAsync(new Uri($"http://127.0.0.1:{registry}/subjects/numbers/versions"), schema);
         Assert.True(registered.IsSuccessStatusCode);
         using var missing = await http.GetAsync(new Uri($"http://127.0.0.1:{registry}/subjects/letters/versions"));
 
@@ -33,7 +35,9 @@ public sealed class NodeMetricsTests
             () =>
             {
                 page = http.GetStringAsync(new Uri($"http://127.0.0.1:{metrics}/metrics")).GetAwaiter().GetResult();
-                return Regex.Count(page, "(?m)^http_server_request_duration_seconds_count.*api=\"schema registry\".* 1$") == 2;
+                return Regex.Count(
+                    page, "(?m)^http_server_request_duration_seconds_count.*api=\"schema registry\".* 1$")
+                    == 2;
             },
             () => page);
         Assert.Matches(

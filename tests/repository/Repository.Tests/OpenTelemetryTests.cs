@@ -22,9 +22,13 @@ public sealed class OpenTelemetryTests
         {
             Launcher =
             [
-                "env", $"OTEL_EXPORTER_OTLP_ENDPOINT=http://{collector.Address.Authority}", "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf",
+                "env",
+                $"OTEL_EXPORTER_OTLP_ENDPOINT=http://{collector.Address.Authority}",
+                "OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf",
                 "OTEL_SERVICE_NAME=streams-of-a-test",
-                "OTEL_METRIC_EXPORT_INTERVAL=200", "OTEL_BSP_SCHEDULE_DELAY=100", "OTEL_BLRP_SCHEDULE_DELAY=100",
+                "OTEL_METRIC_EXPORT_INTERVAL=200",
+                "OTEL_BSP_SCHEDULE_DELAY=100",
+                "OTEL_BLRP_SCHEDULE_DELAY=100",
                 // An export that times out is dropped.
                 $"OTEL_EXPORTER_OTLP_TIMEOUT={(int)Wait.Timeout.TotalMilliseconds}",
             ],
@@ -36,15 +40,20 @@ public sealed class OpenTelemetryTests
 
         // Texts stand in these messages as they are.
         await WhenReceivedAsync(
-            "/v1/metrics", "streams-of-a-test", "kafka_controller_kafkacontroller_activecontrollercount", "http.server.request.duration");
+            "/v1/metrics",
+            "streams-of-a-test",
+            "kafka_controller_kafkacontroller_activecontrollercount",
+            "http.server.request.duration");
         await WhenReceivedAsync(
-            "/v1/traces", "streams-of-a-test", "Milena.Node", "Metadata", "Microsoft.AspNetCore", "http.route", "http.response.status_code");
+            "/v1/traces", "streams-of-a-test", "Milena.Node", "Metadata", "Microsoft.AspNetCore", "http.route",
+            "http.response.status_code");
         await WhenReceivedAsync("/v1/logs", "streams-of-a-test", "Milena.Metadata", "leads the metadata quorum");
         Assert.Equal(0, node.Stop());
     }
 
     private Task WhenReceivedAsync(string path, params string[] texts) => _arrived.WhenAsync(
-        () => _received.TryGetValue(path, out var body) && texts.All(text => body.Contains(text, StringComparison.Ordinal)),
+        () => _received.TryGetValue(path, out var body)
+            && texts.All(text => body.Contains(text, StringComparison.Ordinal)),
         () =>
             $"{path} gets {string.Join(", ", texts.Where(text => !_received.GetValueOrDefault(path, "").Contains(text, StringComparison.Ordinal)))}");
 

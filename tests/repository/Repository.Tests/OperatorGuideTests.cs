@@ -7,7 +7,10 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>Does what the guides tell operators to do, with stores and receivers of the test's own.</summary>
-/// <remarks>Blocks that need other machines or Windows do not run. <see cref="OpenTelemetryTests"/> has the variables for a collector.</remarks>
+/// <remarks>
+/// Blocks that need other machines or Windows do not run. <see cref="OpenTelemetryTests"/> has the variables for a
+/// collector.
+/// </remarks>
 [Trait("Set", "Full")]
 public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<ObjectServer>
 {
@@ -25,18 +28,24 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
 
         var example = Page.Guide("connect/s3").TheBlock("json", "S3SinkConnector").With("shipments", "orders")
             .With("\"...\"", $"\"{ObjectServer.Key}\"")
-            .With("\"s3.bucket.name\": \"lake\"", $"\"s3.bucket.name\": \"{bucket.Name}\"").With("http://minio:9000", bucket.Url);
+            .With("\"s3.bucket.name\": \"lake\"", $"\"s3.bucket.name\": \"{bucket.Name}\"")
+            .With("http://minio:9000", bucket.Url);
         Create(example);
         // Without the example's converter for keys, a task fails and names it.
         const string Converter = "org.apache.kafka.connect.storage.StringConverter";
-        Create(example.With("\"name\": \"lake\"", "\"name\": \"bare\"").With($",\n  \"key.converter\": \"{Converter}\"", ""));
+        Create(
+            example.With("\"name\": \"lake\"", "\"name\": \"bare\"")
+                .With($",\n  \"key.converter\": \"{Converter}\"", ""));
 
         const string Written = "topics/orders/partition=0/orders+0+0000000000.json";
         await Wait.UntilAsync(async () => (await bucket.KeysAsync()).Contains(Written), () => StatusOf("lake"));
         Assert.Equal(Enumerable.Range(1, 1000).Select(id => $$"""{"id":{{id}}}"""), await bucket.LinesAsync(Written));
-        Wait.Until(() => StatusOf("bare").Contains($"set key.converter={Converter}", StringComparison.Ordinal), () => StatusOf("bare"));
+        Wait.Until(
+            () => StatusOf("bare").Contains($"set key.converter={Converter}", StringComparison.Ordinal),
+            () => StatusOf("bare"));
 
-        void Create(CodeBlock json) => reader.Run($"curl -fsS -H 'Content-Type: application/json' 127.0.0.1:8083/connectors -d '{json.Text}'");
+        void Create(CodeBlock json) =>
+            reader.Run($"curl -fsS -H 'Content-Type: application/json' 127.0.0.1:8083/connectors -d '{json.Text}'");
 
         string StatusOf(string name) => reader.Run($"curl -sS 127.0.0.1:8083/connectors/{name}/status");
     }
@@ -47,7 +56,8 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         var folder = Directory.CreateTempSubdirectory("milena-tier-");
         try
         {
-            using var reader = new ReaderOfGuide(Tiered.TheBlock("bash", "file://").With("/tmp/", $"{folder.FullName}/"));
+            using var reader =
+                new ReaderOfGuide(Tiered.TheBlock("bash", "file://").With("/tmp/", $"{folder.FullName}/"));
             reader.Run(Tiered.TheBlock("bash", "milena topic create"));
             reader.Run(Page.Guide("operate/configuration").TheBlock("bash", "milena config set group"));
             Assert.Matches(@"session\.timeout\.ms\s+50000", reader.Run("milena config describe group readers"));
@@ -66,13 +76,17 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
     {
         var page = Page.Guide("operate/acls");
         // The test's node has no authentication, so its administrator is the anonymous user.
-        var settings = page.TheBlock("properties", "authorizer").With("User:admin", "User:ANONYMOUS").Lines.Select(line => $"--set '{line.Command}'");
+        var settings = page.TheBlock("properties", "authorizer")
+            .With("User:admin", "User:ANONYMOUS")
+            .Lines.Select(line => $"--set '{line.Command}'");
         using var reader = new ReaderOfGuide(new CodeBlock("bash", $"milena start {string.Join(' ', settings)}"));
         reader.Run("touch client.properties");
         Assert.Contains("User:alice", reader.Run(page.TheBlock("bash", "milena acl allow")), StringComparison.Ordinal);
         reader.Run(page.TheBlock("bash", "milena acl why"));
         reader.Run(page.TheBlock("bash", "milena quota set"));
-        Assert.Matches(@"Group:sales\s+DeveloperRead", reader.Run(Page.Guide("operate/roles").TheBlock("bash", "milena role grant")));
+        Assert.Matches(
+            @"Group:sales\s+DeveloperRead",
+            reader.Run(Page.Guide("operate/roles").TheBlock("bash", "milena role grant")));
     }
 
     [SkippableFact]
@@ -84,12 +98,14 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         using var reader = new ReaderOfGuide(new CodeBlock("bash", $"milena start --metrics-listen {metrics}"));
 
         reader.Run(Page.Guide("operate/configuration").TheBlock("bash", "listeners=").With("127.0.0.1:9094", added));
-        Assert.Contains($"APPS://{added}", reader.Run("milena config describe broker 1 --output json"), StringComparison.Ordinal);
+        Assert.Contains(
+            $"APPS://{added}", reader.Run("milena config describe broker 1 --output json"), StringComparison.Ordinal);
         reader.Run(Page.Guide("operate/scaling").TheBlock("bash", "milena.balancer.enable"));
 
         reader.Run("milena topic create invoices; milena topic create payments");
         reader.Run("seq 1000 | milena produce invoices; seq 10 | milena produce payments");
-        var sizes = reader.Run(Page.Guide("operate/storage").TheBlock("bash", "kafka_log_log_size").With("127.0.0.1:9404", metrics));
+        var sizes = reader.Run(
+            Page.Guide("operate/storage").TheBlock("bash", "kafka_log_log_size").With("127.0.0.1:9404", metrics));
         Assert.Contains("topic=\"invoices\"", sizes.TrimEnd().Split('\n')[^1], StringComparison.Ordinal);
     }
 
@@ -101,11 +117,16 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         using var other = new ReaderOfGuide();
         reader.Run($"milena topic create invoices; milena produce invoices --key alice --value '{Invoice}'");
 
-        reader.Run(Page.Guide("operate/backup").TheBlock("bash", "milena backup").With("other:9092", other.Node.Address));
+        reader.Run(
+            Page.Guide("operate/backup").TheBlock("bash", "milena backup").With("other:9092", other.Node.Address));
 
         // The record has the time of the test, which may lie before the page's date.
-        Assert.All(Page.Guide("operate/records").TheBlock("sql", "total").With("2026-12-24", "2020-12-24").Lines, condition =>
-            Assert.Equal($"{Invoice}\n", other.Run($"milena consume invoices --from earliest --values-only --where \"{condition.Command}\"")));
+        Assert.All(
+            Page.Guide("operate/records").TheBlock("sql", "total").With("2026-12-24", "2020-12-24").Lines, condition =>
+                Assert.Equal(
+                    $"{Invoice}\n",
+                    other.Run(
+                        $"milena consume invoices --from earliest --values-only --where \"{condition.Command}\"")));
     }
 
     [SkippableFact]
@@ -117,7 +138,8 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
             .With("https://hooks.example.com", $"http://{receiver.LocalEndpoint}"));
         using var next = new ReaderOfGuide(Page.Guide("connect/delivery").TheBlock("bash", "exactly.once"), "connect");
         old.Run("milena topic create orders; milena produce orders --key alice --value '2 apples'");
-        var steps = Page.Guide("operate/migrate").Quotations.Where(text => text.Contains(" /backups/", StringComparison.Ordinal));
+        var steps = Page.Guide("operate/migrate").Quotations.Where(
+            text => text.Contains(" /backups/", StringComparison.Ordinal));
         old.Run(new CodeBlock("bash", string.Join('\n', steps))
             .With("/backups/", "").With("kafka:9092", old.Node.Address).With("milena:9092", next.Node.Address));
         Assert.Equal(("alice", "2 apples"), ConfluentClient.ReadFirst(next.Node.Address, "orders"));

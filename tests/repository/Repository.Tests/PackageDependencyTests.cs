@@ -17,12 +17,15 @@ public sealed class PackageDependencyTests : IDisposable
     public async Task The_package_for_tests_needs_exact_versions_and_no_database_that_the_program_lacks()
     {
         var packed = await BuildScript.StartAsync(
-            "dotnet", "pack", Checkout.InProject("Testing"), "-c", Checkout.Configuration, "--no-build", "-p:MilenaBuild=7", "-o", _folder);
+            "dotnet", "pack", Checkout.InProject("Testing"), "-c", Checkout.Configuration, "--no-build",
+            "-p:MilenaBuild=7", "-o", _folder);
         Assert.True(packed.ExitCode == 0, packed.Text + packed.Error);
 
-        var dependencies = AssertExactVersions(Assert.Single(Directory.GetFiles(_folder)), $"{ReleaseTests.MainVersion}.7");
+        var dependencies = AssertExactVersions(
+            Assert.Single(Directory.GetFiles(_folder)), $"{ReleaseTests.MainVersion}.7");
 
-        Assert.Superset(new HashSet<string> { "Milena.Client", "Milena.Connect.Api", "Milena.Connectors.Jdbc" }, dependencies);
+        Assert.Superset(
+            new HashSet<string> { "Milena.Client", "Milena.Connect.Api", "Milena.Connectors.Jdbc" }, dependencies);
         Assert.All(dependencies, id => Assert.DoesNotMatch("(?i)duckdb|oracle|firebird", id));
     }
 
@@ -31,7 +34,8 @@ public sealed class PackageDependencyTests : IDisposable
     internal static HashSet<string> AssertExactVersions(string package, string version)
     {
         using var zip = ZipFile.OpenRead(package);
-        using var nuspec = zip.Entries.Single(entry => entry.FullName.EndsWith(".nuspec", StringComparison.Ordinal)).Open();
+        using var nuspec = zip.Entries.Single(entry => entry.FullName.EndsWith(".nuspec", StringComparison.Ordinal))
+            .Open();
         var ranges = XDocument.Load(nuspec).Descendants().Where(element => element.Name.LocalName == "dependency")
             .ToDictionary(element => element.Attribute("id")!.Value, element => element.Attribute("version")!.Value);
         Assert.All(

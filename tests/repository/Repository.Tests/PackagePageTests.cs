@@ -9,7 +9,9 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>Compiles code against a project and the libraries that NuGet has resolved for it, as a user of its package does.</summary>
+/// <summary>
+/// Compiles code against a project and the libraries that NuGet has resolved for it, as a user of its package does.
+/// </summary>
 public sealed class PackagePageTests
 {
     private const string WebUsings = """
@@ -33,7 +35,10 @@ public sealed class PackagePageTests
     [MemberData(nameof(Projects))]
     public void Every_block_of_a_page_compiles(string project) =>
         Assert.All(Page.OfPackage(project).Blocks.Where(block => block.Language == "csharp"), block => Compile(
-            block.Text, block.Text.Contains("using Milena.Schemas.Serdes;", StringComparison.Ordinal) ? [project, "Schemas.Serdes"] : [project]));
+            block.Text,
+            block.Text.Contains("using Milena.Schemas.Serdes;", StringComparison.Ordinal)
+                ? [project, "Schemas.Serdes"]
+                : [project]));
 
     [Fact]
     public void The_example_of_schemas_in_the_build_compiles_with_the_record_of_its_schema()
@@ -47,7 +52,8 @@ public sealed class PackagePageTests
             var code = Path.Combine(folder, "code.cs");
             File.WriteAllText(schema, page.TheBlock("json", "Basket").Text);
             File.WriteAllText(list, $"{schema}\t\tNONE\ttrue");
-            var tool = Checkout.InProject("Schemas.Build", "bin", Checkout.Configuration, "net10.0", "Milena.Schemas.Build.dll");
+            var tool = Checkout.InProject(
+                "Schemas.Build", "bin", Checkout.Configuration, "net10.0", "Milena.Schemas.Build.dll");
             Assert.Equal("", Clients.Run("dotnet", null, [tool, folder, list, "check", code]));
             Compile(page.TheBlock("csharp", "Basket").Text + File.ReadAllText(code), "Schemas.Serdes");
         }
@@ -62,7 +68,10 @@ public sealed class PackagePageTests
     {
         var page = Page.OfPackage("Streams");
         var calls = page.Quotations
-            .Where(text => text.Contains('(') && !text.Contains('…') && text.Split('.')[0] is "builder" or "app" or "await app");
+            .Where(
+                text => text.Contains('(')
+                    && !text.Contains('…')
+                    && text.Split('.')[0] is "builder" or "app" or "await app");
         Assert.NotEmpty(calls);
         var added = $"""
             var registry = new SchemaRegistryClient("http://127.0.0.1:8081");
@@ -94,8 +103,10 @@ public sealed class PackagePageTests
         var isWeb = source.Contains("WebApplication", StringComparison.Ordinal);
         var runtime = new DirectoryInfo(RuntimeEnvironment.GetRuntimeDirectory());
         var web = Directory.GetDirectories(
-            Path.Combine(runtime.Parent!.Parent!.FullName, "Microsoft.AspNetCore.App"), $"{Environment.Version.Major}.*").Max()!;
-        var files = Directory.GetFiles(runtime.FullName, "System*.dll").Append(Path.Combine(runtime.FullName, "netstandard.dll"))
+            Path.Combine(runtime.Parent!.Parent!.FullName, "Microsoft.AspNetCore.App"),
+            $"{Environment.Version.Major}.*").Max()!;
+        var files = Directory.GetFiles(runtime.FullName, "System*.dll")
+            .Append(Path.Combine(runtime.FullName, "netstandard.dll"))
             .Concat(isWeb || projects is ["Testing"] ? Directory.GetFiles(web, "Microsoft.*.dll") : [])
             .Concat(projects.SelectMany(ListLibraries))
             .Where(file => !file.EndsWith(".Native.dll", StringComparison.Ordinal))
@@ -108,7 +119,9 @@ public sealed class PackagePageTests
             [CSharpSyntaxTree.ParseText(usings), tree],
             files.Select(file => Loaded.GetOrAdd(file, path => MetadataReference.CreateFromFile(path))),
             new CSharpCompilationOptions(outputKind, nullableContextOptions: NullableContextOptions.Enable));
-        var errors = compilation.GetDiagnostics().Where(problem => problem.Severity == DiagnosticSeverity.Error).ToList();
+        var errors = compilation.GetDiagnostics()
+            .Where(problem => problem.Severity == DiagnosticSeverity.Error)
+            .ToList();
         Assert.True(errors.Count == 0, string.Join('\n', errors));
         return compilation;
     }
@@ -124,6 +137,7 @@ public sealed class PackagePageTests
             where file.Key.EndsWith(".dll", StringComparison.Ordinal)
             select Path.Combine(cache, library.Key.ToLowerInvariant(), file.Key);
         var built = Directory.GetFiles(Checkout.InProject(project, "bin", Checkout.Configuration, "net10.0"), "*.dll");
-        return built.Where(file => Path.GetFileName(file).StartsWith("Milena.", StringComparison.OrdinalIgnoreCase)).Concat(packages);
+        return built.Where(file => Path.GetFileName(file).StartsWith("Milena.", StringComparison.OrdinalIgnoreCase))
+            .Concat(packages);
     }
 }

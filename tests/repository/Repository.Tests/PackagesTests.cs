@@ -8,8 +8,8 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// Packs the packages and uses them as a stranger does: outside of the repository, with an empty cache for Milena's packages, so that no older
-/// package is taken for the new one.
+/// Packs the packages and uses them as a stranger does: outside of the repository, with an empty cache for Milena's
+/// packages, so that no older package is taken for the new one.
 /// </summary>
 [Collection(BuildScript.Collection)]
 public sealed partial class PackagesTests : IDisposable
@@ -21,7 +21,9 @@ public sealed partial class PackagesTests : IDisposable
     [Fact]
     public async Task The_package_of_the_client_holds_the_projects_that_it_uses()
     {
-        await RunAsync("dotnet", "pack", Checkout.InProject("Client", "Client.csproj"), "-c", Checkout.Configuration, "--no-build", "-o", _folder);
+        await RunAsync(
+            "dotnet", "pack", Checkout.InProject("Client", "Client.csproj"), "-c", Checkout.Configuration,
+            "--no-build", "-o", _folder);
 
         var package = Assert.Single(Directory.GetFiles(_folder, "*.nupkg"));
         Assert.Equal(
@@ -30,7 +32,8 @@ public sealed partial class PackagesTests : IDisposable
     }
 
     /// <remarks>
-    /// One test, since packing takes longest. What the packages depend on comes from this machine's cache, which building the repository has filled.
+    /// One test, since packing takes longest. What the packages depend on comes from this machine's cache, which
+    /// building the repository has filled.
     /// </remarks>
     [SkippableFact]
     [Trait("Set", "Full")]
@@ -42,11 +45,13 @@ public sealed partial class PackagesTests : IDisposable
         var packages = Path.Combine(_folder, "packages");
         // The tests' own build is packed: building again would replace files that other tests are running.
         await RunAsync("dotnet", "pack", Checkout.Root, "-c", Checkout.Configuration, "--no-build", "-o", packages);
-        var files = Directory.GetFiles(packages, "*.nupkg").ToDictionary(file => VersionInName().Replace(Path.GetFileName(file), ""));
+        var files = Directory.GetFiles(packages, "*.nupkg")
+            .ToDictionary(file => VersionInName().Replace(Path.GetFileName(file), ""));
         Assert.Superset(
             new HashSet<string>
             {
-                "Milena.Client", "Milena.Connect.Api", "Milena.Connectors.Jdbc", "Milena.Schemas", "Milena.Streams", "Milena.Streams.Disk",
+                "Milena.Client", "Milena.Connect.Api", "Milena.Connectors.Jdbc", "Milena.Schemas", "Milena.Streams",
+                "Milena.Streams.Disk",
                 "Milena.Streams.Testing", "Milena.Testing", "milena"
             },
             files.Keys.ToHashSet());
@@ -60,11 +65,15 @@ public sealed partial class PackagesTests : IDisposable
             new HashSet<string> { "Milena.Client", "Milena.Model", "Milena.Wire", "Milena.Testing" },
             libraries.SelectMany(file => FilesIn(file.Value, ".xml")).ToHashSet());
         Assert.All(
-            libraries, library => Assert.DoesNotContain(DependenciesOf(library.Value), id => assemblies.Contains(id) && !files.ContainsKey(id)));
+            libraries,
+            library => Assert.DoesNotContain(
+                DependenciesOf(library.Value), id => assemblies.Contains(id) && !files.ContainsKey(id)));
         Assert.Equal(
             [
-                "Akka", "Akka.Remote", "Google.Protobuf", "K4os.Compression.LZ4.Streams", "Microsoft.Extensions.Logging",
-                "Microsoft.Extensions.Logging.Abstractions", "Milena.Platform", "Milena.TextFiles", "Snappier", "System.IO.Hashing", "ZstdSharp.Port"
+                "Akka", "Akka.Remote", "Google.Protobuf", "K4os.Compression.LZ4.Streams",
+                "Microsoft.Extensions.Logging",
+                "Microsoft.Extensions.Logging.Abstractions", "Milena.Platform", "Milena.TextFiles", "Snappier",
+                "System.IO.Hashing", "ZstdSharp.Port"
             ],
             DependenciesOf(files["Milena.Client"]).Order(StringComparer.Ordinal));
         Assert.Equal(
@@ -82,7 +91,9 @@ public sealed partial class PackagesTests : IDisposable
               </packageSourceMapping>
             </configuration>
             """);
-        var addSource = Assert.Single(Page.Guide("start").Quotations, text => text.StartsWith("dotnet nuget add source", StringComparison.Ordinal));
+        var addSource = Assert.Single(
+            Page.Guide("start").Quotations,
+            text => text.StartsWith("dotnet nuget add source", StringComparison.Ordinal));
         await RunAsync(
             "dotnet", [.. addSource.Split(' ')[1..].Select(word => word == "\"$PWD/out/packages\"" ? packages : word),
                 "--configfile", "nuget.config"]);
@@ -98,18 +109,24 @@ public sealed partial class PackagesTests : IDisposable
         await RunAsync("dotnet", "add", "app", "package", "Milena.Client");
         var program = Page.OfPackage("Client").Blocks.First(block => block.Language == "csharp").At(node).Text;
         await File.WriteAllTextAsync(Path.Combine(_folder, "app", "Program.cs"), program);
-        // Before it may stand warnings of the build: this machine's cache lacks the oldest versions that some packages ask for.
-        Assert.Equal("alice: 2 apples", (await RunAsync("dotnet", "run", "--no-restore", "--project", "app")).Trim().Split('\n')[^1]);
+        // Before it may stand warnings of the build: this machine's cache lacks the oldest versions that some packages
+        // ask for.
+        Assert.Equal(
+            "alice: 2 apples",
+            (await RunAsync("dotnet", "run", "--no-restore", "--project", "app")).Trim().Split('\n')[^1]);
 
         await BuildTheShopAsync(node.Address, registry);
     }
 
-    /// <summary>Follows the guide: releases the schemas, runs the shop's tests and the shop, and then breaks a schema.</summary>
+    /// <summary>
+    /// Follows the guide: releases the schemas, runs the shop's tests and the shop, and then breaks a schema.
+    /// </summary>
     private async Task BuildTheShopAsync(string cluster, string registry)
     {
         ShopSample.CopyTo(_folder);
         await RunAsync("dotnet", "restore", "Shop.Tests");
-        var release = Assert.Single(ShopSample.Tutorial.Quotations, text => text.Contains("ReleaseSchemas", StringComparison.Ordinal));
+        var release = Assert.Single(
+            ShopSample.Tutorial.Quotations, text => text.Contains("ReleaseSchemas", StringComparison.Ordinal));
         await RunAsync("dotnet", [.. release.Split(' ')[1..], "--no-restore"]);
         var tested = await RunAsync("dotnet", "test", "Shop.Tests", "--no-restore");
         Assert.Matches(@"Failed: +0, Passed: +[1-9]", tested);
@@ -117,15 +134,20 @@ public sealed partial class PackagesTests : IDisposable
         await ShopSample.UseAsync(Path.Combine(_folder, "Shop"), cluster, registry);
 
         var order = Path.Combine(_folder, "Shop", "Schemas", "Order.avsc");
-        await File.WriteAllTextAsync(order, ShopSample.Files["Shop/Schemas/Order.avsc"].Replace("customer", "buyer", StringComparison.Ordinal));
-        var (_, exitCode, rejected, _) = await TryRunAsync("dotnet", "build", "Shop", "--no-restore", $"-p:MilenaSchemaRegistry=http://{registry}");
+        await File.WriteAllTextAsync(
+            order, ShopSample.Files["Shop/Schemas/Order.avsc"].Replace("customer", "buyer", StringComparison.Ordinal));
+        var (_, exitCode, rejected, _) = await TryRunAsync(
+            "dotnet", "build", "Shop", "--no-restore", $"-p:MilenaSchemaRegistry=http://{registry}");
         Assert.NotEqual(0, exitCode);
         Assert.All(["release 1", "version 1 of 'shop-orders-value'"], (string earlier) => Assert.Contains(
-            $"Order.avsc(3): error MILENA002: Field 'buyer': this schema cannot read data of {earlier}", rejected, StringComparison.Ordinal));
+            $"Order.avsc(3): error MILENA002: Field 'buyer': this schema cannot read data of {earlier}",
+            rejected,
+            StringComparison.Ordinal));
     }
 
     /// <returns>What it printed.</returns>
-    private async Task<string> RunAsync(string program, params string[] arguments) => (await TryRunAsync(program, arguments)).EnsureSuccess();
+    private async Task<string> RunAsync(string program, params string[] arguments) =>
+        (await TryRunAsync(program, arguments)).EnsureSuccess();
 
     private Task<ProgramResult> TryRunAsync(string program, params string[] arguments)
     {
@@ -136,7 +158,8 @@ public sealed partial class PackagesTests : IDisposable
         }
 
         // What the test run itself was started with must not reach another build.
-        foreach (var variable in start.Environment.Keys.Where(key => key.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase)).ToList())
+        foreach (var variable in start.Environment.Keys.Where(
+            key => key.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase)).ToList())
         {
             start.Environment.Remove(variable);
         }
@@ -148,14 +171,17 @@ public sealed partial class PackagesTests : IDisposable
     private static List<string> FilesIn(string package, string extension, string folder = "lib")
     {
         using var zip = ZipFile.OpenRead(package);
-        return [.. zip.Entries.Where(entry => entry.FullName.StartsWith($"{folder}/net10.0/", StringComparison.Ordinal) && entry.Name.EndsWith(extension, StringComparison.Ordinal))
+        return [.. zip.Entries.Where(
+            entry => entry.FullName.StartsWith($"{folder}/net10.0/", StringComparison.Ordinal)
+                && entry.Name.EndsWith(extension, StringComparison.Ordinal))
             .Select(entry => Path.GetFileNameWithoutExtension(entry.Name))];
     }
 
     private static List<string> DependenciesOf(string package)
     {
         using var zip = ZipFile.OpenRead(package);
-        using var stream = zip.Entries.Single(entry => entry.FullName.EndsWith(".nuspec", StringComparison.Ordinal)).Open();
+        using var stream = zip.Entries.Single(entry => entry.FullName.EndsWith(".nuspec", StringComparison.Ordinal))
+            .Open();
         return
         [
             .. XDocument.Load(stream).Descendants().Where(element => element.Name.LocalName == "dependency")

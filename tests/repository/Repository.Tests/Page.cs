@@ -6,12 +6,17 @@ namespace Milena.Repository.Tests;
 /// <summary>A fenced block of code, as the reader copies it.</summary>
 public sealed record CodeBlock(string Language, string Text)
 {
-    public IEnumerable<CommandLine> Lines => Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(CommandLine.Parse);
+    public IEnumerable<CommandLine> Lines =>
+        Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(CommandLine.Parse);
 
-    /// <summary>The block, talking to a node of the test's instead of the one that the reader is asked to start.</summary>
+    /// <summary>
+    /// The block, talking to a node of the test's instead of the one that the reader is asked to start.
+    /// </summary>
     public CodeBlock At(NodeProcess node) => With(Page.Address, node.Address);
 
-    /// <summary>The block, with an address, a folder or a name of the test's own in place of the one that the page shows.</summary>
+    /// <summary>
+    /// The block, with an address, a folder or a name of the test's own in place of the one that the page shows.
+    /// </summary>
     public CodeBlock With(string shown, string own)
     {
         Assert.Contains(shown, Text, StringComparison.Ordinal);
@@ -42,7 +47,12 @@ public sealed partial class Page
     private Page(string path)
     {
         var text = File.ReadAllText(Checkout.PathOf(path)).ReplaceLineEndings("\n");
-        Blocks = [.. Block().Matches(text).Select(match => new CodeBlock(match.Groups["language"].Value, match.Groups["text"].Value))];
+        Blocks =
+        [
+            .. Block()
+                .Matches(text)
+                .Select(match => new CodeBlock(match.Groups["language"].Value, match.Groups["text"].Value)),
+        ];
         Quotations = [.. Quotation().Matches(Block().Replace(text, "")).Select(match => match.Groups["text"].Value)];
     }
 
@@ -60,7 +70,8 @@ public sealed partial class Page
 
     /// <summary>The one block that holds <paramref name="mark"/>.</summary>
     public CodeBlock TheBlock(string language, string mark) =>
-        Assert.Single(Blocks, block => block.Language == language && block.Text.Contains(mark, StringComparison.Ordinal));
+        Assert.Single(
+            Blocks, block => block.Language == language && block.Text.Contains(mark, StringComparison.Ordinal));
 
     [GeneratedRegex(@"^```(?<language>\w*)\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex Block();

@@ -30,7 +30,8 @@ public sealed class ReadmeTests
         node.StartCommand(
         [
             .. command, "--no-build", "--",
-            "--data", node.Data, "--listen", node.Address, "--cluster-listen", "127.0.0.1:0", "--console-listen", console,
+            "--data", node.Data, "--listen", node.Address, "--cluster-listen", "127.0.0.1:0", "--console-listen",
+            console,
         ]);
         node.AwaitOutput("  try ");
         Assert.Matches($"(?m)^  console +http://{console}$", node.Greeting);
@@ -56,6 +57,9 @@ public sealed class ReadmeTests
     [Fact]
     public void The_native_library_is_the_one_of_the_package_and_not_the_systems()
     {
-        Assert.StartsWith(typeof(Library).Assembly.GetName().Version!.ToString(2), ConfluentClient.NativeVersion, StringComparison.Ordinal);
+        Assert.StartsWith(
+            typeof(Library).Assembly.GetName().Version!.ToString(2),
+            ConfluentClient.NativeVersion,
+            StringComparison.Ordinal);
     }
 }

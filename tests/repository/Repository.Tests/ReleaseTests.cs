@@ -7,31 +7,40 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The version that <c>docs/reference/releases.md</c> names, and the files that <c>deploy/packaging/release.sh</c> builds.</summary>
+/// <summary>
+/// The version that <c>docs/reference/releases.md</c> names, and the files that <c>deploy/packaging/release.sh</c>
+/// builds.
+/// </summary>
 [Collection(BuildScript.Collection)]
 public sealed class ReleaseTests : IDisposable
 {
     private const string Notice = "THIRD-PARTY-NOTICES.txt";
 
-    // 35 minutes for the packages, and 10 for each of the four archives. It must stay below the hang timeout in .ci/testrun/runner.py.
+    // 35 minutes for the packages, and 10 for each of the four archives. It must stay below the hang timeout in
+    // .ci/testrun/runner.py.
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(75);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-release-").FullName;
 
     internal static string MainVersion { get; } =
-        Regex.Match(File.ReadAllText(Checkout.PathOf("docs/reference/releases.md")), @"`main` is (\d+\.\d+\.\d+)").Groups[1].Value;
+        Regex.Match(File.ReadAllText(Checkout.PathOf("docs/reference/releases.md")), @"`main` is (\d+\.\d+\.\d+)")
+            .Groups[1].Value;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
     public void The_program_the_chart_and_the_sample_have_the_version_of_main()
     {
-        Assert.Matches($@"^(milena )?{Regex.Escape(MainVersion)}\b", Clients.Run(NodeProcess.Program, null, ["--version"]));
+        Assert.Matches(
+            $@"^(milena )?{Regex.Escape(MainVersion)}\b", Clients.Run(NodeProcess.Program, null, ["--version"]));
         Assert.Superset(
             new HashSet<string> { $"version: {MainVersion}", $"appVersion: \"{MainVersion}\"" },
             File.ReadLines(Checkout.PathOf("deploy", "helm", "Chart.yaml")).ToHashSet());
-        var wanted = Regex.Matches(string.Concat(ShopSample.Files.Values), @"Include=""Milena[^""]*"" Version=""([^""]*)""");
-        Assert.Equal($"{Version.Parse(MainVersion).ToString(2)}.*", Assert.Single(wanted.Select(match => match.Groups[1].Value).Distinct()));
+        var wanted = Regex.Matches(
+            string.Concat(ShopSample.Files.Values), @"Include=""Milena[^""]*"" Version=""([^""]*)""");
+        Assert.Equal(
+            $"{Version.Parse(MainVersion).ToString(2)}.*",
+            Assert.Single(wanted.Select(match => match.Groups[1].Value).Distinct()));
     }
 
     [SkippableFact]
@@ -39,24 +48,35 @@ public sealed class ReleaseTests : IDisposable
     public async Task A_release_has_all_its_files_with_their_checksums_and_notices()
     {
         var given = Environment.GetEnvironmentVariable("RELEASE_FOLDER");
-        Skip.IfNot(OperatingSystem.IsLinux() && (TestProfile.IsNightly || given is not null), "it builds everything again; PROFILE=nightly has it");
+        Skip.IfNot(
+            OperatingSystem.IsLinux() && (TestProfile.IsNightly || given is not null),
+            "it builds everything again; PROFILE=nightly has it");
         Clients.Need("rpmbuild", "apt-get install rpm");
         var release = given ?? Build();
 
         var files = Directory.GetFiles(release).Select(file => Path.GetFileName(file)).Except(["SHA256SUMS"]);
         Assert.Equal(
             files.Select(file => $"{file}: OK").Order(StringComparer.Ordinal),
-            Shell("sha256sum --check SHA256SUMS").Split('\n', StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal));
+            Shell("sha256sum --check SHA256SUMS")
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Order(StringComparer.Ordinal));
         var name = $"milena-{MainVersion}-linux-{Shell("uname -m").Trim()}";
-        Assert.Contains(MainVersion, Shell($"DOTNET_BUNDLE_EXTRACT_BASE_DIR={_folder} ./{name} --version"), StringComparison.Ordinal);
+        Assert.Contains(
+            MainVersion,
+            Shell($"DOTNET_BUNDLE_EXTRACT_BASE_DIR={_folder} ./{name} --version"),
+            StringComparison.Ordinal);
 
         var tool = Path.Combine(release, $"milena.{MainVersion}.nupkg");
         var libraries = ReadPackageEntry(tool, "milena.deps.json");
         AssertNoticeCovers(libraries, ReadPackageEntry(tool, Notice));
         AssertNoticeCovers(libraries, Shell($"tar -xzOf {name}.tar.gz {name}/{Notice}"));
-        AssertNoticeCovers(libraries, Shell($"dpkg-deb --fsys-tarfile milena_{MainVersion}_*.deb | tar -xO ./opt/milena/{Notice}"));
-        AssertNoticeCovers(libraries, Shell($"rpm2archive - <$(echo milena-{MainVersion}-1.*.rpm) | tar -xzO ./opt/milena/{Notice}"));
-        AssertNoticeCovers(Shell($"grep -aPzo '(?s)\\{{\\s+\"runtimeTarget\".*?\\n}}' {name} | tr -d '\\0'"), Shell($"cat {name}.{Notice}"));
+        AssertNoticeCovers(
+            libraries, Shell($"dpkg-deb --fsys-tarfile milena_{MainVersion}_*.deb | tar -xO ./opt/milena/{Notice}"));
+        AssertNoticeCovers(
+            libraries, Shell($"rpm2archive - <$(echo milena-{MainVersion}-1.*.rpm) | tar -xzO ./opt/milena/{Notice}"));
+        AssertNoticeCovers(
+            Shell($"grep -aPzo '(?s)\\{{\\s+\"runtimeTarget\".*?\\n}}' {name} | tr -d '\\0'"),
+            Shell($"cat {name}.{Notice}"));
         foreach (var system in (string[])["linux-x64", "linux-arm64", "osx-arm64", "win-x64"])
         {
             var archive = $"milena-{MainVersion}-{system}";
@@ -67,22 +87,28 @@ public sealed class ReleaseTests : IDisposable
         }
 
         var buildTool = Path.Combine(release, $"Milena.Schemas.Build.{MainVersion}.nupkg");
-        AssertNoticeCovers(ReadPackageEntry(buildTool, "Milena.Schemas.Build.deps.json"), ReadPackageEntry(buildTool, Notice));
+        AssertNoticeCovers(
+            ReadPackageEntry(buildTool, "Milena.Schemas.Build.deps.json"), ReadPackageEntry(buildTool, Notice));
         var testing = Path.Combine(release, $"Milena.Testing.{MainVersion}.nupkg");
         Assert.Contains("\nMudBlazor ", ReadPackageEntry(testing, Notice), StringComparison.Ordinal);
 
         var whole = Shell($"cat {Notice}");
         AssertNoticeCovers(libraries, whole);
         var dependencies = Directory.GetFiles(release, "*.nupkg")
-            .SelectMany(package => PackageDependencyTests.AssertExactVersions(package, MainVersion)).Distinct().ToList();
+            .SelectMany(package => PackageDependencyTests.AssertExactVersions(package, MainVersion))
+            .Distinct()
+            .ToList();
         Assert.Contains("Oracle.ManagedDataAccess.Core", dependencies);
         // One only names other packages, and the other only runs in builds.
         Assert.All(dependencies.Except(["Microsoft.Data.Sqlite", "Grpc.Tools"]), id => Assert.True(
-            File.Exists(Path.Combine(release, $"{id}.{MainVersion}.nupkg")) || whole.Contains($"\n{id} ", StringComparison.Ordinal), id));
+            File.Exists(Path.Combine(release, $"{id}.{MainVersion}.nupkg"))
+                || whole.Contains($"\n{id} ", StringComparison.Ordinal),
+            id));
 
         await AssertArchiveServesAsync(release);
 
-        string Shell(string command) => Clients.Run("env", null, ["-C", release, "bash", "-o", "pipefail", "-c", command]);
+        string Shell(string command) =>
+            Clients.Run("env", null, ["-C", release, "bash", "-o", "pipefail", "-c", command]);
     }
 
     /// <summary>Each package that has files in a <c>.deps.json</c> has an entry with a licence and a text.</summary>
@@ -91,7 +117,9 @@ public sealed class ReleaseTests : IDisposable
         var file = JsonNode.Parse(dependencies)!;
         var packages = file["targets"]!.AsObject().Last().Value!.AsObject()
             .Where(library => (string?)file["libraries"]![library.Key]!["type"] == "package")
-            .Where(library => (library.Value!["runtime"] ?? library.Value["native"] ?? library.Value["runtimeTargets"]) is not null)
+            .Where(
+                library => (library.Value!["runtime"] ?? library.Value["native"] ?? library.Value["runtimeTargets"])
+                    is not null)
             .Select(library => library.Key.Replace('/', ' ')).ToList();
         Assert.NotEmpty(packages);
         Assert.All(packages, package =>

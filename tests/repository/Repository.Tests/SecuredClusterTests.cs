@@ -44,7 +44,10 @@ public sealed class SecuredClusterTests : IDisposable
                 {
                     TrustMode = X509ChainTrustMode.CustomRootTrust,
                     RevocationMode = X509RevocationMode.NoCheck,
-                    CustomTrustStore = { X509CertificateLoader.LoadCertificateFromFile(Path.Combine(_folder, "ca.pem")) },
+                    CustomTrustStore =
+                    {
+                        X509CertificateLoader.LoadCertificateFromFile(Path.Combine(_folder, "ca.pem")),
+                    },
                 },
             },
         });
@@ -64,17 +67,20 @@ public sealed class SecuredClusterTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(_folder, "lines.txt"), "Zo\u00EB\n", System.Text.Encoding.Latin1);
         string[] settings =
         [
-            "--set", "connector.class=FileStreamSource", "--set", $"file={Path.Combine(_folder, "lines.txt")}", "--set", "topic=orders"
+            "--set", "connector.class=FileStreamSource", "--set", $"file={Path.Combine(_folder, "lines.txt")}",
+            "--set", "topic=orders"
         ];
         await UntilPrintedAsync("has these settings now", ["connect", "apply", "lines", .. settings, .. worker]);
         await UntilPrintedAsync("lines +source +running +1 +1 ", ["connect", "status", .. worker]);
         await UntilPrintedAsync("encoding .*is not in UTF-8", ["connect", "status", "lines", .. worker]);
-        await UntilPrintedAsync("orders", ["sql", $"https://127.0.0.1:{ports + 5}", "--config", "client.properties", "-e", "SHOW TOPICS;"]);
+        await UntilPrintedAsync(
+            "orders", ["sql", $"https://127.0.0.1:{ports + 5}", "--config", "client.properties", "-e", "SHOW TOPICS;"]);
 
         // Older versions of librdkafka can log in by PLAIN alone.
         await File.WriteAllTextAsync(
             Path.Combine(_folder, "plain.properties"),
-            (await File.ReadAllTextAsync(Path.Combine(_folder, "client.properties"))).Replace("SCRAM-SHA-512", "PLAIN", StringComparison.Ordinal));
+            (await File.ReadAllTextAsync(Path.Combine(_folder, "client.properties")))
+                .Replace("SCRAM-SHA-512", "PLAIN", StringComparison.Ordinal));
         await RunSuccessfullyAsync("topic", "list", "--server", server, "--config", "plain.properties");
 
         var before = await File.ReadAllTextAsync(Path.Combine(_folder, "node-2.pem"));
@@ -85,7 +91,8 @@ public sealed class SecuredClusterTests : IDisposable
     private static async Task<HttpStatusCode> RequestSubjectsAsync(HttpClient http, string password, int port)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, $"https://127.0.0.1:{port}/subjects");
-        request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"admin:{password}")));
+        request.Headers.Authorization = new AuthenticationHeaderValue(
+            "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"admin:{password}")));
         using var response = await http.SendAsync(request);
         return response.StatusCode;
     }
@@ -114,13 +121,15 @@ public sealed class SecuredClusterTests : IDisposable
         }
 
         _nodes.Add(node);
-        string[] command = [NodeProcess.Program, "start", "--config", $"node-{number}.properties", .. NodeProcess.SmallCoordinators];
+        string[] command =
+            [NodeProcess.Program, "start", "--config", $"node-{number}.properties", .. NodeProcess.SmallCoordinators];
         return Task.Run(() => node.StartCommand(command));
     }
 
     /// <summary>Runs a command again while its service is still starting, or the cluster elects a controller.</summary>
     private async Task UntilPrintedAsync(string pattern, string[] arguments) =>
-        await Wait.UntilAsync(() => RunAsync(arguments), result => Regex.IsMatch(result.Output, pattern), expected: pattern);
+        await Wait.UntilAsync(
+            () => RunAsync(arguments), result => Regex.IsMatch(result.Output, pattern), expected: pattern);
 
     private async Task RunSuccessfullyAsync(params string[] arguments) => (await RunAsync(arguments)).EnsureSuccess();
 

@@ -19,7 +19,10 @@ public sealed partial class SecurityPageTests : IDisposable
         Clients.Need("openssl", "apt-get install openssl");
         Clients.Need("bash", "the page's lines are bash");
         var page = await File.ReadAllTextAsync(Checkout.PathOf("docs/operate/security.md"));
-        var blocks = BashBlock().Matches(page.ReplaceLineEndings("\n")).Select(block => block.Groups["text"].Value).ToList();
+        var blocks = BashBlock()
+            .Matches(page.ReplaceLineEndings("\n"))
+            .Select(block => block.Groups["text"].Value)
+            .ToList();
         Assert.Equal(2, blocks.Count);
         var port = $"{_port}";
         using var node = new NodeProcess(_folder.FullName)
@@ -31,7 +34,10 @@ public sealed partial class SecurityPageTests : IDisposable
         Assert.StartsWith("Milena ", node.Greeting, StringComparison.Ordinal);
 
         var client = $"milena() {{ '{NodeProcess.Program}' \"$@\"; }}\n{blocks[1].Replace("9092", port, StringComparison.Ordinal)}";
-        Assert.Contains("orders", Clients.Run("env", null, ["-C", _folder.FullName, "bash", "-e", "-c", client]), StringComparison.Ordinal);
+        Assert.Contains(
+            "orders",
+            Clients.Run("env", null, ["-C", _folder.FullName, "bash", "-e", "-c", client]),
+            StringComparison.Ordinal);
     }
 
     [GeneratedRegex(@"^```bash\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]

@@ -2,7 +2,10 @@ using Milena.Compatibility.Tests.Conformance;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>Types the examples of <c>docs/sql</c> into <c>milena sql</c>. Blocks that show syntax are marked as text, and do not run.</summary>
+/// <summary>
+/// Types the examples of <c>docs/sql</c> into <c>milena sql</c>. Blocks that show syntax are marked as text, and do not
+/// run.
+/// </summary>
 [Trait("Set", "Full")]
 [Collection(SharedReader.Collection)]
 public sealed class SqlGuideTests(SharedReader shared)
@@ -12,7 +15,8 @@ public sealed class SqlGuideTests(SharedReader shared)
     {
         var reader = shared.Reader;
 
-        Assert.Equal(["SHOP,COPIES", "Oslo,2", "TITLE,SOLD", "Emma,2", "Ulysses,1"], Run(reader, SqlOf("README"))[^5..]);
+        Assert.Equal(
+            ["SHOP,COPIES", "Oslo,2", "TITLE,SOLD", "Emma,2", "Ulysses,1"], Run(reader, SqlOf("README"))[^5..]);
         Assert.Equal(["SHOP,SOLD", "Oslo,2", "Lima,1"], Run(reader, SqlOf("pull-queries")));
     }
 
@@ -47,12 +51,16 @@ public sealed class SqlGuideTests(SharedReader shared)
 
         Assert.Equal(["LOGGER,ERRORMESSAGE,CAUSE"], Run(reader, SqlOf("server")));
         Assert.Contains(
-            "KSQL_PROCESSING_LOG", reader.Run(page.TheBlock("bash", "curl").With("127.0.0.1:8088", reader.SqlAddress)), StringComparison.Ordinal);
+            "KSQL_PROCESSING_LOG",
+            reader.Run(page.TheBlock("bash", "curl").With("127.0.0.1:8088", reader.SqlAddress)),
+            StringComparison.Ordinal);
     }
 
     internal static CodeBlock SqlOf(string page) =>
-        new("sql", string.Concat(Page.Guide($"sql/{page}").Blocks.Where(block => block.Language == "sql").Select(block => block.Text)));
+        new("sql", string.Concat(
+            Page.Guide($"sql/{page}").Blocks.Where(block => block.Language == "sql").Select(block => block.Text)));
 
-    internal static string[] Run(ReaderOfGuide reader, CodeBlock statements) => reader.Run($"milena sql --output csv <<'END'\n{statements.Text}END")
-        .ReplaceLineEndings("\n").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    internal static string[] Run(ReaderOfGuide reader, CodeBlock statements) =>
+        reader.Run($"milena sql --output csv <<'END'\n{statements.Text}END")
+            .ReplaceLineEndings("\n").Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

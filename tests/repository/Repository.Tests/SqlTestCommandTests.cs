@@ -14,7 +14,8 @@ public sealed class SqlTestCommandTests
         var cases = page.Split("<<'CASES'\n")[1].Split("CASES\n")[0];
         var responses = Clients.Run(NodeProcess.Program, Encoding.UTF8.GetBytes(cases), ["sql", "test"]);
         using var response = JsonDocument.Parse(responses);
-        Assert.Equal("""[["tea",2.50]]""", response.RootElement.GetProperty("responses")[0].GetProperty("rows").GetRawText());
+        Assert.Equal(
+            """[["tea",2.50]]""", response.RootElement.GetProperty("responses")[0].GetProperty("rows").GetRawText());
     }
 
     [Fact]
@@ -22,8 +23,11 @@ public sealed class SqlTestCommandTests
     {
         var page = Page.Guide("sql/testing");
         var assertions = page.TheBlock("sql", "ASSERT").Lines.Select(line => JsonSerializer.Serialize(line.Command));
-        var example = page.TheBlock("bash", "CASES").With("], \"topics\"", $", {string.Join(", ", assertions)}], \"topics\"").Text.Split('\n')[1];
-        using var response = JsonDocument.Parse(Clients.Run(NodeProcess.Program, Encoding.UTF8.GetBytes(example), ["sql", "test"]));
+        var example = page.TheBlock("bash", "CASES")
+            .With("], \"topics\"", $", {string.Join(", ", assertions)}], \"topics\"")
+            .Text.Split('\n')[1];
+        using var response = JsonDocument.Parse(
+            Clients.Run(NodeProcess.Program, Encoding.UTF8.GetBytes(example), ["sql", "test"]));
         Assert.Equal("null", response.RootElement.GetProperty("error").GetRawText());
     }
 }

@@ -3,7 +3,10 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>What the image's start script makes of the variables of Kafka's image. A script that prints them stands in for the node.</summary>
+/// <summary>
+/// What the image's start script makes of the variables of Kafka's image. A script that prints them stands in for the
+/// node.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class StartScriptTests : IDisposable
 {
@@ -18,12 +21,15 @@ public sealed class StartScriptTests : IDisposable
     [InlineData("KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9092", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://host:29092")]
     [InlineData("MILENA_LOG_LEVEL=warning", "KAFKA_LOG4J_ROOT_LOGLEVEL=WARN")]
     [InlineData("MILENA_LOG_LEVEL=debug", "KAFKA_LOG4J_ROOT_LOGLEVEL=WARN", "MILENA_LOG_LEVEL=debug")]
-    [InlineData("MILENA_LOGGERS=Milena.Metadata=WARN,Milena.Sql=DEBUG", "KAFKA_LOG4J_LOGGERS=kafka.controller=WARN, other=INFO,Milena.Sql=DEBUG")]
+    [InlineData(
+        "MILENA_LOGGERS=Milena.Metadata=WARN,Milena.Sql=DEBUG",
+        "KAFKA_LOG4J_LOGGERS=kafka.controller=WARN, other=INFO,Milena.Sql=DEBUG")]
     [InlineData("MILENA_JOIN=a:4053,b:4053,[::1]:4053", Voters, "KAFKA_NODE_ID=2")]
     [InlineData("MILENA_CLUSTER_LISTEN=b:4053", Voters, "KAFKA_NODE_ID=2")]
     [InlineData("MILENA_CLUSTER_LISTEN=own:4053", Voters, "KAFKA_NODE_ID=4", "HOSTNAME=own")]
     [InlineData("MILENA_JOIN=x:1", Voters, "MILENA_JOIN=x:1")]
-    public void Variables_of_Kafkas_image_become_settings_unless_Milenas_own_are_given(string expected, params string[] variables)
+    public void Variables_of_Kafkas_image_become_settings_unless_Milenas_own_are_given(
+        string expected, params string[] variables)
     {
         var (code, output) = Run(variables);
         Assert.True(code == 0, output);
@@ -35,7 +41,11 @@ public sealed class StartScriptTests : IDisposable
     [InlineData("/absent, which is missing", "KAFKA_OPTS=-Djava.security.auth.login.config=/absent")]
     [InlineData("'LOUD' is no value", "KAFKA_LOG4J_ROOT_LOGLEVEL=LOUD")]
     [InlineData("every node here is also a broker", "KAFKA_PROCESS_ROLES=controller")]
-    [InlineData("MILENA_CLUSTER_TLS", Voters, "KAFKA_CONTROLLER_LISTENER_NAMES=C", "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT, C:SSL")]
+    [InlineData(
+        "MILENA_CLUSTER_TLS",
+        Voters,
+        "KAFKA_CONTROLLER_LISTENER_NAMES=C",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT, C:SSL")]
     public void What_cannot_work_ends_the_start_with_a_reason(string reason, params string[] variables)
     {
         var (code, output) = Run(variables);
@@ -68,10 +78,18 @@ public sealed class StartScriptTests : IDisposable
         }
 
         var node = Path.Combine(_folder.FullName, "milena");
-        // Not written by this process: a child that another test starts meanwhile would hold it open, and it could not be run.
+        // Not written by this process: a child that another test starts meanwhile would hold it open, and it could not
+        // be run.
         Clients.Run("sh", "#!/bin/bash\nexec env\n"u8.ToArray(), ["-ec", """cat >"$0"; chmod +x "$0" """, node]);
         using var script = new RunningProgram(
-            ["env", "-i", $"PATH={_folder.FullName}:/usr/bin:/bin", .. variables, "bash", Checkout.PathOf("deploy", "image", "run")]);
+            [
+                "env",
+                "-i",
+                $"PATH={_folder.FullName}:/usr/bin:/bin",
+                .. variables,
+                "bash",
+                Checkout.PathOf("deploy", "image", "run"),
+            ]);
         return (script.WaitForExit(), script.Text);
     }
 }

@@ -8,7 +8,10 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The packages that <c>deploy/packaging/package.sh</c> builds, in folders of their own and not on this machine's system.</summary>
+/// <summary>
+/// The packages that <c>deploy/packaging/package.sh</c> builds, in folders of their own and not on this machine's
+/// system.
+/// </summary>
 [Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class SystemPackageTests : IDisposable
@@ -18,7 +21,10 @@ public sealed class SystemPackageTests : IDisposable
     /// <summary>The node that the script for upgrades has started last.</summary>
     private Process? _upgraded;
 
-    /// <summary>For a node that is upgraded. Its successor outlives the <see cref="NodeProcess"/>, which so must not delete the data.</summary>
+    /// <summary>
+    /// For a node that is upgraded. Its successor outlives the <see cref="NodeProcess"/>, which so must not delete the
+    /// data.
+    /// </summary>
     private string DataFolder => Directory.CreateDirectory(Path.Combine(_folder, "data")).FullName;
 
     public void Dispose()
@@ -40,7 +46,8 @@ public sealed class SystemPackageTests : IDisposable
         Directory.CreateDirectory(Path.Combine(root, "var/lib/dpkg/updates"));
         Directory.CreateDirectory(Path.Combine(root, "var/lib/dpkg/info"));
         await File.WriteAllTextAsync(Path.Combine(root, "var/lib/dpkg/status"), "");
-        Assert.Contains("systemctl enable --now milena", await InstallAsync("--install", package), StringComparison.Ordinal);
+        Assert.Contains(
+            "systemctl enable --now milena", await InstallAsync("--install", package), StringComparison.Ordinal);
         var program = Path.Combine(root, "usr/bin/milena");
         var installed = Path.Combine(root, "opt/milena");
         await AssertCompletionsAndManPageAsync(program, Path.Combine(root, "usr/share"));
@@ -54,7 +61,8 @@ public sealed class SystemPackageTests : IDisposable
 
         var next = Path.Combine(_folder, "next");
         var nextPackage = await PackNextVersionAsync(package, next);
-        Assert.Contains("systemctl restart milena", await InstallAsync("--install", nextPackage), StringComparison.Ordinal);
+        Assert.Contains(
+            "systemctl restart milena", await InstallAsync("--install", nextPackage), StringComparison.Ordinal);
         Assert.EndsWith(changed, await File.ReadAllTextAsync(configuration), StringComparison.Ordinal);
         await UpgradeAsync($"deploy/scripts/rolling-upgrade.sh {program} {program}", runsFrom: installed);
         // An archive has the files of the package's folder.
@@ -83,7 +91,10 @@ public sealed class SystemPackageTests : IDisposable
         await RunAsync("tar", "-xzf", archive, "-C", first, "--strip-components", "1");
         using var node = new NodeProcess(DataFolder) { Executable = Path.Combine(first, "milena") };
         node.Start("--metrics-listen", $"127.0.0.1:{FreePorts.One()}");
-        var block = Page.Guide("operate/upgrade").TheBlock("bash", "tar -xzf").With("/opt/", $"{_folder}/").With("milena-*.tar.gz", archive);
+        var block = Page.Guide("operate/upgrade")
+            .TheBlock("bash", "tar -xzf")
+            .With("/opt/", $"{_folder}/")
+            .With("milena-*.tar.gz", archive);
         await UpgradeAsync(block.Text, runsFrom: Path.Combine(_folder, "milena-2"));
         await ConfluentClient.AssertServesAsync(node.Address);
     }
@@ -92,12 +103,18 @@ public sealed class SystemPackageTests : IDisposable
     public async Task An_rpm_is_installed_upgraded_and_removed_and_the_records_stay()
     {
         Skip.IfNot(TestProfile.IsNightly, "packing takes half a minute; PROFILE=nightly has it");
-        Skip.IfNot(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "Only root may install packages, also into a folder.");
+        Skip.IfNot(
+            OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess,
+            "Only root may install packages, also into a folder.");
         Clients.Need("rpmbuild", "apt-get install rpm");
         var root = Path.Combine(_folder, "root");
         // rpm runs a package's scripts within the root, which so needs a shell.
-        await RunAsync("bash", "-ec", """mkdir "$0"; cp -L --parents /bin/sh $(ldd /bin/sh | grep -o '/[^ ]*') "$0" """, root);
-        Assert.Contains("systemctl enable --now milena", await RpmAsync("--install", await PackAsync("rpm")), StringComparison.Ordinal);
+        await RunAsync(
+            "bash", "-ec", """mkdir "$0"; cp -L --parents /bin/sh $(ldd /bin/sh | grep -o '/[^ ]*') "$0" """, root);
+        Assert.Contains(
+            "systemctl enable --now milena",
+            await RpmAsync("--install", await PackAsync("rpm")),
+            StringComparison.Ordinal);
         var program = Path.Combine(root, "usr/bin/milena");
         var configuration = Path.Combine(root, "etc/milena/node.conf");
         await AssertCompletionsAndManPageAsync(program, Path.Combine(root, "usr/share"), "site-functions");
@@ -127,25 +144,48 @@ public sealed class SystemPackageTests : IDisposable
     [SkippableFact]
     public async Task One_file_serves_the_console_and_runs_native_libraries_plug_ins_and_functions_for_SQL()
     {
-        Skip.IfNot(TestProfile.IsNightly && OperatingSystem.IsLinux(), "publishing takes a minute; PROFILE=nightly has it on Linux");
+        Skip.IfNot(
+            TestProfile.IsNightly && OperatingSystem.IsLinux(),
+            "publishing takes a minute; PROFILE=nightly has it on Linux");
         Clients.Need("sqlite3", "apt-get install sqlite3");
         string[] pack =
-            [Checkout.PathOf("deploy/packaging/package.sh"), "file", _folder, "-c", Checkout.Configuration, "-p:BuildProjectReferences=false"];
+            [
+                Checkout.PathOf("deploy/packaging/package.sh"),
+                "file",
+                _folder,
+                "-c",
+                Checkout.Configuration,
+                "-p:BuildProjectReferences=false",
+            ];
         var program = (await RunAsync("bash", pack)).Trim();
-        Compile(Page.OfPackage("Connect.Api").TheBlock("csharp", "class GreetingSource").Text, "plugins/greetings/Shop.Greetings.dll");
+        Compile(
+            Page.OfPackage("Connect.Api").TheBlock("csharp", "class GreetingSource").Text,
+            "plugins/greetings/Shop.Greetings.dll");
         // As a package for an older framework brings it. The program's own must win over this empty one.
         Compile("", "plugins/greetings/System.Collections.dll");
         Compile(Page.OfPackage("Sql.Api").TheBlock("csharp", "INITIALS").Text, "ext/Shop.Functions.dll");
-        await RunAsync("sqlite3", $"{_folder}/shop.db", "CREATE TABLE rows (id INTEGER PRIMARY KEY, name TEXT); INSERT INTO rows VALUES (1, 'Ada');");
+        await RunAsync(
+            "sqlite3",
+            $"{_folder}/shop.db",
+            "CREATE TABLE rows (id INTEGER PRIMARY KEY, name TEXT); INSERT INTO rows VALUES (1, 'Ada');");
 
         var connect = $"127.0.0.1:{FreePorts.One()}";
         var sql = $"127.0.0.1:{FreePorts.One()}";
         var console = $"127.0.0.1:{FreePorts.One()}";
-        using var node = new NodeProcess { Executable = program, Launcher = ["env", $"DOTNET_BUNDLE_EXTRACT_BASE_DIR={_folder}/native"] };
-        node.Start("--connect-listen", connect, "--sql-listen", sql, "--console-listen", console, "--set", $"plugin.path={_folder}/plugins");
-        Assert.DoesNotContain("libcoreclr.so", await File.ReadAllTextAsync($"/proc/{node.ProcessId}/maps"), StringComparison.Ordinal);
-        var script = Regex.Match(await RunAsync("curl", "-fsS", console), @"src=""/?([^""]*blazor\.web[^""]*)").Groups[1].Value;
-        Assert.Contains("Blazor", await RunAsync("curl", "-fsS", "--compressed", $"{console}/{script}"), StringComparison.Ordinal);
+        using var node = new NodeProcess
+        {
+            Executable = program,
+            Launcher = ["env", $"DOTNET_BUNDLE_EXTRACT_BASE_DIR={_folder}/native"],
+        };
+        node.Start(
+            "--connect-listen", connect, "--sql-listen", sql, "--console-listen", console, "--set",
+            $"plugin.path={_folder}/plugins");
+        Assert.DoesNotContain(
+            "libcoreclr.so", await File.ReadAllTextAsync($"/proc/{node.ProcessId}/maps"), StringComparison.Ordinal);
+        var script =
+            Regex.Match(await RunAsync("curl", "-fsS", console), @"src=""/?([^""]*blazor\.web[^""]*)").Groups[1].Value;
+        Assert.Contains(
+            "Blazor", await RunAsync("curl", "-fsS", "--compressed", $"{console}/{script}"), StringComparison.Ordinal);
 
         await CreateAsync("greetings", """ "connector.class": "GreetingSource", "topic": "greetings" """);
         await CreateAsync("rows", $"""
@@ -164,7 +204,8 @@ public sealed class SystemPackageTests : IDisposable
         await AssertWrittenAsync("shop-rows", "Ada");
 
         Task CreateAsync(string name, string settings) => RunAsync(
-            "curl", "-fsS", "-X", "PUT", "-H", "Content-Type: application/json", "-d", $"{{{settings}}}", $"{connect}/connectors/{name}/config");
+            "curl", "-fsS", "-X", "PUT", "-H", "Content-Type: application/json", "-d", $"{{{settings}}}",
+            $"{connect}/connectors/{name}/config");
 
         async Task AssertWrittenAsync(string topic, string text)
         {
@@ -182,37 +223,58 @@ public sealed class SystemPackageTests : IDisposable
             Path.GetFileNameWithoutExtension(path),
             [CSharpSyntaxTree.ParseText(CSharpProgram.ImplicitUsings), CSharpSyntaxTree.ParseText(source)],
             references.Select(file => MetadataReference.CreateFromFile(file)),
-            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
+            new CSharpCompilationOptions(
+                OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
         Directory.CreateDirectory(Path.Combine(_folder, Path.GetDirectoryName(path)!));
         var result = compilation.Emit(Path.Combine(_folder, path));
         Assert.True(result.Success, string.Join('\n', result.Diagnostics));
     }
 
-    private static async Task AssertCompletionsAndManPageAsync(string program, string share, string zsh = "vendor-completions")
+    private static async Task AssertCompletionsAndManPageAsync(
+        string program, string share, string zsh = "vendor-completions")
     {
         const string Tab = """
             . "$1"; COMP_LINE='milena topic cr'; COMP_POINT=15; COMP_WORDS=(milena topic cr); COMP_CWORD=2; _milena "$0"; echo "${COMPREPLY[@]}"
             """;
-        Assert.Equal("create\n", await RunAsync("bash", "-c", Tab, program, Path.Combine(share, "bash-completion/completions/milena")));
-        Assert.StartsWith("#compdef milena", await File.ReadAllTextAsync($"{share}/zsh/{zsh}/_milena"), StringComparison.Ordinal);
-        Assert.StartsWith("complete -c", await File.ReadAllTextAsync($"{share}/fish/vendor_completions.d/milena.fish"), StringComparison.Ordinal);
-        Assert.Contains(".SS milena topic create", await RunAsync("zcat", Path.Combine(share, "man/man1/milena.1.gz")), StringComparison.Ordinal);
+        Assert.Equal(
+            "create\n",
+            await RunAsync("bash", "-c", Tab, program, Path.Combine(share, "bash-completion/completions/milena")));
+        Assert.StartsWith(
+            "#compdef milena", await File.ReadAllTextAsync($"{share}/zsh/{zsh}/_milena"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "complete -c",
+            await File.ReadAllTextAsync($"{share}/fish/vendor_completions.d/milena.fish"),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            ".SS milena topic create",
+            await RunAsync("zcat", Path.Combine(share, "man/man1/milena.1.gz")),
+            StringComparison.Ordinal);
     }
 
-    /// <summary>Has the script replace the node, whose successor must have its program and its .NET from <paramref name="runsFrom"/>.</summary>
+    /// <summary>
+    /// Has the script replace the node, whose successor must have its program and its .NET from
+    /// <paramref name="runsFrom"/>.
+    /// </summary>
     private async Task UpgradeAsync(string commands, string runsFrom)
     {
         var said = await RunAsync("bash", "-e", "-c", $"cd '{Checkout.Root}'\n{commands}");
         _upgraded?.Dispose();
-        _upgraded = Process.GetProcessById(int.Parse(Regex.Match(said, @"is replaced by (\d+)").Groups[1].Value, CultureInfo.InvariantCulture));
+        _upgraded = Process.GetProcessById(
+            int.Parse(Regex.Match(said, @"is replaced by (\d+)").Groups[1].Value, CultureInfo.InvariantCulture));
         var loaded = await File.ReadAllTextAsync($"/proc/{_upgraded.Id}/maps");
         Assert.Contains($" {runsFrom}/lib/milena\n", loaded, StringComparison.Ordinal);
         Assert.Matches($@" {Regex.Escape(runsFrom)}/runtime/\S+/libcoreclr\.so\n", loaded);
     }
 
-    /// <remarks>The tests' own build is packed: building again would replace files that other tests are running.</remarks>
+    /// <remarks>
+    /// The tests' own build is packed: building again would replace files that other tests are running.
+    /// </remarks>
     private async Task<string> PackAsync(string kind, params string[] variables) => (await RunAsync(
-        "env", [.. variables, "bash", Checkout.PathOf("deploy/packaging/package.sh"), kind, _folder, "--no-build", "-c", Checkout.Configuration]))
+        "env",
+        [
+            .. variables, "bash", Checkout.PathOf("deploy/packaging/package.sh"), kind, _folder, "--no-build", "-c",
+            Checkout.Configuration,
+        ]))
         .Trim().Split('\n')[^1];
 
     /// <summary>The same files under a higher version.</summary>
@@ -221,7 +283,8 @@ public sealed class SystemPackageTests : IDisposable
         await RunAsync("dpkg-deb", "--raw-extract", package, tree);
         var control = Path.Combine(tree, "DEBIAN", "control");
         await File.WriteAllTextAsync(
-            control, (await File.ReadAllTextAsync(control)).Replace("\nVersion: ", "\nVersion: 1:", StringComparison.Ordinal));
+            control,
+            (await File.ReadAllTextAsync(control)).Replace("\nVersion: ", "\nVersion: 1:", StringComparison.Ordinal));
         await RunAsync("dpkg-deb", "--root-owner-group", "-Znone", "--build", tree, $"{tree}.deb");
         return $"{tree}.deb";
     }

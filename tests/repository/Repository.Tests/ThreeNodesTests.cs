@@ -25,10 +25,13 @@ public sealed class ThreeNodesTests : IDisposable
         await NodeHealth.ReadyAsync(port + 5);
         using var client = new HttpClient { Timeout = Wait.Timeout };
         await WaitForResponseAsync("[]", () => client.GetAsync(new Uri($"http://127.0.0.1:{port + 26}/subjects")));
-        await WaitForResponseAsync("""{"drained":true}""", () => client.PostAsync(new Uri($"http://127.0.0.1:{port + 5}/drain"), null));
+        await WaitForResponseAsync(
+            """{"drained":true}""", () => client.PostAsync(new Uri($"http://127.0.0.1:{port + 5}/drain"), null));
         script.Stop();
 
-        Assert.All([port, port + 1, port + 2], number => Assert.Throws<SocketException>(() => new WireClient("127.0.0.1", number)));
+        Assert.All(
+            [port, port + 1, port + 2],
+            number => Assert.Throws<SocketException>(() => new WireClient("127.0.0.1", number)));
     }
 
     [SkippableFact]
@@ -51,9 +54,15 @@ public sealed class ThreeNodesTests : IDisposable
     {
         Environment =
         {
-            ["MILENA"] = NodeProcess.Program, ["PORT"] = $"{port}", ["HEALTH_PORT"] = $"{port + 4}", ["CLUSTER_PORT"] = $"{port + 10}",
-            ["REGISTRY_PORT"] = $"{port + 16}", ["REST_PORT"] = $"{port + 17}", ["CONNECT_PORT"] = $"{port + 18}",
-            ["SQL_PORT"] = $"{port + 19}", ["CONSOLE_PORT"] = $"{port + 20}",
+            ["MILENA"] = NodeProcess.Program,
+            ["PORT"] = $"{port}",
+            ["HEALTH_PORT"] = $"{port + 4}",
+            ["CLUSTER_PORT"] = $"{port + 10}",
+            ["REGISTRY_PORT"] = $"{port + 16}",
+            ["REST_PORT"] = $"{port + 17}",
+            ["CONNECT_PORT"] = $"{port + 18}",
+            ["SQL_PORT"] = $"{port + 19}",
+            ["CONSOLE_PORT"] = $"{port + 20}",
             // No pause of the machine is to fence a broker.
             ["KAFKA_BROKER_SESSION_TIMEOUT_MS"] = "120000",
         },
@@ -76,7 +85,11 @@ public sealed class ThreeNodesTests : IDisposable
     private static void AssertCreatesThreeCopies(int port)
     {
         using var client = new WireClient("127.0.0.1", port);
-        var create = new CreateTopicsRequest { TimeoutMs = 60_000, Topics = [new() { Name = "copied", NumPartitions = 3, ReplicationFactor = -1 }] };
+        var create = new CreateTopicsRequest
+        {
+            TimeoutMs = 60_000,
+            Topics = [new() { Name = "copied", NumPartitions = 3, ReplicationFactor = -1 }],
+        };
         var describe = new MetadataRequest { Topics = [new() { Name = "copied" }], AllowAutoTopicCreation = false };
         List<MetadataResponse.MetadataResponsePartition> partitions = [];
         IResponseMessage? created = null;

@@ -17,7 +17,8 @@ public sealed class WindowsServiceTests
         var result = results[0];
         Assert.Equal("", result.Error);
         Assert.Equal($"New-Service milena \"{folder}/milena.exe\" start --data \"{folder}/data\"", result.Output[0]);
-        Assert.Contains("sc.exe failure milena reset= 3600 actions= restart/1000/restart/5000/restart/30000", result.Output);
+        Assert.Contains(
+            "sc.exe failure milena reset= 3600 actions= restart/1000/restart/5000/restart/30000", result.Output);
         Assert.Equal("sc.exe start milena", result.Output[^1]);
         Assert.Equal(["Stop-Service milena", "sc.exe delete milena"], results[1].Output);
     }

@@ -8,14 +8,20 @@ namespace Milena.Sql.Tests;
 /// <summary>The fast path for flat JSON gives the same results as the general reader and writer.</summary>
 public sealed class FlatJsonTests
 {
-    private static readonly SqlType[] Types = [SqlType.String, SqlType.Boolean, SqlType.Integer, SqlType.Bigint, SqlType.Double, SqlType.Timestamp];
+    private static readonly SqlType[] Types =
+        [SqlType.String, SqlType.Boolean, SqlType.Integer, SqlType.Bigint, SqlType.Double, SqlType.Timestamp];
 
-    private static readonly string[] Texts = ["\"\"", "\"a b<&'+>\"", "\"Jörg 🙂\"", "\"a\\\"b\"", "\"\\u0041\"", "\"\u007f\"", "null"];
+    private static readonly string[] Texts =
+        ["\"\"", "\"a b<&'+>\"", "\"Jörg 🙂\"", "\"a\\\"b\"", "\"\\u0041\"", "\"\u007f\"", "null"];
 
     private static readonly string[] Numbers =
-        ["0", "-0", "7", "-12", "2147483647", "2147483648", "-999999999999999999", "9223372036854775807", "0.1", "-3.250", "1e3", "null"];
+        [
+            "0", "-0", "7", "-12", "2147483647", "2147483648", "-999999999999999999", "9223372036854775807", "0.1",
+            "-3.250", "1e3", "null",
+        ];
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 200 : 3)];
+    public static TheoryData<int> Seeds =>
+        [.. Enumerable.Range(1, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 200 : 3)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -27,7 +33,9 @@ public sealed class FlatJsonTests
         var written = 0;
         for (var i = 0; i < 5000; i++)
         {
-            var columns = Enumerable.Range(0, random.Next(1, 4)).Select(index => new Column($"{Any("C", "C", "c")}{index}", Any(Types))).ToList();
+            var columns = Enumerable.Range(0, random.Next(1, 4))
+                .Select(index => new Column($"{Any("C", "C", "c")}{index}", Any(Types)))
+                .ToList();
             string ValueOf(SqlType type)
             {
                 if (type == SqlType.String)
@@ -38,7 +46,9 @@ public sealed class FlatJsonTests
                 return type == SqlType.Boolean ? Any("true", "false") : Any(Numbers);
             }
 
-            var members = columns.Select(column => $"\"{Any(column.Name, column.Name.ToLowerInvariant())}\":{Any("", " ")}{ValueOf(column.Type)}");
+            var members = columns.Select(
+                column =>
+                    $"\"{Any(column.Name, column.Name.ToLowerInvariant())}\":{Any("", " ")}{ValueOf(column.Type)}");
             var json = Encoding.UTF8.GetBytes($"{{{string.Join(Any(",", ", "), members)}}}");
             if (random.Next(2) == 0)
             {
@@ -62,8 +72,11 @@ public sealed class FlatJsonTests
             var expected = new ArrayBufferWriter<byte>();
             if (flat.TryWrite(row, actual))
             {
-                new JsonFormat([.. columns, new("L", new ArrayType(SqlType.String))], true, false).Write([.. row, new List<object?>()], expected);
-                Assert.Equal(Encoding.UTF8.GetString(expected.WrittenSpan).Replace(",\"L\":[]", ""), Encoding.UTF8.GetString(actual.WrittenSpan));
+                new JsonFormat([.. columns, new("L", new ArrayType(SqlType.String))], true, false)
+                    .Write([.. row, new List<object?>()], expected);
+                Assert.Equal(
+                    Encoding.UTF8.GetString(expected.WrittenSpan).Replace(",\"L\":[]", ""),
+                    Encoding.UTF8.GetString(actual.WrittenSpan));
                 written++;
             }
         }

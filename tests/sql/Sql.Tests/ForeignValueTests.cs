@@ -21,7 +21,9 @@ public sealed class ForeignValueTests
         var digits = BigInteger.Parse(unscaled, CultureInfo.InvariantCulture).ToByteArray(isBigEndian: true);
         byte[] data = [(byte)(2 * digits.Length), .. digits];
         var codec = SchemaCodec.Create(
-            ParsedSchema.Parse(SchemaFormat.Avro, """{"type":"bytes","logicalType":"decimal","precision":38,"scale":2}"""), []);
+            ParsedSchema.Parse(
+                SchemaFormat.Avro, """{"type":"bytes","logicalType":"decimal","precision":38,"scale":2}"""),
+            []);
 
         Assert.Equal(expected, Convert.ToString(codec.Read(data), CultureInfo.InvariantCulture));
     }
@@ -31,20 +33,23 @@ public sealed class ForeignValueTests
     [InlineData("\uFEFF{\"t\":\"a\",\"n\":2}", "a")]
     [InlineData("{\"t\":\"a\",\"n\":2.0}\0", "a")]
     [InlineData("{\"\\udc00\":1,\"t\":\"a\",\"n\":2,\"m\":{\"k\":1,\"k\":2}}", "a")]
-    public void Json_that_Kafka_reads_is_a_row(string json, string text) => Assert.Equal([text, 2], ReadJson(json)[..2]);
+    public void Json_that_Kafka_reads_is_a_row(string json, string text) =>
+        Assert.Equal([text, 2], ReadJson(json)[..2]);
 
     [Theory]
     [InlineData("3000000000")]
     [InlineData("-2147483649")]
     [InlineData("1e40")]
     public void A_number_too_large_for_its_column_is_refused(string number) => Assert.Contains(
-        $"{number} is too large for INTEGER", Assert.Throws<FieldException>(() => ReadJson($"{{\"n\":{number}}}")).Message,
+        $"{number} is too large for INTEGER",
+        Assert.Throws<FieldException>(() => ReadJson($"{{\"n\":{number}}}")).Message,
         StringComparison.Ordinal);
 
     [Fact]
     public void A_column_that_is_not_needed_is_checked_but_not_decoded()
     {
-        var format = new JsonFormat([new("T", SqlType.String), new("N", SqlType.Integer)], isWrapped: true, isKey: false)
+        var format = new JsonFormat(
+            [new("T", SqlType.String), new("N", SqlType.Integer)], isWrapped: true, isKey: false)
             .Only(name => name == "N");
         Assert.Equal([null, 2], format.Read("""{"T":"a","N":2}"""u8));
         Assert.Throws<FormatException>(() => format.Read([.. "{\"T\":\""u8, 0xFF, .. "\",\"N\":2}"u8]));
@@ -52,7 +57,12 @@ public sealed class ForeignValueTests
 
     private static object?[] ReadJson(string json)
     {
-        Column[] columns = [new("T", SqlType.String), new("N", SqlType.Integer), new("M", new MapType(SqlType.String, SqlType.Integer))];
+        Column[] columns =
+        [
+            new("T", SqlType.String),
+            new("N", SqlType.Integer),
+            new("M", new MapType(SqlType.String, SqlType.Integer)),
+        ];
         var place = new SchemaLocation(new TestSchemas(), "t", IsKey: false, new SchemaSettings());
         return RowFormat.Create("JSON", columns, isWrapped: true, ",", place).Read(Encoding.UTF8.GetBytes(json));
     }

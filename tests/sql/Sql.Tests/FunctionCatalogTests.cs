@@ -41,10 +41,13 @@ public sealed class FunctionCatalogTests
     [InlineData(2048)]
     [InlineData(30_000)]
     [InlineData(60_000)]
-    public void Many_different_values_are_estimated_within_three_percent(int count) => Assert.InRange(CountDistinct(count), count * 0.97, count * 1.03);
+    public void Many_different_values_are_estimated_within_three_percent(int count) =>
+        Assert.InRange(CountDistinct(count), count * 0.97, count * 1.03);
 
     /// <summary>Counts each value twice.</summary>
     private static long CountDistinct(int count) =>
         DistinctCounter.Count(
-            Enumerable.Range(0, count * 2).Aggregate(Array.Empty<byte>(), (state, number) => DistinctCounter.Add(state, $"value {number % count}")));
+            Enumerable.Range(0, count * 2)
+                .Aggregate(
+                    Array.Empty<byte>(), (state, number) => DistinctCounter.Add(state, $"value {number % count}")));
 }

@@ -16,9 +16,11 @@ public sealed class FunctionFuzzTests
         [new DecimalType(10, 2)] = [0m, 1.50m, -1.55m, 99_999_999.99m, null],
         [SqlType.String] =
         [
-            "", " ", "a", "a,b,,c", "😀", "\ud83d", "\0", "%", "(a", "a*+", "[a&&[^b]]", "$1", "\\", "\\u00", "[1,2]", "{\"a\":1}", "{", "$.a[0]",
+            "", " ", "a", "a,b,,c", "😀", "\ud83d", "\0", "%", "(a", "a*+", "[a&&[^b]]", "$1", "\\", "\\u00", "[1,2]",
+            "{\"a\":1}", "{", "$.a[0]",
             "yyyy-MM-dd", "HH:mm", "[[yyyy", "SSSSSSSSS", "2026-05-03", "10:30",
-            "UTC", "+99", "Europe/Berlin", "hex", "utf8", "base64", "ascii", "DAYS", "DESC", "KM", "LITTLE_ENDIAN", "http://a.b:80/c?d=e#f",
+            "UTC", "+99", "Europe/Berlin", "hex", "utf8", "base64", "ascii", "DAYS", "DESC", "KM", "LITTLE_ENDIAN",
+            "http://a.b:80/c?d=e#f",
             "99999999999", new string('x', 500), null,
         ],
         [SqlType.Bytes] = [Array.Empty<byte>(), new byte[4], new byte[8], new byte[16], new byte[] { 255 }, null],
@@ -46,7 +48,9 @@ public sealed class FunctionFuzzTests
                 bound["K"] = SqlType.String;
                 bound["DECIMAL"] = new DecimalType(10, 2);
                 var count = form.IsVariadic ? form.Parameters.Count + random.Next(3) : form.Parameters.Count;
-                var types = Enumerable.Range(0, count).Select(index => Signature.Bind(form.ParameterAt(index), bound)).ToList();
+                var types = Enumerable.Range(0, count)
+                    .Select(index => Signature.Bind(form.ParameterAt(index), bound))
+                    .ToList();
                 var values = types.Select(type => GenerateValue(type, random)).ToArray();
                 Call(name, types, values);
             }
@@ -59,7 +63,8 @@ public sealed class FunctionFuzzTests
         try
         {
             var (function, parameters, result) = FunctionCatalog.Standard.Find(name, types);
-            var arguments = types.Select((type, index) => new Compiled(type, row => row[index]).As(parameters[index])).ToArray();
+            var arguments = types.Select((type, index) => new Compiled(type, row => row[index]).As(parameters[index]))
+                .ToArray();
             call = new Compiled(result, row => ExpressionCompiler.Invoke(function, result, arguments, row)).OrNull();
         }
         catch (SqlException)
@@ -69,7 +74,9 @@ public sealed class FunctionFuzzTests
         }
 
         var thrown = Record.Exception(() => call.Evaluate(values));
-        Assert.True(thrown is null, $"{name}({string.Join(", ", values.Zip(types, (value, type) => $"{type} {value ?? "null"}"))}): {thrown}");
+        Assert.True(
+            thrown is null,
+            $"{name}({string.Join(", ", values.Zip(types, (value, type) => $"{type} {value ?? "null"}"))}): {thrown}");
     }
 
     private static object? GenerateValue(SqlType type, Random random) => type switch

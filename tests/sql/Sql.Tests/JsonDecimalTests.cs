@@ -20,10 +20,18 @@ public sealed class JsonDecimalTests
     {
         var type = new DecimalType(38, 9);
         Column[] columns = [new("N", type), new("L", new ArrayType(type))];
-        var rows = RowFormat.Create(format, columns, isWrapped: true, ",", new SchemaLocation(new TestSchemas(), "t", isKey, new SchemaSettings()));
+        var rows = RowFormat.Create(
+            format,
+            columns,
+            isWrapped: true,
+            ",",
+            new SchemaLocation(new TestSchemas(), "t", isKey, new SchemaSettings()));
         var bytes = new ArrayBufferWriter<byte>();
         rows.Write([Number, new List<object?> { Number }], bytes);
-        Assert.EndsWith($$"""{"N":{{expected}},"L":[{{expected}}]}""", Encoding.UTF8.GetString(bytes.WrittenSpan), StringComparison.Ordinal);
+        Assert.EndsWith(
+            $$"""{"N":{{expected}},"L":[{{expected}}]}""",
+            Encoding.UTF8.GetString(bytes.WrittenSpan),
+            StringComparison.Ordinal);
         Assert.Equal(Number, rows.Read(bytes.WrittenSpan)[0]);
     }
 }

@@ -4,15 +4,17 @@ using Milena.Sql.Testing;
 namespace Milena.Sql.Tests;
 
 /// <summary>
-/// Runs the files in <c>Cases/</c>. Each line is <c>{"name": …, "case": …, "answer": …}</c>: a case as <c>milena sql test</c> reads it, and what has
-/// to be in its response.
+/// Runs the files in <c>Cases/</c>. Each line is <c>{"name": …, "case": …, "answer": …}</c>: a case as
+/// <c>milena sql test</c> reads it, and what has to be in its response.
 /// </summary>
 public sealed class QueryCaseTests
 {
     private static readonly Dictionary<(string File, string Name), string> Lines = Directory.GetFiles(
         Path.Combine(AppContext.BaseDirectory, "Cases"), "*.jsonl")
         .SelectMany(
-            path => File.ReadLines(path).Where(line => line.Length > 0).Select(line => (File: Path.GetFileNameWithoutExtension(path), Line: line)))
+            path => File.ReadLines(path)
+                .Where(line => line.Length > 0)
+                .Select(line => (File: Path.GetFileNameWithoutExtension(path), Line: line)))
         .ToDictionary(entry => (entry.File, NameOf(entry.Line)), entry => entry.Line);
 
     public static TheoryData<string, string> Names

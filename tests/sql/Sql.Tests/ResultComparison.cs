@@ -6,14 +6,15 @@ namespace Milena.Sql.Tests;
 internal static class ResultComparison
 {
     /// <summary>
-    /// What is left out of the expected result, or of a record, source, topic or response in it, may be anything. Keys, values and rows have to be
-    /// the same to the digit. A case without an expected error has none. Records are compared for the topics that are named, and an error by a part
-    /// of its message.
+    /// What is left out of the expected result, or of a record, source, topic or response in it, may be anything. Keys,
+    /// values and rows have to be the same to the digit. A case without an expected error has none. Records are
+    /// compared for the topics that are named, and an error by a part of its message.
     /// </summary>
     /// <returns>Null where there is none.</returns>
     public static string? Difference(JsonElement wanted, JsonElement result)
     {
-        if (!wanted.TryGetProperty("error", out _) && result.GetProperty("error") is { ValueKind: not JsonValueKind.Null } error)
+        if (!wanted.TryGetProperty("error", out _)
+            && result.GetProperty("error") is { ValueKind: not JsonValueKind.Null } error)
         {
             return $"there is an error: {error}";
         }
@@ -64,30 +65,37 @@ internal static class ResultComparison
             return wanted.ValueKind == actual.ValueKind ? null : $"expected {wanted}, and there is {actual}.";
         }
 
-        var isSame = actual.GetProperty("message").GetString()!.Contains(wanted.GetProperty("message").GetString()!, StringComparison.Ordinal)
-            && (!wanted.TryGetProperty("statement", out var statement) || statement.GetRawText() == actual.GetProperty("statement").GetRawText());
+        var isSame = actual.GetProperty("message").GetString()!.Contains(
+            wanted.GetProperty("message").GetString()!, StringComparison.Ordinal)
+            && (!wanted.TryGetProperty("statement", out var statement)
+                || statement.GetRawText() == actual.GetProperty("statement").GetRawText());
         return isSame ? null : $"expected {wanted}, and there is {actual}.";
     }
 
-    private static string? CompareLists(List<JsonElement> wanted, List<JsonElement> actual) => wanted.Count == actual.Count
-        ? wanted.Zip(actual, CompareFields).FirstOrDefault(text => text is not null)
-        : $"expected {wanted.Count}, and there are {actual.Count}: {string.Join(" ", actual)}";
+    private static string? CompareLists(List<JsonElement> wanted, List<JsonElement> actual) =>
+        wanted.Count == actual.Count
+            ? wanted.Zip(actual, CompareFields).FirstOrDefault(text => text is not null)
+            : $"expected {wanted.Count}, and there are {actual.Count}: {string.Join(" ", actual)}";
 
     private static string? CompareFields(JsonElement wanted, JsonElement actual) =>
-        wanted.EnumerateObject().All(part => actual.TryGetProperty(part.Name, out var other) && IsSame(part.Value, other))
+        wanted.EnumerateObject()
+            .All(part => actual.TryGetProperty(part.Name, out var other) && IsSame(part.Value, other))
             ? null
             : $"expected {wanted}, and there is {actual}.";
 
     /// <summary>Fields may come in any order; numbers are the same only with the same digits.</summary>
-    private static bool IsSame(JsonElement wanted, JsonElement actual) => wanted.ValueKind == actual.ValueKind && wanted.ValueKind switch
-    {
-        JsonValueKind.Object => wanted.EnumerateObject().Count() == actual.EnumerateObject().Count()
-            && wanted.EnumerateObject().All(field => actual.TryGetProperty(field.Name, out var other) && IsSame(field.Value, other)),
-        JsonValueKind.Array =>
-            wanted.GetArrayLength() == actual.GetArrayLength() && wanted.EnumerateArray().Zip(actual.EnumerateArray(), IsSame).All(flag => flag),
-        JsonValueKind.String => wanted.GetString() == actual.GetString(),
-        _ => wanted.GetRawText() == actual.GetRawText(),
-    };
+    private static bool IsSame(JsonElement wanted, JsonElement actual) =>
+        wanted.ValueKind == actual.ValueKind && wanted.ValueKind switch
+        {
+            JsonValueKind.Object => wanted.EnumerateObject().Count() == actual.EnumerateObject().Count()
+                && wanted.EnumerateObject()
+                    .All(field => actual.TryGetProperty(field.Name, out var other) && IsSame(field.Value, other)),
+            JsonValueKind.Array =>
+                wanted.GetArrayLength() == actual.GetArrayLength()
+                    && wanted.EnumerateArray().Zip(actual.EnumerateArray(), IsSame).All(flag => flag),
+            JsonValueKind.String => wanted.GetString() == actual.GetString(),
+            _ => wanted.GetRawText() == actual.GetRawText(),
+        };
 
     private static string TopicOf(JsonElement record) => record.GetProperty("topic").GetString()!;
 

@@ -7,7 +7,9 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Tests;
 
-/// <summary>What other programs read in the bytes that SQL writes, and what SQL makes of bytes that are no data.</summary>
+/// <summary>
+/// What other programs read in the bytes that SQL writes, and what SQL makes of bytes that are no data.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class SerializedFormatTests
 {
@@ -64,11 +66,17 @@ public sealed class SerializedFormatTests
     {
         var schemas = new TestSchemas();
         var registered = await schemas.RegisterAsync("t-value", new SchemaDefinition(
-            SchemaFormat.Json, """{"type":"object","properties":{"id":{"type":"integer"},"mail":{"type":"string"},"note":{"oneOf":[{"type":"null"},{"type":"string"}]}}}"""));
+            SchemaFormat.Json,
+            """{"type":"object","properties":{"id":{"type":"integer"},"mail":{"type":"string"},"note":{"oneOf":[{"type":"null"},{"type":"string"}]}}}"""));
         Column[] columns = [new("id", SqlType.Bigint), new("mail", SqlType.String), new("note", SqlType.String)];
         var format = RowFormat.Create(
-            "JSON_SR", columns, isWrapped: true, ",", new SchemaLocation(schemas, "t", IsKey: false, new SchemaSettings { Id = registered.Id }));
-        Assert.Equal("""{"id":1,"note":null}""", System.Text.Encoding.UTF8.GetString(Write(format, [1L, null, null]).AsSpan(5)));
+            "JSON_SR",
+            columns,
+            isWrapped: true,
+            ",",
+            new SchemaLocation(schemas, "t", IsKey: false, new SchemaSettings { Id = registered.Id }));
+        Assert.Equal(
+            """{"id":1,"note":null}""", System.Text.Encoding.UTF8.GetString(Write(format, [1L, null, null]).AsSpan(5)));
     }
 
     [Fact]
@@ -82,9 +90,16 @@ public sealed class SerializedFormatTests
             """);
         var schemas = new SchemasWithRules(SchemaRules.Of(metadata: null, rules.RootElement));
         var format = RowFormat.Create(
-            "AVRO", [new("N", SqlType.Integer)], isWrapped: true, ",", new SchemaLocation(schemas, "t", IsKey: false, new SchemaSettings()));
+            "AVRO",
+            [new("N", SqlType.Integer)],
+            isWrapped: true,
+            ",",
+            new SchemaLocation(schemas, "t", IsKey: false, new SchemaSettings()));
         Assert.Equal([6], format.Read(Write(format, [3])));
-        Assert.Contains("Rule failed: positive", Assert.ThrowsAny<FormatException>(() => Write(format, [-3])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "Rule failed: positive",
+            Assert.ThrowsAny<FormatException>(() => Write(format, [-3])).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -96,7 +111,8 @@ public sealed class SerializedFormatTests
     [InlineData("DELIMITED")]
     public void Damaged_data_is_refused_as_such(string format)
     {
-        Column[] simple = [.. Columns.Take(5), new("N", new DecimalType(9, 3)), new("DAY", SqlType.Date), new("CLOCK", SqlType.Time)];
+        Column[] simple =
+            [.. Columns.Take(5), new("N", new DecimalType(9, 3)), new("DAY", SqlType.Date), new("CLOCK", SqlType.Time)];
         object?[] values = [.. Row.Take(5), 1.250m, 20_000, 3_600_000];
         var isLine = format == "DELIMITED";
         var rows = Create(format, isLine ? simple : [.. simple, .. Columns.Skip(5)], new TestSchemas());
@@ -124,7 +140,12 @@ public sealed class SerializedFormatTests
     }
 
     private static RowFormat Create(string format, IReadOnlyList<Column> columns, TestSchemas schemas) =>
-        RowFormat.Create(format, columns, isWrapped: true, ",", new SchemaLocation(schemas, "t", IsKey: false, new SchemaSettings()));
+        RowFormat.Create(
+            format,
+            columns,
+            isWrapped: true,
+            ",",
+            new SchemaLocation(schemas, "t", IsKey: false, new SchemaSettings()));
 
     private static byte[] Write(RowFormat format, object?[] row)
     {
@@ -138,18 +159,29 @@ public sealed class SerializedFormatTests
     {
         private RegisteredSchema? _only;
 
-        public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) => new(_only!);
+        public ValueTask<RegisteredSchema> GetAsync(
+            int id, string? subject = null, CancellationToken cancellation = default) => new(_only!);
 
         public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => new(_only!);
 
-        public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+        public ValueTask<RegisteredSchema> GetVersionAsync(
+            string subject, int? version = null, CancellationToken cancellation = default) =>
             new(_only!);
 
         public ValueTask<RegisteredSchema> FindAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => new(_only!);
+            string subject,
+            SchemaDefinition schema,
+            bool normalize = false,
+            CancellationToken cancellation = default) => new(_only!);
 
         public ValueTask<RegisteredSchema> RegisterAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
-            new(_only = new RegisteredSchema(1, null, subject, 1, ParsedSchema.Parse(schema.Format, schema.Text)) { Rules = rules });
+            string subject,
+            SchemaDefinition schema,
+            bool normalize = false,
+            CancellationToken cancellation = default) =>
+            new(_only = new RegisteredSchema(1, null, subject, 1, ParsedSchema.Parse(schema.Format, schema.Text))
+            {
+                Rules = rules,
+            });
     }
 }

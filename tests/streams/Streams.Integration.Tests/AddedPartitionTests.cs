@@ -16,7 +16,8 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
 
     public Task InitializeAsync()
     {
-        _client = milena.Broker.CreateClient(new ClientOptions { Time = milena.Broker.Clock, MetadataMaxAge = TimeSpan.FromMilliseconds(200) });
+        _client = milena.Broker.CreateClient(
+            new ClientOptions { Time = milena.Broker.Clock, MetadataMaxAge = TimeSpan.FromMilliseconds(200) });
         return Task.CompletedTask;
     }
 
@@ -60,7 +61,8 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
             await SendAsync("orders", 40);
             await app.WhenAsync(() => SumCounts(app) == 40);
             await _client.Admin.CreatePartitionsAsync(Name("orders"), 4, _deadline);
-            await milena.Broker.WhenAsync(async () => (await _client.Admin.DescribeGroupAsync(Name("app"))).Members is [{ Partitions.Count: 5 }]);
+            await milena.Broker.WhenAsync(
+                async () => (await _client.Admin.DescribeGroupAsync(Name("app"))).Members is [{ Partitions.Count: 5 }]);
             await SendAsync("orders", 40);
             await app.WhenAsync(() => SumCounts(app) == 80);
         }
@@ -92,7 +94,8 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await _client.Admin.CreateTopicAsync(Name("products"), 1);
         await _client.Admin.CreateTopicAsync(Name("orders"), 1);
         var builder = new StreamsBuilder();
-        builder.GlobalTable<string, string>(Name("products"), store: new Materialized<string, string> { Name = "products" });
+        builder.GlobalTable<string, string>(
+            Name("products"), store: new Materialized<string, string> { Name = "products" });
         builder.Stream<string, string>(Name("orders")).Peek((_, _) => { });
         await using var app = builder.Start(_client, Name("app"), ShortIntervals);
         await app.WhenRunningAsync(_deadline);
@@ -101,7 +104,8 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await using var sender = milena.Broker.CreateClient();
         for (var partition = 0; partition < 3; partition++)
         {
-            await sender.SendAsync(Name("products"), $"key-{partition}", "tea", partition: partition, cancellation: _deadline);
+            await sender.SendAsync(
+                Name("products"), $"key-{partition}", "tea", partition: partition, cancellation: _deadline);
         }
 
         await app.WhenAsync(() => app.KeyValueStore<string, string>("products").Count == 3);
@@ -113,7 +117,8 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) },
     };
 
-    private static long SumCounts(StreamsApplication app) => app.KeyValueStore<string, long>("counts").All().Sum(entry => entry.Value);
+    private static long SumCounts(StreamsApplication app) =>
+        app.KeyValueStore<string, long>("counts").All().Sum(entry => entry.Value);
 
     private string Name(string name) => $"{_id}-{name}";
 

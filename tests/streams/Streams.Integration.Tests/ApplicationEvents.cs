@@ -6,15 +6,20 @@ namespace Milena.Streams.Integration.Tests;
 internal static class ApplicationEvents
 {
     /// <summary>
-    /// Waits for a condition on an application's state, stores or processed records. It does not hold while a rebalance or a restore keeps the
-    /// stores from responding.
+    /// Waits for a condition on an application's state, stores or processed records. It does not hold while a rebalance
+    /// or a restore keeps the stores from responding.
     /// </summary>
     /// <param name="other">A second application that the condition reads.</param>
     public static Task WhenAsync(
-        this StreamsApplication app, Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null,
+        this StreamsApplication app,
+        Func<bool> condition,
+        [CallerArgumentExpression(nameof(condition))] string? expected = null,
         StreamsApplication? other = null) =>
         Wait.WhenAsync(
-            () => Task.WhenAny(app.NextChange(), (other ?? app).NextChange()), () => Holds(condition), () => $"{app.State} {app.Failure}", expected);
+            () => Task.WhenAny(app.NextChange(), (other ?? app).NextChange()),
+            () => Holds(condition),
+            () => $"{app.State} {app.Failure}",
+            expected);
 
     private static bool Holds(Func<bool> condition)
     {

@@ -35,7 +35,9 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await CreateTopicAsync("widgets", 3);
         await CreateTopicAsync("widgets-red", 3);
         var builder = new StreamsBuilder();
-        builder.Stream<string, Widget>(Name("widgets")).Filter((_, widget) => widget.Colour == "RED").To(Name("widgets-red"));
+        builder.Stream<string, Widget>(Name("widgets"))
+            .Filter((_, widget) => widget.Colour == "RED")
+            .To(Name("widgets-red"));
         await using var app = builder.Start(Client, Name("red-widgets"));
         var json = SerdeSource.Default.For<Widget>();
         for (var i = 0; i < 30; i++)
@@ -65,7 +67,9 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             total += 3;
             var last = (await ReadAsync<string, long>("counts", total)).GroupBy(record => record.Key!)
                 .ToDictionary(group => group.Key, group => group.Max(record => record.Value));
-            Assert.Equal([("milk", round + 1L), ("tea", (round + 1) * 2L)], last.Select(count => (count.Key, count.Value)).Order());
+            Assert.Equal(
+                [("milk", round + 1L), ("tea", (round + 1) * 2L)],
+                last.Select(count => (count.Key, count.Value)).Order());
             var store = app.KeyValueStore<string, long>("counts");
             Assert.True(store.TryGet("tea", out var tea));
             Assert.Equal((round + 1) * 2L, tea);
@@ -78,14 +82,21 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     {
         await CreateTopicAsync("words", 4);
         await CreateTopicAsync("counts", 1);
-        var options = new StreamsOptions { Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) } };
+        var options = new StreamsOptions
+        {
+            Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) },
+        };
         await using var first = CountWords().Start(Client, Name("count"), options);
         await first.WhenRunningAsync(_deadline);
         await SendWordsAsync(40);
         await ReadAsync<string, long>("counts", 40);
         await using var second = CountWords().Start(Client, Name("count"), options);
         await first.WhenAsync(
-            () => CountEntries(second) > 0 && CountEntries(first) > 0 && CountEntries(first) + CountEntries(second) == 40, "both have a part of the words", second);
+            () => CountEntries(second) > 0
+                && CountEntries(first) > 0
+                && CountEntries(first) + CountEntries(second) == 40,
+            "both have a part of the words",
+            second);
         await SendWordsAsync(40);
         await ReadAsync<string, long>("counts", 80);
         await second.DisposeAsync();
@@ -106,12 +117,14 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         }
 
         await app.WhenAsync(
-            () => app.State == StreamsState.Running && app.KeyValueStore<string, long>("products").All().Sum(entry => entry.Value) == 60,
+            () => app.State == StreamsState.Running
+                && app.KeyValueStore<string, long>("products").All().Sum(entry => entry.Value) == 60,
             "all are counted");
         Assert.All(app.KeyValueStore<string, long>("products").All(), entry => Assert.Equal(12, entry.Value));
         var topics = (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
             .Where(topic => topic.StartsWith(Name("products") + "-", StringComparison.Ordinal));
-        Assert.Equal([Name("products") + "-products-changelog", Name("products") + "-products-repartition"], topics.Order());
+        Assert.Equal(
+            [Name("products") + "-products-changelog", Name("products") + "-products-repartition"], topics.Order());
     }
 
     [Fact]
@@ -120,7 +133,11 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await CreateTopicAsync("orders", 1);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("orders")).GroupBy((_, product) => product).Count("products");
-        var often = new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(200), PurgeInterval = TimeSpan.FromMilliseconds(200) };
+        var often = new StreamsOptions
+        {
+            CommitInterval = TimeSpan.FromMilliseconds(200),
+            PurgeInterval = TimeSpan.FromMilliseconds(200),
+        };
         await using var app = builder.Start(Client, Name("products"), often);
         for (var i = 0; i < 20; i++)
         {
@@ -130,7 +147,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var partition = new Model.TopicPartition($"{Name("products")}-products-repartition", 0);
         await using var consumer = Client.CreateConsumer<string, string>(null);
         await app.WhenRunningAsync(_deadline);
-        await Wait.UntilAsync(async () => (await consumer.BeginningOffsetsAsync([partition], _deadline))[partition] >= 20);
+        await Wait.UntilAsync(
+            async () => (await consumer.BeginningOffsetsAsync([partition], _deadline))[partition] >= 20);
         Assert.True(app.KeyValueStore<string, long>("products").TryGet("tea", out var count));
         Assert.Equal(20, count);
     }
@@ -149,7 +167,9 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
 
         var builder = new StreamsBuilder();
         var products = builder.GlobalTable<string, string>(Name("products"));
-        builder.Stream<string, string>(Name("orders")).Join(products, (_, product) => product, (_, name) => name).To(Name("named"));
+        builder.Stream<string, string>(Name("orders"))
+            .Join(products, (_, product) => product, (_, name) => name)
+            .To(Name("named"));
         await using var app = builder.Start(Client, Name("names"));
         Assert.Equal(
             Enumerable.Range(0, 100).Select(i => $"product {i}").Order(),
@@ -164,12 +184,14 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var app = builder.Start(Client, Name("waits"));
         var counts = app.KeyValueStore<string, long>("counts");
         Assert.Equal(StreamsState.Starting, app.State);
-        Assert.Equal(StreamsState.Starting, Assert.Throws<StateNotReadyException>(() => counts.TryGet("tea", out _)).State);
+        Assert.Equal(
+            StreamsState.Starting, Assert.Throws<StateNotReadyException>(() => counts.TryGet("tea", out _)).State);
         await CreateTopicAsync("late", 1);
         await app.WhenRunningAsync(_deadline);
         Assert.False(counts.TryGet("tea", out _));
         await app.DisposeAsync();
-        Assert.Equal(StreamsState.Stopped, Assert.Throws<StateNotReadyException>(() => counts.TryGet("tea", out _)).State);
+        Assert.Equal(
+            StreamsState.Stopped, Assert.Throws<StateNotReadyException>(() => counts.TryGet("tea", out _)).State);
         Assert.Throws<StateNotReadyException>(() => counts.All());
     }
 
@@ -181,17 +203,27 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         var builder = new StreamsBuilder();
         builder.Stream<string, string>([Name("first"), Name("second")]).GroupByKey().Count("counts");
         // A member that assigns partitions from stale metadata learns a second later that the topic is gone.
-        await using var client = milena.Broker.CreateClient(new ClientOptions { MetadataMaxAge = TimeSpan.FromSeconds(1) });
+        await using var client = milena.Broker.CreateClient(
+            new ClientOptions { MetadataMaxAge = TimeSpan.FromSeconds(1) });
         await using var app = builder.Start(
-            client, Name("both"), new StreamsOptions { Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) } });
+            client,
+            Name("both"),
+            new StreamsOptions
+            {
+                Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) },
+            });
         var counts = app.KeyValueStore<string, long>("counts");
         await Client.SendAsync(Name("first"), "tea", "x");
         await Client.SendAsync(Name("second"), "tea", "x");
-        await app.WhenAsync(() => app.State == StreamsState.Running && counts.TryGet("tea", out var tea) && tea == 2, "both are counted");
+        await app.WhenAsync(
+            () => app.State == StreamsState.Running && counts.TryGet("tea", out var tea) && tea == 2,
+            "both are counted");
         (await Client.Admin.DeleteTopicsAsync([Name("first")])).ThrowIfFailed();
-        await milena.Broker.WhenAsync(async () => (await Client.Admin.DescribeGroupAsync(Name("both"))).Members is [{ Partitions.Count: 1 }]);
+        await milena.Broker.WhenAsync(
+            async () => (await Client.Admin.DescribeGroupAsync(Name("both"))).Members is [{ Partitions.Count: 1 }]);
         await Client.SendAsync(Name("second"), "tea", "x");
-        await app.WhenAsync(() => app.Failure is not null || (counts.TryGet("tea", out var tea) && tea == 3), "the third is counted");
+        await app.WhenAsync(
+            () => app.Failure is not null || (counts.TryGet("tea", out var tea) && tea == 3), "the third is counted");
         Assert.Null(app.Failure);
     }
 
@@ -220,12 +252,16 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
             // The second time, the application's own topics are there before it starts.
             var builder = new StreamsBuilder();
             builder.Stream<string, string>(
-                new Regex($"^{_id}-w # words, and what else begins so", RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace))
+                new Regex(
+                    $"^{_id}-w # words, and what else begins so",
+                    RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace))
                 .GroupBy((_, word) => word).Count("totals").ToStream().To(Name("counts"));
             await using var app = builder.Start(Client, Name("w"));
             await Client.SendAsync(Name("Words"), "key", "tea");
             await app.WhenAsync(
-                () => app.State == StreamsState.Running && app.KeyValueStore<string, long>("totals").TryGet("tea", out var tea) && tea == round,
+                () => app.State == StreamsState.Running
+                    && app.KeyValueStore<string, long>("totals").TryGet("tea", out var tea)
+                    && tea == round,
                 "the word is counted");
             Assert.Equal(1, app.KeyValueStore<string, long>("totals").Count);
         }
@@ -241,7 +277,9 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await CreateTopicAsync("three", 3);
         await CreateTopicAsync("two", 2);
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(Name("three")).Join(builder.Table<string, string>(Name("two")), (one, other) => one + other).To(Name("out"));
+        builder.Stream<string, string>(Name("three"))
+            .Join(builder.Table<string, string>(Name("two")), (one, other) => one + other)
+            .To(Name("out"));
         await using var app = builder.Start(Client, Name("join"));
         var failure = await Assert.ThrowsAsync<StreamsException>(() => app.Completion.WaitAsync(_deadline));
         Assert.Contains($"{Name("three")}: 3, {Name("two")}: 2", failure.Message, StringComparison.Ordinal);
@@ -266,10 +304,13 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         }
 
         await using var tolerant = builder.Start(
-            Client, Name("patient"), new StreamsOptions { OnUnreadable = _ => ErrorResponse.Continue, DeadLetterTopic = Name("dead") });
+            Client,
+            Name("patient"),
+            new StreamsOptions { OnUnreadable = _ => ErrorResponse.Continue, DeadLetterTopic = Name("dead") });
         var dead = Assert.Single(await ReadAsync<string, string>("dead", 1));
         Assert.Equal(("b", "no number"), (dead.Key, dead.Value));
-        await tolerant.WhenAsync(() => tolerant.Dropped.GetValueOrDefault("it cannot be read") == 1, "the record is counted");
+        await tolerant.WhenAsync(
+            () => tolerant.Dropped.GetValueOrDefault("it cannot be read") == 1, "the record is counted");
         await using var results = Client.CreateConsumer<string, long>([Name("out")], null);
         Assert.Equal("c", (await results.FirstAsync(record => record.Value == 3, _deadline)).Key);
     }
@@ -317,19 +358,29 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
     public async Task What_a_scheduled_action_writes_is_never_lost_in_silence()
     {
         await CreateTopicAsync("quiet", 1);
-        (await Client.Admin.CreateTopicsAsync([new NewTopic(Name("small"), 1) { Configs = new Dictionary<string, string> { ["max.message.bytes"] = "1000" } }])).ThrowIfFailed();
+        (await Client.Admin.CreateTopicsAsync(
+        [
+            new NewTopic(Name("small"), 1)
+            {
+                Configs = new Dictionary<string, string> { ["max.message.bytes"] = "1000" },
+            },
+        ])).ThrowIfFailed();
         var topology = new Topology().AddSource<string, string>("source", Name("quiet"))
-            .AddProcessor("clock", () => new Clock(), "source").AddSink<string, string>("sink", Name("small"), ["clock"]);
-        await using var app = topology.Start(Client, Name("clock"), new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(200) });
+            .AddProcessor("clock", () => new Clock(), "source")
+            .AddSink<string, string>("sink", Name("small"), ["clock"]);
+        await using var app = topology.Start(
+            Client, Name("clock"), new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(200) });
         var failure = await Assert.ThrowsAsync<ClientException>(() => app.Completion.WaitAsync(_deadline));
         Assert.Equal(Model.ErrorCode.MessageTooLarge, failure.Code);
     }
 
-    private static long CountEntries(StreamsApplication app) => app.State == StreamsState.Running ? app.KeyValueStore<string, long>("counts").Count : 0;
+    private static long CountEntries(StreamsApplication app) =>
+        app.State == StreamsState.Running ? app.KeyValueStore<string, long>("counts").Count : 0;
 
     private string Name(string name) => $"{_id}-{name}";
 
-    private Task CreateTopicAsync(string topic, int partitions) => Client.Admin.CreateTopicAsync(Name(topic), partitions);
+    private Task CreateTopicAsync(string topic, int partitions) =>
+        Client.Admin.CreateTopicAsync(Name(topic), partitions);
 
     private StreamsBuilder CountWords()
     {
@@ -348,7 +399,8 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await Client.Producer.FlushAsync(_deadline);
     }
 
-    private async Task<List<ConsumedRecord<TKey, TValue>>> ReadAsync<TKey, TValue>(string topic, int count, ISerde<TValue>? values = null)
+    private async Task<List<ConsumedRecord<TKey, TValue>>> ReadAsync<TKey, TValue>(
+        string topic, int count, ISerde<TValue>? values = null)
     {
         await using var consumer = Client.CreateConsumer<TKey, TValue>([Name(topic)], null, values: values);
         var records = new List<ConsumedRecord<TKey, TValue>>();

@@ -33,7 +33,8 @@ public sealed class AtLeastOnceKillTests : IDisposable
             Start(broker, "filter");
         }
 
-        // The test's reader would create a missing changelog, with one partition, and the application would refuse that.
+        // The test's reader would create a missing changelog, with one partition, and the application would refuse
+        // that.
         await broker.WhenTopicExistsAsync(Changelog);
         var random = new Random(27);
         var sent = 0;
@@ -60,7 +61,8 @@ public sealed class AtLeastOnceKillTests : IDisposable
             () => counts.Count == Keys && counts.Values.All(count => count >= sent / Keys),
             Wait.Token());
         var written = new HashSet<string>();
-        await ReadAsync<string>(client, "load-out", record => written.Add(record.Value!), () => written.Count == sent, Wait.Token());
+        await ReadAsync<string>(
+            client, "load-out", record => written.Add(record.Value!), () => written.Count == sent, Wait.Token());
     }
 
     public void Dispose()
@@ -74,7 +76,11 @@ public sealed class AtLeastOnceKillTests : IDisposable
     }
 
     private static async Task ReadAsync<TValue>(
-        MilenaClient client, string topic, Action<ConsumedRecord<string, TValue>> read, Func<bool> isComplete, CancellationToken cancellation)
+        MilenaClient client,
+        string topic,
+        Action<ConsumedRecord<string, TValue>> read,
+        Func<bool> isComplete,
+        CancellationToken cancellation)
     {
         await using var consumer = client.CreateConsumer<string, TValue>([topic], null);
         while (!isComplete())

@@ -15,7 +15,10 @@ internal static class BenchStreams
 
     /// <param name="arguments">The application's id, the topology, and options.</param>
     public static Process Start(MilenaTestBroker broker, params string[] arguments) =>
-        Process.Start(new ProcessStartInfo(Program, ["run", broker.BootstrapServers, .. arguments]) { RedirectStandardOutput = true })!;
+        Process.Start(new ProcessStartInfo(Program, ["run", broker.BootstrapServers, .. arguments])
+        {
+            RedirectStandardOutput = true,
+        })!;
 
     public static void Signal(Process process, string signal)
     {

@@ -21,11 +21,24 @@ public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<Br
         await client.Admin.CreateTopicsAsync([.. topics.Select(topic => new NewTopic(topic, 1))]);
         // One value makes the buffer grow within a batch, one is empty, and one is missing.
         var values = Enumerable.Range(0, 200)
-            .Select(i => i switch { 50 => new string('x', 500_000), 51 => "", 52 => null, _ => $"{(i % 7 == 0 ? "bad" : "fine")}-{i}" }).ToList();
+            .Select(
+                i => i switch
+                {
+                    50 => new string('x', 500_000),
+                    51 => "",
+                    52 => null,
+                    _ => $"{(i % 7 == 0 ? "bad" : "fine")}-{i}",
+                })
+            .ToList();
         for (var i = 0; i < values.Count; i++)
         {
             await client.Producer.PostAsync(
-                topics[i % 2], $"{i}", values[i], Serdes.For<string>(), Serdes.For<string>(), timestamp: start.AddMilliseconds(i));
+                topics[i % 2],
+                $"{i}",
+                values[i],
+                Serdes.For<string>(),
+                Serdes.For<string>(),
+                timestamp: start.AddMilliseconds(i));
         }
 
         await client.Producer.FlushAsync(deadline);
@@ -46,7 +59,8 @@ public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<Br
         // The task takes the two topics by their times, so the records of one wait until those of the other are read.
         var both = builder.Stream<string, string>(topics[0]).Merge(builder.Stream<string, string>(topics[1]));
         var checkedValues = callsService
-            ? both.MapValuesAsync((value, cancellation) => Task.Run(() => Check(value), cancellation), new AsyncCalls { Retries = 0 })
+            ? both.MapValuesAsync(
+                (value, cancellation) => Task.Run(() => Check(value), cancellation), new AsyncCalls { Retries = 0 })
             : both.MapValues(Check);
         checkedValues.ForEach((key, value) =>
         {
@@ -70,7 +84,8 @@ public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<Br
 
         var all = good.Select(pair => (pair.Key, pair.Value))
             .Concat(failed.Select(record =>
-                (Key: Encoding.UTF8.GetString(record.Record.Key!), (string?)Encoding.UTF8.GetString(record.Record.Value!))));
+                (Key: Encoding.UTF8.GetString(record.Record.Key!),
+                    (string?)Encoding.UTF8.GetString(record.Record.Value!))));
         Assert.Equal(values.Select((value, i) => ($"{i}", value)), all.OrderBy(entry => int.Parse(entry.Key, null)));
         Assert.Equal(29, failed.Count);
     }

@@ -5,7 +5,9 @@ using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>Instances in processes of their own, which are killed and stopped while they count. Each record is to count once.</summary>
+/// <summary>
+/// Instances in processes of their own, which are killed and stopped while they count. Each record is to count once.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class ExactlyOnceKillTests : IDisposable
 {
@@ -56,7 +58,8 @@ public sealed class ExactlyOnceKillTests : IDisposable
 
         var deadline = Wait.Token();
         var counts = new Dictionary<string, long>();
-        await using var consumer = client.CreateConsumer<string, long>(["load-out"], null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = client.CreateConsumer<string, long>(
+            ["load-out"], null, new ConsumerOptions { ReadCommitted = true });
         for (var left = sent.Values.Sum(); left > 0; left--)
         {
             var record = await consumer.NextAsync(deadline);
@@ -94,5 +97,6 @@ public sealed class ExactlyOnceKillTests : IDisposable
         }
     }
 
-    private void Start(MilenaTestBroker broker) => _instances.Add(BenchStreams.Start(broker, Application, "totals", "--exactly-once"));
+    private void Start(MilenaTestBroker broker) =>
+        _instances.Add(BenchStreams.Start(broker, Application, "totals", "--exactly-once"));
 }

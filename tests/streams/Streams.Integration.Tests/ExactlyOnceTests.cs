@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>
-/// Applications that have each record count once, while their transactions are aborted, taken over by others and cut short by rebalances.
+/// Applications that have each record count once, while their transactions are aborted, taken over by others and cut
+/// short by rebalances.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
@@ -66,14 +67,16 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
                         mustFail = 1;
                         break;
                     case 1:
-                        await using (var other = Client.CreateProducer(new ProducerOptions { TransactionalId = $"{Name("app")}-one-{random.Next(1, 3)}" }))
+                        await using (var other = Client.CreateProducer(
+                            new ProducerOptions { TransactionalId = $"{Name("app")}-one-{random.Next(1, 3)}" }))
                         {
                             await using var taken = await other.BeginTransactionAsync(deadline);
                         }
 
                         break;
                     default:
-                        await using (var second = builder.Start(Client, Name("app"), options with { InstanceId = null, Threads = 1 }))
+                        await using (var second = builder.Start(
+                            Client, Name("app"), options with { InstanceId = null, Threads = 1 }))
                         {
                             await second.WhenRunningAsync(deadline);
                             await SendAsync();
@@ -86,7 +89,10 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
             await SendAsync();
             var counts = await ReadAsync(sent.Values.Sum(), deadline);
             Assert.Equal(sent.Keys.Order(), counts.Keys.Order());
-            Assert.All(counts, count => Assert.Equal(Enumerable.Range(1, (int)sent[count.Key]).Select(number => (long)number), count.Value));
+            Assert.All(
+                counts,
+                count => Assert.Equal(
+                    Enumerable.Range(1, (int)sent[count.Key]).Select(number => (long)number), count.Value));
         }
 
         async Task SendAsync()
@@ -138,7 +144,10 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
         "CommitInterval",
         Assert.Throws<ArgumentException>(
             () => new StreamsBuilder()
-                .Start(Client, Name("app"), new StreamsOptions { ExactlyOnce = true, CommitInterval = TimeSpan.FromMinutes(1) })).Message,
+                .Start(
+                    Client,
+                    Name("app"),
+                    new StreamsOptions { ExactlyOnce = true, CommitInterval = TimeSpan.FromMinutes(1) })).Message,
         StringComparison.Ordinal);
 
     private string Name(string name) => $"{_id}-{name}";
@@ -146,7 +155,8 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
     /// <summary>The committed results, by key, in their order.</summary>
     private async Task<Dictionary<string, List<long>>> ReadAsync(long records, CancellationToken cancellation)
     {
-        await using var consumer = Client.CreateConsumer<string, long>([Name("counts")], null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = Client.CreateConsumer<string, long>(
+            [Name("counts")], null, new ConsumerOptions { ReadCommitted = true });
         var results = new Dictionary<string, List<long>>();
         for (var i = 0L; i < records; i++)
         {

@@ -17,7 +17,9 @@ using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>Applications that a host runs on a real broker, and that are asked and steered as a controller would.</summary>
+/// <summary>
+/// Applications that a host runs on a real broker, and that are asked and steered as a controller would.
+/// </summary>
 public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IDisposable
 {
     private const int Words = 12;
@@ -46,21 +48,28 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await app.WhenRunningAsync(Deadline);
         Assert.Equal(HealthStatus.Healthy, (await CheckHealthAsync(host)).Status);
         var unknown = await Wait.WhenAsync(
-            app.NextChange, () => app.LookupAsync<string, long>("counts", "unknown", Deadline), result => result.Kind != StoreResultKind.NotReady);
+            app.NextChange,
+            () => app.LookupAsync<string, long>("counts", "unknown", Deadline),
+            result => result.Kind != StoreResultKind.NotReady);
         Assert.Equal(StoreResultKind.Absent, unknown.Kind);
         var from = DateTimeOffset.UnixEpoch;
         var to = DateTimeOffset.UtcNow.AddDays(1);
         await WhenAsync(
-            app, async () => (await app.LookupWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
+            app,
+            async () => (await app.LookupWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value
+                is [{ Value: 1 }]);
         await WhenAsync(
-            app, async () => (await app.LookupSessionsAsync<string, long>("sessions", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
+            app,
+            async () => (await app.LookupSessionsAsync<string, long>("sessions", "word 3", from, to, Deadline)).Value
+                is [{ Value: 1 }]);
         await Assert.ThrowsAsync<StreamsException>(() => app.LookupAsync<string, string>("counts", "word 0", Deadline));
         await app.WhenAsync(() => ReadMetric("stream-thread-metrics.process-total") == Words);
 
         await host.StopAsync(Deadline);
         Assert.Equal(Words, await SumCommittedOffsetsAsync());
         Assert.Equal(HealthStatus.Unhealthy, (await CheckHealthAsync(host)).Status);
-        Assert.Equal(StoreResultKind.NotReady, (await app.LookupAsync<string, long>("counts", "word 0", Deadline)).Kind);
+        Assert.Equal(
+            StoreResultKind.NotReady, (await app.LookupAsync<string, long>("counts", "word 0", Deadline)).Kind);
     }
 
     [Fact]
@@ -79,9 +88,13 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         var to = DateTimeOffset.UtcNow.AddDays(1);
         await WhenAsync(app, async () => await app.GetAsync<string, long>("counts", "word 3", Deadline) == found);
         await WhenAsync(
-            app, async () => (await app.GetWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
+            app,
+            async () => (await app.GetWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value
+                is [{ Value: 1 }]);
         await WhenAsync(
-            app, async () => (await app.GetSessionsAsync<string, long>("sessions", "word 3", from, to, Deadline)).Value is [{ Value: 1 }]);
+            app,
+            async () => (await app.GetSessionsAsync<string, long>("sessions", "word 3", from, to, Deadline)).Value
+                is [{ Value: 1 }]);
         await host.StopAsync(Deadline);
     }
 
@@ -94,15 +107,18 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await Task.WhenAll(first.StartAsync(Deadline), second.StartAsync(Deadline));
         var one = first.Services.GetRequiredService<StreamsApplication>();
         var other = second.Services.GetRequiredService<StreamsApplication>();
-        await Wait.WhenAsync(() => Task.WhenAny(one.NextChange(), other.NextChange(), milena.Broker.NextChangeAsync()), async () =>
-        {
-            var results = await Task.WhenAll(Enumerable.Range(0, Words).Select(async word => (
-                await one.LookupAsync<string, long>("counts", $"word {word}", Deadline),
-                await other.LookupAsync<string, long>("counts", $"word {word}", Deadline))));
-            var here = results.Count(pair => pair is ({ Value: 1 }, { Kind: StoreResultKind.Elsewhere, Address: "first" }));
-            var there = results.Count(pair => pair is ({ Kind: StoreResultKind.Elsewhere, Address: "second" }, { Value: 1 }));
-            return here > 0 && there > 0 && here + there == Words;
-        });
+        await Wait.WhenAsync(
+            () => Task.WhenAny(one.NextChange(), other.NextChange(), milena.Broker.NextChangeAsync()), async () =>
+            {
+                var results = await Task.WhenAll(Enumerable.Range(0, Words).Select(async word => (
+                    await one.LookupAsync<string, long>("counts", $"word {word}", Deadline),
+                    await other.LookupAsync<string, long>("counts", $"word {word}", Deadline))));
+                var here = results.Count(
+                    pair => pair is ({ Value: 1 }, { Kind: StoreResultKind.Elsewhere, Address: "first" }));
+                var there = results.Count(
+                    pair => pair is ({ Kind: StoreResultKind.Elsewhere, Address: "second" }, { Value: 1 }));
+                return here > 0 && there > 0 && here + there == Words;
+            });
     }
 
     [Theory]
@@ -148,12 +164,13 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var leaves = new TaskCompletionSource();
         var seen = 0;
-        using var host = BuildHost(options => options with { CommitInterval = TimeSpan.FromMilliseconds(20) }, step: () =>
-        {
-            seen++;
-            entered.TrySetResult();
-            leaves.Task.Wait(Deadline);
-        });
+        using var host = BuildHost(
+            options => options with { CommitInterval = TimeSpan.FromMilliseconds(20) }, step: () =>
+            {
+                seen++;
+                entered.TrySetResult();
+                leaves.Task.Wait(Deadline);
+            });
         await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
         await entered.Task.WaitAsync(Deadline);
@@ -164,7 +181,8 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
 
         // Each commit is a round of the thread in which it could have taken a record.
         var commits = ReadMetric("stream-thread-metrics.commit-total");
-        await app.WhenAsync(() => ReadMetric("stream-thread-metrics.commit-total") >= commits + 3 && app.State == StreamsState.Running);
+        await app.WhenAsync(
+            () => ReadMetric("stream-thread-metrics.commit-total") >= commits + 3 && app.State == StreamsState.Running);
         Assert.Equal((1, 1), (seen, await SumCommittedOffsetsAsync()));
         Assert.Equal($"The application {_id} is paused.", (await CheckHealthAsync(host)).Description);
         app.Resume();
@@ -176,11 +194,14 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     {
         await SendAsync(creates: true);
         var response = FailureResponse.Restart;
-        using var host = BuildHost(options => options with { OnFailure = _ => response }, step: () => throw new InvalidOperationException("No ink."));
+        using var host = BuildHost(
+            options => options with { OnFailure = _ => response },
+            step: () => throw new InvalidOperationException("No ink."));
         await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
-        await WhenAsync(app, async () => await CheckHealthAsync(host) is { Status: HealthStatus.Degraded, Description: { } text }
-            && text.Contains("No ink.", StringComparison.Ordinal));
+        await WhenAsync(
+            app, async () => await CheckHealthAsync(host) is { Status: HealthStatus.Degraded, Description: { } text }
+                && text.Contains("No ink.", StringComparison.Ordinal));
         Assert.True(ReadMetric("stream-metrics.failed-stream-threads") > 0);
         Assert.Equal(0, Environment.ExitCode);
         response = FailureResponse.Stop;
@@ -233,10 +254,13 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public void Later_changes_come_on_top_of_the_section_and_defaults_follow_them()
     {
-        using var host = BuildHost(settings: new() { ["Streams:Threads"] = "2", ["Streams:Tags:zone"] = "a" }, add: services =>
-            services.Configure<MilenaStreamsOptions>(_id, options => options.Streams = options.Streams with { ExactlyOnce = true }));
+        using var host = BuildHost(
+            settings: new() { ["Streams:Threads"] = "2", ["Streams:Tags:zone"] = "a" }, add: services =>
+                services.Configure<MilenaStreamsOptions>(
+                    _id, options => options.Streams = options.Streams with { ExactlyOnce = true }));
         var options = host.Services.GetRequiredService<IOptionsMonitor<MilenaStreamsOptions>>().Get(_id).Streams;
-        Assert.Equal((2, true, TimeSpan.FromMilliseconds(100)), (options.Threads, options.ExactlyOnce, options.CommitInterval));
+        Assert.Equal(
+            (2, true, TimeSpan.FromMilliseconds(100)), (options.Threads, options.ExactlyOnce, options.CommitInterval));
         Assert.Equal("a", options.Tags["zone"]);
     }
 
@@ -254,11 +278,14 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public void Several_applications_are_distinguished_by_their_ids()
     {
-        using var host = BuildHost(add: services => services.AddMilenaStreams("other", (streams, _) => streams.Stream<string, string>("a").To("b")));
+        using var host = BuildHost(
+            add: services =>
+                services.AddMilenaStreams("other", (streams, _) => streams.Stream<string, string>("a").To("b")));
         Assert.Equal("other", host.Services.GetRequiredKeyedService<StreamsApplication>("other").ApplicationId);
         var error = Assert.Throws<InvalidOperationException>(host.Services.GetRequiredService<StreamsApplication>);
         Assert.Contains("FromKeyedServices", error.Message, StringComparison.Ordinal);
-        Assert.Throws<ArgumentException>(() => BuildHost(add: services => services.AddMilenaStreams(_id, (_, _) => { })));
+        Assert.Throws<ArgumentException>(
+            () => BuildHost(add: services => services.AddMilenaStreams(_id, (_, _) => { })));
     }
 
     [Theory]
@@ -268,9 +295,11 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     public async Task A_topology_has_the_formats_of_its_client_and_keeps_tuples_in_each(SchemaFormat? format)
     {
         using var host = BuildHost(
-            add: services => services.AddSingleton(format is null ? Serdes.Json() : new InMemorySchemaRegistry().AllTypes(format.Value)),
+            add: services => services.AddSingleton(
+                format is null ? Serdes.Json() : new InMemorySchemaRegistry().AllTypes(format.Value)),
             describe: streams => streams.Stream<string, Basket>(Topic).GroupByKey()
-                .Aggregate(() => (Sum: 0, Count: 0), (_, basket, all) => (all.Sum + basket.Apples, all.Count + 1), "means")
+                .Aggregate(
+                    () => (Sum: 0, Count: 0), (_, basket, all) => (all.Sum + basket.Apples, all.Count + 1), "means")
                 .ToStream().MapValues(all => new Basket(all.Sum / all.Count)).To($"{Topic}-means"));
         var client = host.Services.GetRequiredService<MilenaClient>();
         await client.Admin.CreateTopicsAsync([new(Topic, 1), new($"{Topic}-means", 1)], cancellation: Deadline);
@@ -281,9 +310,11 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         await app.WhenAsync(() => app.Failure is not null || ReadMetric("stream-thread-metrics.process-total") == 2);
         await host.StopAsync(Deadline);
         Assert.Null(app.Failure);
-        var state = await Client.ConsumeAsync<string, string>($"{_id}-means-changelog", $"{_id}-state").FirstAsync(Deadline);
+        var state =
+            await Client.ConsumeAsync<string, string>($"{_id}-means-changelog", $"{_id}-state").FirstAsync(Deadline);
         Assert.Contains("item1", state.Value, StringComparison.Ordinal);
-        await client.ConsumeAsync<string, Basket>($"{Topic}-means", $"{_id}-reader").FirstAsync(mean => mean.Value!.Apples == 4, Deadline);
+        await client.ConsumeAsync<string, Basket>($"{Topic}-means", $"{_id}-reader")
+            .FirstAsync(mean => mean.Value!.Apples == 4, Deadline);
     }
 
     [Theory]
@@ -291,23 +322,32 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [InlineData("GET", HttpStatusCode.Unauthorized, StreamsState.Failed)]
     [InlineData("POST", HttpStatusCode.ServiceUnavailable, StreamsState.Running)]
     [InlineData("POST", HttpStatusCode.Conflict, StreamsState.Failed)]
-    public async Task No_record_is_skipped_because_the_registry_fails(string method, HttpStatusCode first, StreamsState then)
+    public async Task No_record_is_skipped_because_the_registry_fails(
+        string method, HttpStatusCode first, StreamsState then)
     {
         using var server = new RegistryThatFailsOnce(method, first);
-        using var registry = new SchemaRegistryClient("http://registry.invalid", new() { Handler = server, Retries = 0 });
+        using var registry =
+            new SchemaRegistryClient("http://registry.invalid", new() { Handler = server, Retries = 0 });
         await Client.Admin.CreateTopicsAsync([new(Topic, 1), new($"{Topic}-copy", 1)], cancellation: Deadline);
         await Client.SendAsync<string, byte[]>(Topic, "alice", [0, 0, 0, 0, 1, 2, (byte)'x']);
         var skipped = false;
         using var host = BuildHost(
-            options => options with { OnUnreadable = Skip, OnUnprocessed = Skip, CommitInterval = TimeSpan.FromMilliseconds(20) },
-            describe: streams => streams.Stream<string, string>(Topic, values: registry.Avro<string>()).To($"{Topic}-copy"));
+            options => options with
+            {
+                OnUnreadable = Skip,
+                OnUnprocessed = Skip,
+                CommitInterval = TimeSpan.FromMilliseconds(20),
+            },
+            describe: streams =>
+                streams.Stream<string, string>(Topic, values: registry.Avro<string>()).To($"{Topic}-copy"));
         await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
         await WhenAsync(app, async () => app.State == StreamsState.Failed || await SumCommittedOffsetsAsync() == 1);
         Assert.Equal((false, then), (skipped, app.State));
         if (then == StreamsState.Running)
         {
-            var copy = await Client.ConsumeAsync<string, string>($"{Topic}-copy", Topic, registry.Avro<string>()).FirstAsync(Deadline);
+            var copy = await Client.ConsumeAsync<string, string>($"{Topic}-copy", Topic, registry.Avro<string>())
+                .FirstAsync(Deadline);
             Assert.Equal("x", copy.Value);
         }
         else
@@ -328,32 +368,47 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         Environment.ExitCode = 0;
     }
 
-    private static BackgroundService ServiceOf(IHost host) => host.Services.GetServices<IHostedService>().OfType<BackgroundService>().Single();
+    private static BackgroundService ServiceOf(IHost host) =>
+        host.Services.GetServices<IHostedService>().OfType<BackgroundService>().Single();
 
-    /// <summary>An application that fails sets the exit code of the process. That must not happen during the next test.</summary>
+    /// <summary>
+    /// An application that fails sets the exit code of the process. That must not happen during the next test.
+    /// </summary>
     private static Task<Task> WhenEndedAsync(BackgroundService service) => Task.WhenAny(service.ExecuteTask!).InTime();
 
     /// <summary>Waits for a condition on the application and its group, which a query asks where a key is.</summary>
     private Task WhenAsync(
-        StreamsApplication app, Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
-        Wait.WhenAsync(() => Task.WhenAny(app.NextChange(), milena.Broker.NextChangeAsync()), condition, expected: expected);
+        StreamsApplication app,
+        Func<Task<bool>> condition,
+        [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Wait.WhenAsync(
+            () => Task.WhenAny(app.NextChange(), milena.Broker.NextChangeAsync()), condition, expected: expected);
 
     private IHost BuildHost(
-        Func<StreamsOptions, StreamsOptions>? configure = null, Action? step = null, Dictionary<string, string?>? settings = null,
-        Action<IServiceCollection>? add = null, Action<StreamsBuilder>? describe = null)
+        Func<StreamsOptions, StreamsOptions>? configure = null,
+        Action? step = null,
+        Dictionary<string, string?>? settings = null,
+        Action<IServiceCollection>? add = null,
+        Action<StreamsBuilder>? describe = null)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         add?.Invoke(builder.Services);
         builder.Services.AddMilenaClient(milena.Broker.BootstrapServers);
         builder.Services.AddMilenaStreams(
-            _id, builder.Configuration.GetSection("Streams"), (streams, _) => (describe ?? Describe)(streams), configure);
+            _id,
+            builder.Configuration.GetSection("Streams"),
+            (streams, _) => (describe ?? Describe)(streams),
+            configure);
         builder.Services.AddHealthChecks().AddMilenaStreams();
-        builder.Configuration.AddInMemoryCollection(settings ?? new() { ["Streams:Consumer:HeartbeatInterval"] = "00:00:00.1" });
+        builder.Configuration.AddInMemoryCollection(
+            settings ?? new() { ["Streams:Consumer:HeartbeatInterval"] = "00:00:00.1" });
         return builder.Build();
 
         void Describe(StreamsBuilder streams)
         {
-            var words = streams.Stream<string, string>(Topic, keys: new Quoted()).Peek((_, _) => step?.Invoke()).GroupByKey();
+            var words = streams.Stream<string, string>(Topic, keys: new Quoted())
+                .Peek((_, _) => step?.Invoke())
+                .GroupByKey();
             words.Count("counts");
             words.WindowedBy(TimeWindows.Tumbling(TimeSpan.FromDays(1))).Count("windows");
             words.WindowedBy(new SessionWindows(TimeSpan.FromDays(1))).Count("sessions");
@@ -379,16 +434,19 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
             await WhenAsync(app, async () =>
             {
                 var result = await app.LookupAsync<string, long>("counts", $"word {word}", Deadline);
-                Assert.True(result.Value <= times && (times == 1 || result.Kind != StoreResultKind.Absent), result.ToString());
+                Assert.True(
+                    result.Value <= times && (times == 1 || result.Kind != StoreResultKind.Absent), result.ToString());
                 return result.Value == times;
             });
         }
     }
 
-    private async Task<long> SumCommittedOffsetsAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Deadline)).Values.Sum(offset => offset.Offset);
+    private async Task<long> SumCommittedOffsetsAsync() =>
+        (await Client.Admin.ListGroupOffsetsAsync(_id, Deadline)).Values.Sum(offset => offset.Offset);
 
     private async Task<HealthReportEntry> CheckHealthAsync(IHost host) =>
-        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline)).Entries["milena-streams"];
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline))
+            .Entries["milena-streams"];
 
     private double ReadMetric(string name)
     {
@@ -401,7 +459,8 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
                 listener.EnableMeasurementEvents(instrument);
             }
         };
-        listener.SetMeasurementEventCallback<double>((_, value, tags, _) => sum += _id.Equals(tags[0].Value) ? value : 0);
+        listener.SetMeasurementEventCallback<double>(
+            (_, value, tags, _) => sum += _id.Equals(tags[0].Value) ? value : 0);
         listener.SetMeasurementEventCallback<int>((_, value, tags, _) => sum += _id.Equals(tags[0].Value) ? value : 0);
         listener.Start();
         listener.RecordObservableInstruments();
@@ -414,7 +473,8 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     {
         private int _requests;
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) => Task.FromResult(
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken) => Task.FromResult(
             request.Method.Method == method && Interlocked.Increment(ref _requests) == 1
                 ? new HttpResponseMessage(first)
                 : new HttpResponseMessage { Content = new StringContent("""{"id":1,"schema":"\"string\""}""") });
@@ -423,7 +483,8 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     /// <summary>A format of keys that gives other partitions than the default one.</summary>
     private sealed class Quoted : ISerde<string>
     {
-        public void Write(string value, IBufferWriter<byte> destination) => Encoding.UTF8.GetBytes($"'{value}'", destination);
+        public void Write(string value, IBufferWriter<byte> destination) =>
+            Encoding.UTF8.GetBytes($"'{value}'", destination);
 
         public string Read(ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(bytes[1..^1]);
     }

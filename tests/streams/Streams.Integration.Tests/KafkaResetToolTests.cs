@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary><c>kafka-streams-application-reset</c> on an application of this library. KAFKA_LIBS names the folder of its jars.</summary>
+/// <summary>
+/// <c>kafka-streams-application-reset</c> on an application of this library. KAFKA_LIBS names the folder of its jars.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
@@ -17,7 +19,8 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
         var deadline = Wait.Token();
         var client = milena.Broker.Client;
         var start = DateTimeOffset.UtcNow.AddHours(-3);
-        await client.Admin.CreateTopicsAsync([new("orders", 2), new("people", 2), new("cities", 2)], cancellation: deadline);
+        await client.Admin.CreateTopicsAsync(
+            [new("orders", 2), new("people", 2), new("cities", 2)], cancellation: deadline);
         for (var hour = 0; hour < 3; hour++)
         {
             await client.SendAsync("orders", "alice", "tea", timestamp: start.AddHours(hour), cancellation: deadline);
@@ -27,8 +30,13 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
         var builder = new StreamsBuilder();
         var orders = builder.Stream<string, string>("orders");
         orders.GroupBy((_, product) => product).Count("counts");
-        orders.GroupByKey().WindowedBy(TimeWindows.Tumbling(TimeSpan.FromMinutes(1))).Count().ToStream().ForEach((_, _) => windows++);
-        builder.Table<string, string>("people").Join(builder.Table<string, string>("cities"), city => city, (city, name) => city + name);
+        orders.GroupByKey()
+            .WindowedBy(TimeWindows.Tumbling(TimeSpan.FromMinutes(1)))
+            .Count()
+            .ToStream()
+            .ForEach((_, _) => windows++);
+        builder.Table<string, string>("people")
+            .Join(builder.Table<string, string>("cities"), city => city, (city, name) => city + name);
         var folder = Directory.CreateTempSubdirectory("milena-state-").FullName;
         for (var run = 1; run <= 2; run++)
         {
@@ -36,8 +44,12 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
             {
                 await app.WhenRunningAsync(deadline);
                 var counts = app.KeyValueStore<string, long>("counts");
-                await client.SendAsync("orders", "alice", "tea", timestamp: start.AddHours(2 + run), cancellation: deadline);
-                await app.WhenAsync(() => Volatile.Read(ref windows) >= 3 + run && counts.TryGet("tea", out var count) && count >= 3 + run);
+                await client.SendAsync(
+                    "orders", "alice", "tea", timestamp: start.AddHours(2 + run), cancellation: deadline);
+                await app.WhenAsync(
+                    () => Volatile.Read(ref windows) >= 3 + run
+                        && counts.TryGet("tea", out var count)
+                        && count >= 3 + run);
                 Assert.Equal(3 + run, counts.All().Single().Value);
                 Assert.Empty(app.Dropped);
             }
@@ -60,11 +72,14 @@ public sealed class KafkaResetToolTests(BrokerFixture milena) : IClassFixture<Br
         string[] arguments =
         [
             .. QuickJava.Options, "-cp", $"{libraries}/*", "org.apache.kafka.tools.StreamsResetter",
-            "--bootstrap-server", milena.Broker.BootstrapServers, "--application-id", "till", "--input-topics", "orders,people,cities",
+            "--bootstrap-server", milena.Broker.BootstrapServers, "--application-id", "till", "--input-topics",
+            "orders,people,cities",
         ];
-        using var tool = Process.Start(new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        using var tool = Process.Start(
+            new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         await using var killing = deadline.Register(tool.Kill);
-        var output = await Task.WhenAll(tool.StandardOutput.ReadToEndAsync(deadline), tool.StandardError.ReadToEndAsync(deadline));
+        var output = await Task.WhenAll(
+            tool.StandardOutput.ReadToEndAsync(deadline), tool.StandardError.ReadToEndAsync(deadline));
         await tool.WaitForExitAsync(deadline);
         Assert.True(tool.ExitCode == 0, string.Concat(output));
     }

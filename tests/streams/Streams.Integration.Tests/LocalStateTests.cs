@@ -19,7 +19,8 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     /// <summary>What an instance has found at its start.</summary>
     /// <param name="Start">The offset from which it has fetched the table.</param>
     /// <param name="Fetched">The offsets that it has fetched, of all stores.</param>
-    private sealed record Found(Dictionary<string, string> Table, Dictionary<string, long> Counts, long Start, long Fetched);
+    private sealed record Found(
+        Dictionary<string, string> Table, Dictionary<string, long> Counts, long Start, long Fetched);
 
     private MilenaClient Client => milena.Broker.Client;
 
@@ -33,7 +34,9 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     [InlineData(false, true)]
     public async Task A_start_after_an_orderly_stop_fetches_nothing(bool onDisk, bool exactlyOnce)
     {
-        var options = onDisk ? new StreamsOptions { Disk = new RocksDisk(_folder), StateMemoryBytes = 50_000 } : WithLocalState;
+        var options = onDisk
+            ? new StreamsOptions { Disk = new RocksDisk(_folder), StateMemoryBytes = 50_000 }
+            : WithLocalState;
         options = options with { ExactlyOnce = exactlyOnce };
         var keys = Enumerable.Range(0, Keys).Select(i => $"key-{i}").ToList();
         await RunAsync(options, [.. keys.Select(key => (key, "first"))]);
@@ -57,7 +60,9 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
         {
             await Client.Admin.AlterConfigAsync(ConfigResource.Topic(Changelog), "delete.retention.ms", "1");
             await milena.Broker.WhenAsync(
-                async () => (await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(Changelog)))["delete.retention.ms"].Value == "1");
+                async () => (await Client.Admin.DescribeConfigsAsync(
+                    ConfigResource.Topic(Changelog)))["delete.retention.ms"].Value
+                    == "1");
         }
 
         var found = await RunAsync(WithLocalState);
@@ -123,7 +128,8 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
         var options = WithLocalState with { ExactlyOnce = true };
         await RunAsync(options, ("tea", "green"));
         await Client.SendAsync(_id, "tea", "black", timestamp: _time);
-        await using (var failing = Build(() => throw new FormatException("It fails behind the stores.")).Start(Client, _id, options))
+        await using (var failing = Build(() => throw new FormatException("It fails behind the stores."))
+            .Start(Client, _id, options))
         {
             await Assert.ThrowsAsync<StreamsException>(() => failing.Completion.WaitAsync(_deadline));
         }
@@ -139,7 +145,9 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
         var builder = new StreamsBuilder();
         var records = builder.Stream<string, string>(_id);
         records.ToTable("table");
-        records.GroupByKey().WindowedBy(TimeWindows.Tumbling(TimeSpan.FromHours(1), TimeSpan.Zero), EmitStrategy.OnWindowClose).Count("counts");
+        records.GroupByKey()
+            .WindowedBy(TimeWindows.Tumbling(TimeSpan.FromHours(1), TimeSpan.Zero), EmitStrategy.OnWindowClose)
+            .Count("counts");
         records.ForEach((_, _) => processed());
         return builder;
     }
@@ -150,7 +158,8 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
         await Client.Admin.CreateTopicsAsync([new NewTopic(_id, 1)]);
         foreach (var (key, value) in records)
         {
-            await Client.Producer.PostAsync(_id, key, value, Serdes.For<string>(), Serdes.For<string>(), timestamp: _time);
+            await Client.Producer.PostAsync(
+                _id, key, value, Serdes.For<string>(), Serdes.For<string>(), timestamp: _time);
         }
 
         await Client.Producer.FlushAsync(_deadline);
@@ -173,7 +182,9 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
 
         return new Found(
             app.KeyValueStore<string, string>("table").All().ToDictionary(),
-            app.WindowStore<string, long>("counts").FetchAll(_time.AddDays(-1), _time).ToDictionary(pair => pair.Key.Key, pair => pair.Value),
+            app.WindowStore<string, long>("counts")
+                .FetchAll(_time.AddDays(-1), _time)
+                .ToDictionary(pair => pair.Key.Key, pair => pair.Value),
             restored["table"].Start,
             restored.Values.Sum(progress => progress.End - progress.Start));
     }

@@ -27,7 +27,8 @@ public sealed class LookaheadTests(BrokerFixture milena) : IClassFixture<BrokerF
         await using var lookahead = new Lookahead(milena.Broker.Client, new ConsumerOptions { ReadCommitted = true });
         async Task<long[]> EarliestAfterAsync(long doneOffset) =>
         [
-            .. (await lookahead.FindEarliestAsync([(new HeldWatermark(watermark, BeginMs + doneOffset, doneOffset), Count)], Wait.Token()))
+            .. (await lookahead.FindEarliestAsync(
+                [(new HeldWatermark(watermark, BeginMs + doneOffset, doneOffset), Count)], Wait.Token()))
                 .Values.Select(timeMs => timeMs - BeginMs),
         ];
 

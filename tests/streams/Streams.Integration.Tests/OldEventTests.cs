@@ -18,7 +18,11 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
     private static readonly DateTimeOffset LongAgo = new(DateTime.UtcNow.Date.AddDays(-20));
 
     /// <summary>As earlier versions, and Kafka Streams, make the changelog of windows of a day.</summary>
-    private static readonly Dictionary<string, string> TimeBasedRetention = new() { ["cleanup.policy"] = "compact,delete", ["retention.ms"] = "172800000" };
+    private static readonly Dictionary<string, string> TimeBasedRetention = new()
+    {
+        ["cleanup.policy"] = "compact,delete",
+        ["retention.ms"] = "172800000",
+    };
 
     private static readonly Dictionary<string, string> UnlimitedRetention = new() { ["retention.ms"] = "-1" };
 
@@ -80,9 +84,15 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
     private StreamsApplication Start()
     {
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(_id).GroupByKey().WindowedBy(TimeWindows.Tumbling(Day, TimeSpan.Zero)).Count("days")
+        builder.Stream<string, string>(_id)
+            .GroupByKey()
+            .WindowedBy(TimeWindows.Tumbling(Day, TimeSpan.Zero))
+            .Count("days")
             .ToStream().ForEach((_, count) => _counts.Writer.TryWrite(count));
-        return builder.Start(Client, _id, new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(50), PurgeInterval = TimeSpan.Zero });
+        return builder.Start(
+            Client,
+            _id,
+            new StreamsOptions { CommitInterval = TimeSpan.FromMilliseconds(50), PurgeInterval = TimeSpan.Zero });
     }
 
     /// <returns>The count that follows from the last event.</returns>
@@ -97,5 +107,7 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
     }
 
     private Task UntilDeletedAsync(TopicPartition partition, long records) =>
-        Wait.UntilAsync(async () => (await Client.Admin.ListOffsetsAsync(partition.Topic, OffsetSpec.Earliest))[0].Offset >= records);
+        Wait.UntilAsync(
+            async () =>
+                (await Client.Admin.ListOffsetsAsync(partition.Topic, OffsetSpec.Earliest))[0].Offset >= records);
 }

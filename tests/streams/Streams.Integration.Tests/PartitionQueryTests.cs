@@ -20,7 +20,11 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
         await Client.Admin.CreateTopicAsync(_id, 2, cancellation: Deadline);
         _builder.Table<string, string>(_id, store: "names");
         var first = new TopicPartition(_id, 0);
-        var scope = new QueryScope { Partitions = [0, 1, 7], Bound = new Dictionary<TopicPartition, long> { [first] = 2 } };
+        var scope = new QueryScope
+        {
+            Partitions = [0, 1, 7],
+            Bound = new Dictionary<TopicPartition, long> { [first] = 2 },
+        };
         await using (var app = _builder.Start(Client, _id))
         {
             await app.WhenRunningAsync(Deadline);
@@ -41,24 +45,37 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
             Assert.Equal(["eu-a", "eu-b"], names.WithPrefix("eu-").Select(entry => entry.Key));
             Assert.Equal(["us-a", "eu-b"], names.ReverseRange("eu-b", "z").Select(entry => entry.Key));
 
-            await Assert.ThrowsAsync<ArgumentException>(() => app.QueryAsync("names", (IKeyValueStore<string, string> store) => store.Count));
-            await Assert.ThrowsAsync<ArgumentException>(() => app.QueryAsync<IReadOnlyKeyValueStore<string, string>, string>(
-                "names", Keys, new QueryScope { Bound = new Dictionary<TopicPartition, long> { [new("other", 0)] = 0 } }));
+            await Assert.ThrowsAsync<ArgumentException>(
+                () => app.QueryAsync("names", (IKeyValueStore<string, string> store) => store.Count));
+            await Assert.ThrowsAsync<ArgumentException>(
+                () => app.QueryAsync<IReadOnlyKeyValueStore<string, string>, string>(
+                    "names",
+                    Keys,
+                    new QueryScope { Bound = new Dictionary<TopicPartition, long> { [new("other", 0)] = 0 } }));
         }
 
         await using var next = _builder.Start(Client, _id);
         await next.WhenRunningAsync(Deadline);
-        Assert.Equal(scope.Bound, (await next.QueryAsync<IReadOnlyKeyValueStore<string, string>, string>("names", Keys, scope, Deadline)).Position);
+        Assert.Equal(
+            scope.Bound,
+            (await next.QueryAsync<IReadOnlyKeyValueStore<string, string>, string>("names", Keys, scope, Deadline))
+                .Position);
 
-        static string Keys(IReadOnlyKeyValueStore<string, string> store) => string.Join(' ', store.ReverseAll().Select(entry => entry.Key));
+        static string Keys(IReadOnlyKeyValueStore<string, string> store) =>
+            string.Join(' ', store.ReverseAll().Select(entry => entry.Key));
     }
 
     [Fact]
     public async Task A_history_tells_when_its_values_held_and_stays_on_the_local_disk_with_suppressed_changes()
     {
         await Client.Admin.CreateTopicsAsync([new(_id, 1), new($"{_id}-out", 1)], cancellation: Deadline);
-        _builder.Table<string, string>(_id, store: new Materialized<string, string> { Name = "names", History = TimeSpan.FromHours(1) })
-            .ToStream().ToTable().Suppress(Suppressed.UntilTimeLimit(TimeSpan.FromMinutes(10)), "held").ToStream().To($"{_id}-out");
+        _builder.Table<string, string>(
+            _id, store: new Materialized<string, string> { Name = "names", History = TimeSpan.FromHours(1) })
+            .ToStream()
+            .ToTable()
+            .Suppress(Suppressed.UntilTimeLimit(TimeSpan.FromMinutes(10)), "held")
+            .ToStream()
+            .To($"{_id}-out");
         var start = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds());
         foreach (var (value, minute) in new[] { ("a", 0), (null, 1), ("c", 2) })
         {
@@ -71,12 +88,22 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
         {
             var fetched = 0L;
             await using var app = _builder.Start(
-                Client, _id, new StreamsOptions { StateDirectory = folder, OnRestoring = progress => fetched += progress.End - progress.Start });
+                Client,
+                _id,
+                new StreamsOptions
+                {
+                    StateDirectory = folder,
+                    OnRestoring = progress => fetched += progress.End - progress.Start,
+                });
             await app.WhenRunningAsync(Deadline);
             var (all, late) = (await WhenRespondedAsync(
-                app, (IReadOnlyVersions<string, string> names) => (names.VersionsOf("key"), names.VersionsOf("key", start.AddMinutes(1))), scope))
+                app,
+                (IReadOnlyVersions<string, string> names) =>
+                    (names.VersionsOf("key"), names.VersionsOf("key", start.AddMinutes(1))),
+                scope))
                 .Partitions[0].Value;
-            Assert.Equal([new("a", start, start.AddMinutes(1)), new Versioned<string>("c", start.AddMinutes(2), null)], all);
+            Assert.Equal(
+                [new("a", start, start.AddMinutes(1)), new Versioned<string>("c", start.AddMinutes(2), null)], all);
             Assert.Equal([all[1]], late);
             Assert.Equal(0, fetched);
             if (run == 1)
@@ -113,13 +140,18 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
 
         Task WhenCopiedAsync(StreamsApplication app, string name) => Wait.WhenAsync(
             () => Task.WhenAny(app.NextChange(), milena.Broker.NextChangeAsync()),
-            async () => await app.FindHostsAsync("names", "key", cancellation: Deadline) is { Partition: 0, Active.Address: "a1", Copies: [var copy] }
+            async () => await app.FindHostsAsync("names", "key", cancellation: Deadline)
+                is { Partition: 0, Active.Address: "a1", Copies: [var copy] }
                 && copy == new StoreHost(name, IsHere: true) && app.State == StreamsState.Running
-                && (await app.QueryAsync("names", (IReadOnlyKeyValueStore<string, string> names) => names.Count, new() { WithCopies = true }))
+                && (await app.QueryAsync(
+                    "names",
+                    (IReadOnlyKeyValueStore<string, string> names) => names.Count,
+                    new() { WithCopies = true }))
                     .Partitions.GetValueOrDefault(0)?.Value == 1);
     }
 
-    private Task<QueryResult<T>> WhenRespondedAsync<TStore, T>(StreamsApplication app, Func<TStore, T> query, QueryScope scope)
+    private Task<QueryResult<T>> WhenRespondedAsync<TStore, T>(
+        StreamsApplication app, Func<TStore, T> query, QueryScope scope)
         where TStore : class, IStateStore => Wait.WhenAsync(
             app.NextChange,
             () => app.QueryAsync("names", query, scope, Deadline),

@@ -26,7 +26,8 @@ public sealed class PausedInstanceTests
             await SendRoundAsync();
             await broker.WhenTopicExistsAsync(Changelog);
             // An instance commits its offsets after it has written its state.
-            await Wait.WhenAsync(broker.NextChangeAsync, () => ReadChangelogAsync(client), state => state.Count == Keys);
+            await Wait.WhenAsync(
+                broker.NextChangeAsync, () => ReadChangelogAsync(client), state => state.Count == Keys);
 
             // Again and again, so that it has state to write when it is stopped.
             for (var since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < TimeSpan.FromSeconds(1.5);)
@@ -38,15 +39,22 @@ public sealed class PausedInstanceTests
             BenchStreams.Signal(sleeper, "-STOP");
             var builder = new StreamsBuilder();
             builder.Stream<string, string>("load").GroupByKey().Count("counts");
-            await using (builder.Start(client, "still", new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
+            await using (builder.Start(
+                client, "still", new StreamsOptions { CommitInterval = TimeSpan.FromSeconds(1) }))
             {
                 await SendRoundAsync();
-                await Wait.WhenAsync(broker.NextChangeAsync, () => ReadChangelogAsync(client), state => state.Values.All(count => count >= rounds));
+                await Wait.WhenAsync(
+                    broker.NextChangeAsync,
+                    () => ReadChangelogAsync(client),
+                    state => state.Values.All(count => count >= rounds));
             }
 
             BenchStreams.Signal(sleeper, "-CONT");
             // It is a member again when it has given up what it had.
-            await broker.WhenAsync(async () => (await client.Admin.DescribeGroupAsync("still")).Members.Sum(member => member.Partitions.Count) >= 4);
+            await broker.WhenAsync(
+                async () => (await client.Admin.DescribeGroupAsync("still")).Members.Sum(
+                    member => member.Partitions.Count)
+                    >= 4);
             var least = (await ReadChangelogAsync(client)).MinBy(count => count.Value);
             Assert.True(least.Value >= rounds, $"{least.Key}: {least.Value} of {rounds}");
 
@@ -73,10 +81,17 @@ public sealed class PausedInstanceTests
     {
         var cancellation = Wait.Token();
         await using var consumer = client.CreateConsumer<string, long>([Changelog], null);
-        var partitions = Enumerable.Range(0, 4).Select(partition => new Model.TopicPartition(Changelog, partition)).ToList();
-        var ends = (await consumer.EndOffsetsAsync(partitions, cancellation)).Where(end => end.Value > 0).ToDictionary();
+        var partitions = Enumerable.Range(0, 4)
+            .Select(partition => new Model.TopicPartition(Changelog, partition))
+            .ToList();
+        var ends = (await consumer.EndOffsetsAsync(partitions, cancellation))
+            .Where(end => end.Value > 0)
+            .ToDictionary();
         var state = new Dictionary<string, long>();
-        while (ends.Any(end => !consumer.Assignment.Contains(end.Key) || consumer.Position(end.Key) is not { } position || position < end.Value))
+        while (ends.Any(
+            end => !consumer.Assignment.Contains(end.Key)
+                || consumer.Position(end.Key) is not { } position
+                || position < end.Value))
         {
             var record = await consumer.NextAsync(cancellation);
             state[record.Key!] = record.Value;

@@ -37,17 +37,25 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         caused.MapValuesAsync(QueryAsync).To(Output);
         // No time passes: the only commit is that of the stop, and it waits for the call however long that takes.
         await using var app = await StartAsync(
-            new StreamsOptions { ExactlyOnce = exactlyOnce, EmitsEagerly = cause != "table", Time = new RunningClock(speed: 0) });
+            new StreamsOptions
+            {
+                ExactlyOnce = exactlyOnce,
+                EmitsEagerly = cause != "table",
+                Time = new RunningClock(speed: 0),
+            });
         var stopping = app.DisposeAsync();
         _results.SetResult();
         await stopping;
 
         await Client.SendAsync(Output, "key", "end", Deadline);
-        await using var reader = Client.CreateConsumer<string, string>([Output], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var reader = Client.CreateConsumer<string, string>(
+            [Output], group: null, new ConsumerOptions { ReadCommitted = true });
         Assert.Equal("order", (await reader.NextAsync(Deadline)).Value);
         Assert.Equal("end", (await reader.NextAsync(Deadline)).Value);
         // A transaction's marker may reach the group later than the output topic.
-        Assert.Equal(1, exactlyOnce ? await milena.Broker.WhenCommittedAsync(_id, atLeast: 1) : await SumCommittedOffsetsAsync());
+        Assert.Equal(
+            1,
+            exactlyOnce ? await milena.Broker.WhenCommittedAsync(_id, atLeast: 1) : await SumCommittedOffsetsAsync());
     }
 
     [Fact]
@@ -55,7 +63,8 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
     {
         _builder.Stream<string, string>(Input).Peek((_, _) => _reached.SetResult())
             .GroupByKey().Reduce((_, value) => value).ToStream().MapValuesAsync(QueryAsync).To(Output);
-        await using var app = await StartAsync(new StreamsOptions { EmitsEagerly = false, Time = new RunningClock(speed: 10) });
+        await using var app =
+            await StartAsync(new StreamsOptions { EmitsEagerly = false, Time = new RunningClock(speed: 10) });
         await app.DisposeAsync();
         Assert.Equal(0, await SumCommittedOffsetsAsync());
     }
@@ -66,9 +75,14 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
     [InlineData("store", 3_600_000, 0)]
     [InlineData("history", 3_600_000)]
     [InlineData("schedule", 3_600_000)]
-    public async Task A_call_that_outlasts_the_stop_is_made_again_although_its_step_emits_only_once(string cause, int commitMs, int cache = 1 << 20)
+    public async Task A_call_that_outlasts_the_stop_is_made_again_although_its_step_emits_only_once(
+        string cause, int commitMs, int cache = 1 << 20)
     {
-        _builder.AddKeyValueStore(new Materialized<string, string> { Name = "seen", History = cause == "history" ? TimeSpan.FromDays(1) : null });
+        _builder.AddKeyValueStore(new Materialized<string, string>
+        {
+            Name = "seen",
+            History = cause == "history" ? TimeSpan.FromDays(1) : null,
+        });
         var input = _builder.Stream<string, string>(Input);
         (cause == "schedule" ? input.Process(() => new Postponing()) : input.Process(() => new FirstOnly(), ["seen"]))
             .Peek((_, _) => _reached.TrySetResult()).MapValuesAsync(QueryAsync).To(Output);
@@ -93,7 +107,9 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         {
             var changelog = new Model.TopicPartition($"{_id}-seen-changelog", 0);
             var wanted = new Dictionary<Model.TopicPartition, OffsetSpec> { [changelog] = OffsetSpec.Latest };
-            return cause == "schedule" ? 0 : (await Client.Admin.ListOffsetsAsync(wanted, cancellation: Deadline))[changelog].Offset;
+            return cause == "schedule"
+                ? 0
+                : (await Client.Admin.ListOffsetsAsync(wanted, cancellation: Deadline))[changelog].Offset;
         }
     }
 
@@ -146,7 +162,8 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         return app;
     }
 
-    private async Task<long> SumCommittedOffsetsAsync() => (await Client.Admin.ListGroupOffsetsAsync(_id, Deadline)).Values.Sum(offset => offset.Offset);
+    private async Task<long> SumCommittedOffsetsAsync() =>
+        (await Client.Admin.ListGroupOffsetsAsync(_id, Deadline)).Values.Sum(offset => offset.Offset);
 
     /// <summary>Forwards the first record of each key.</summary>
     private sealed class FirstOnly : Processor<string, string, string, string>

@@ -60,9 +60,11 @@ public sealed class PoisonRecordTests(BrokerFixture milena) : IClassFixture<Brok
         await client.SendAsync("routed", "key", "bad");
         await client.SendAsync("routed", "key", "good");
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>("routed").To("routes", partitioner: (_, _, word, count) => word == "bad" ? count : 0);
+        builder.Stream<string, string>("routed")
+            .To("routes", partitioner: (_, _, word, count) => word == "bad" ? count : 0);
 
-        await using var application = builder.Start(client, "routing", new StreamsOptions { OnUnprocessed = _ => ErrorResponse.Continue });
+        await using var application = builder.Start(
+            client, "routing", new StreamsOptions { OnUnprocessed = _ => ErrorResponse.Continue });
 
         await using var consumer = client.CreateConsumer<string, string>(["routes"], group: null);
         Assert.Equal("good", (await consumer.NextAsync(Wait.Token())).Value);

@@ -2,10 +2,13 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>A clock for running applications, whose waits must end by themselves. Advancing it adds to elapsed times, and fires no timer.</summary>
+/// <summary>
+/// A clock for running applications, whose waits must end by themselves. Advancing it adds to elapsed times, and fires
+/// no timer.
+/// </summary>
 /// <param name="speed">
-/// How many times faster than the machine's its elapsed times and timers run. With 0 no time elapses, and timers run as usual. The date is the
-/// machine's.
+/// How many times faster than the machine's its elapsed times and timers run. With 0 no time elapses, and timers run as
+/// usual. The date is the machine's.
 /// </param>
 internal sealed class RunningClock(int speed = 1) : FakeTimeProvider
 {

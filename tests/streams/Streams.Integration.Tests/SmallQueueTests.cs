@@ -67,7 +67,8 @@ public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<Broker
                 from key in Enumerable.Range(0, Keys).Select(number => $"{topic}{number}")
                 select client.SendAsync(topic, key, ValueOf(key, round)).AsTask());
             await using var app = builder.Start(client, "small", options);
-            await app.WhenAsync(() => !wrong.IsEmpty || last.Count(pair => pair.Value == half * Rounds / 2) >= 2 * Keys);
+            await app.WhenAsync(
+                () => !wrong.IsEmpty || last.Count(pair => pair.Value == half * Rounds / 2) >= 2 * Keys);
         }
 
         disk.Delete(recursive: true);

@@ -80,5 +80,6 @@ public sealed class StallDetectorTests(BrokerFixture milena) : IClassFixture<Bro
     }
 
     private async Task CommitAsync(long offset) =>
-        (await Client.Admin.AlterGroupOffsetsAsync(_name, new Dictionary<TopicPartition, long> { [new(_name, 0)] = offset })).ThrowIfFailed();
+        (await Client.Admin.AlterGroupOffsetsAsync(
+            _name, new Dictionary<TopicPartition, long> { [new(_name, 0)] = offset })).ThrowIfFailed();
 }

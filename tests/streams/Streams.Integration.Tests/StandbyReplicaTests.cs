@@ -35,9 +35,14 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
         {
             StandbyReplicas = 1,
             CommitInterval = TimeSpan.FromMilliseconds(200),
-            Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(200), SessionTimeout = Session },
+            Consumer = new ConsumerOptions
+            {
+                HeartbeatInterval = TimeSpan.FromMilliseconds(200),
+                SessionTimeout = Session,
+            },
         };
-        await using var client = MilenaClient.Connect(new WatchedTransport { Asking = (key, _) => ThrowIfSilent(key) }, broker.BootstrapServers);
+        await using var client = MilenaClient.Connect(
+            new WatchedTransport { Asking = (key, _) => ThrowIfSilent(key) }, broker.BootstrapServers);
         await using var other = builder.Start(client, "copied", options);
         await broker.WhenCommittedAsync("copied", atLeast: 2 * Keys);
 
@@ -50,7 +55,8 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
         });
         // It takes half of the tasks over when it has copied their state, and goes on copying that of the others.
         await app.WhenAsync(
-            () => restored.Count == Partitions / 2 && app is { State: StreamsState.Running, Copies.Count: Partitions / 2 }
+            () => restored.Count == Partitions / 2
+                && app is { State: StreamsState.Running, Copies.Count: Partitions / 2 }
                 && app.Copies.All(copy => copy.IsComplete && !restored.ContainsKey(copy.Partition)));
 
         // Standbys respond where they are asked to.
@@ -65,7 +71,9 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
         Assert.Equal(Keys, counts.Count);
         Assert.All(counts.All(), entry => Assert.Equal(2, entry.Value));
         // Each changelog had many records, and the standby had already read all of them.
-        Assert.All(restored.Values, progress => Assert.Equal((progress.End, true), (progress.Start, progress.End > Keys / Partitions / 2)));
+        Assert.All(
+            restored.Values,
+            progress => Assert.Equal((progress.End, true), (progress.Start, progress.End > Keys / Partitions / 2)));
         _isSilent = false;
     }
 

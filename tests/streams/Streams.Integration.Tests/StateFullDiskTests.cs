@@ -15,7 +15,11 @@ public sealed class StateFullDiskTests
     public async Task An_application_stops_with_the_reason_when_its_disk_is_full_and_goes_on_with_a_larger_one()
     {
         var folder = Directory.CreateTempSubdirectory("milena-full-").FullName;
-        string[] smallDisk = ["--user", "--map-root-user", "--mount", "sh", "-c", "mount -t tmpfs -o size=12m tmpfs \"$0\" && exec \"$@\"", folder];
+        string[] smallDisk =
+        [
+            "--user", "--map-root-user", "--mount", "sh", "-c",
+            "mount -t tmpfs -o size=12m tmpfs \"$0\" && exec \"$@\"", folder,
+        ];
         Skip.If(
             !OperatingSystem.IsLinux() || (await RunAsync("unshare", [.. smallDisk, "true"], default)).ExitCode != 0,
             "Mounts in a namespace are not permitted here.");
@@ -33,20 +37,27 @@ public sealed class StateFullDiskTests
 
         await broker.Client.Producer.FlushAsync(deadline);
         var (exitCode, error) = await RunAsync(
-            "unshare", [.. smallDisk, BenchStreams.Program, "run", broker.BootstrapServers, "full", "join", folder], deadline);
+            "unshare",
+            [.. smallDisk, BenchStreams.Program, "run", broker.BootstrapServers, "full", "join", folder],
+            deadline);
         Assert.NotEqual(0, exitCode);
         Assert.Contains("The disk fails that keeps the state store load-table", error, StringComparison.Ordinal);
         Assert.Contains("No space left on device", error, StringComparison.Ordinal);
 
         broker.Clock.Advance(BenchStreams.SessionTimeout);
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>("load").Join(builder.Table<string, string>("load-table"), (one, other) => one + other).To("load-out");
+        builder.Stream<string, string>("load")
+            .Join(builder.Table<string, string>("load-table"), (one, other) => one + other)
+            .To("load-out");
         var table = Regex.Match(builder.Build().Describe(), @"load-table-STATE-STORE-\d+").Value;
         await using var app = builder.Start(
-            broker.Client, "full", new StreamsOptions { Disk = new Disk.RocksDisk(folder), StateMemoryBytes = 1 << 20 });
+            broker.Client,
+            "full",
+            new StreamsOptions { Disk = new Disk.RocksDisk(folder), StateMemoryBytes = 1 << 20 });
         await app.WhenRunningAsync(deadline);
         await broker.Client.SendAsync("load", $"key-{Keys - 1}", "last ");
-        await foreach (var joined in broker.Client.ConsumeAsync<string, string>("load-out", "reader").WithCancellation(deadline))
+        await foreach (var joined in broker.Client.ConsumeAsync<string, string>("load-out", "reader")
+            .WithCancellation(deadline))
         {
             Assert.Equal("last " + Convert.ToBase64String(value), joined.Value);
             break;
@@ -57,9 +68,11 @@ public sealed class StateFullDiskTests
         Directory.Delete(folder, recursive: true);
     }
 
-    private static async Task<(int ExitCode, string Error)> RunAsync(string program, IEnumerable<string> arguments, CancellationToken cancellation)
+    private static async Task<(int ExitCode, string Error)> RunAsync(
+        string program, IEnumerable<string> arguments, CancellationToken cancellation)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true, RedirectStandardOutput = true })!;
+        using var process = Process.Start(
+            new ProcessStartInfo(program, arguments) { RedirectStandardError = true, RedirectStandardOutput = true })!;
         try
         {
             var output = process.StandardOutput.ReadToEndAsync(cancellation);

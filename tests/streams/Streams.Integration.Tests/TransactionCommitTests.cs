@@ -13,7 +13,9 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
 
     private MilenaClient Client => milena.Broker.Client;
 
-    /// <remarks>The records of one fetch would outlast their transaction together, and be begun again for ever.</remarks>
+    /// <remarks>
+    /// The records of one fetch would outlast their transaction together, and be begun again for ever.
+    /// </remarks>
     [Fact]
     public async Task Records_that_take_long_are_committed_before_the_last_one_that_lies_ready()
     {
@@ -37,14 +39,16 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
                 return (long)word.Length;
             })
             .To(Name("counts"));
-        await using var app = builder.Start(Client, Name("app"), new StreamsOptions { ExactlyOnce = true, Time = time });
+        await using var app = builder.Start(
+            Client, Name("app"), new StreamsOptions { ExactlyOnce = true, Time = time });
         await ReadAsync(1, deadline);
         seen.Set();
         await ReadAsync(Records, deadline);
     }
 
     /// <remarks>
-    /// From the group's consent on, others may get the task while its transaction is still committed. They fetch its state as far as it is written.
+    /// From the group's consent on, others may get the task while its transaction is still committed. They fetch its
+    /// state as far as it is written.
     /// </remarks>
     [Fact]
     public async Task All_state_is_written_before_the_group_is_asked_for_its_consent()
@@ -70,7 +74,8 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_comes_while_an_application_is_away_is_not_left_out_because_it_began_at_the_end(bool exactlyOnce)
+    public async Task What_comes_while_an_application_is_away_is_not_left_out_because_it_began_at_the_end(
+        bool exactlyOnce)
     {
         var deadline = Wait.Token();
         await CreateTopicsAsync();
@@ -110,14 +115,17 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     /// <summary>Waits for committed results.</summary>
     private async Task ReadAsync(int records, CancellationToken cancellation)
     {
-        await using var consumer = Client.CreateConsumer<string, long>([Name("counts")], null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = Client.CreateConsumer<string, long>(
+            [Name("counts")], null, new ConsumerOptions { ReadCommitted = true });
         for (var i = 0; i < records; i++)
         {
             await consumer.NextAsync(cancellation);
         }
     }
 
-    /// <summary>Counts records that are written between the group's consent to a transaction and the end of that.</summary>
+    /// <summary>
+    /// Counts records that are written between the group's consent to a transaction and the end of that.
+    /// </summary>
     private sealed class LateWrites
     {
         private volatile bool _hasConsent;

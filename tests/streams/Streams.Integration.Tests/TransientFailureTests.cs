@@ -50,9 +50,17 @@ public sealed class TransientFailureTests(BrokerFixture milena) : IClassFixture<
         }
 
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>(failing, timestamps: TimeOf).Peek((_, value) => Check("processing", value)).To($"{failing}-out");
+        builder.Stream<string, string>(failing, timestamps: TimeOf)
+            .Peek((_, value) => Check("processing", value))
+            .To($"{failing}-out");
         await using var app = builder.Start(
-            client, failing, new StreamsOptions { OnUnreadable = _ => ErrorResponse.Continue, OnUnprocessed = _ => ErrorResponse.Continue });
+            client,
+            failing,
+            new StreamsOptions
+            {
+                OnUnreadable = _ => ErrorResponse.Continue,
+                OnUnprocessed = _ => ErrorResponse.Continue,
+            });
         await using var results = client.CreateConsumer<string, string>([$"{failing}-out"], null);
         Assert.Equal("large", (await results.NextAsync(deadline)).Value);
         Assert.Equal("last", (await results.NextAsync(deadline)).Value);
@@ -65,7 +73,8 @@ public sealed class TransientFailureTests(BrokerFixture milena) : IClassFixture<
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("cancelled").GroupByKey().Count();
         var timedOut = new TaskCanceledException("As HttpClient tells of a time-out.");
-        await using var app = builder.Start(milena.Broker.Client, "cancelled", new StreamsOptions { OnRestoring = _ => throw timedOut });
+        await using var app = builder.Start(
+            milena.Broker.Client, "cancelled", new StreamsOptions { OnRestoring = _ => throw timedOut });
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => app.Completion.InTime());
         Assert.Equal((StreamsState.Failed, timedOut), (app.State, app.Failure));
     }

@@ -7,8 +7,9 @@ using Milena.Support;
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>
-/// A history in four partitions: one with many records, one with few over the same time, which is read much faster, one that ends early, and an
-/// empty one. The results are compared with those of the same records in the order of their times.
+/// A history in four partitions: one with many records, one with few over the same time, which is read much faster, one
+/// that ends early, and an empty one. The results are compared with those of the same records in the order of their
+/// times.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
@@ -23,13 +24,19 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     private static readonly Dictionary<string, Func<KStream<string, string>, KStream<string, string>>> Topologies = new()
     {
         ["hours"] = events => Text(ByColour(events).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count()),
-        ["suppressed"] = events => Text(ByColour(events).WindowedBy(Hours).Count().Suppress(Suppressed.UntilWindowCloses())),
+        ["suppressed"] = events =>
+            Text(ByColour(events).WindowedBy(Hours).Count().Suppress(Suppressed.UntilWindowCloses())),
         ["sessions"] = events =>
-            Text(ByColour(events).WindowedBy(new SessionWindows(TimeSpan.FromMinutes(5), TimeSpan.Zero), EmitStrategy.OnWindowClose).Count()),
-        ["two repartitions"] = events => Text(ByColour(events.Repartition(2)).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count()),
+            Text(ByColour(events)
+                .WindowedBy(new SessionWindows(TimeSpan.FromMinutes(5), TimeSpan.Zero), EmitStrategy.OnWindowClose)
+                .Count()),
+        ["two repartitions"] = events =>
+            Text(ByColour(events.Repartition(2)).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count()),
         ["join"] = Joined,
         ["hours of a join"] = events => Text(Joined(events).GroupByKey()
-            .WindowedBy(TimeWindows.Tumbling(TimeSpan.FromHours(1), TimeSpan.FromMinutes(1)), EmitStrategy.OnWindowClose).Count()),
+            .WindowedBy(
+                TimeWindows.Tumbling(TimeSpan.FromHours(1), TimeSpan.FromMinutes(1)), EmitStrategy.OnWindowClose)
+            .Count()),
     };
 
     private readonly CancellationToken _deadline = Wait.Token();
@@ -39,7 +46,8 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
 
     private sealed class WithTime : Processor<string, string, string, (string Colour, DateTimeOffset Time)>
     {
-        public override void Process(Record<string, string> record) => Context.Forward(record.WithValue((record.Value, record.Timestamp)));
+        public override void Process(Record<string, string> record) =>
+            Context.Forward(record.WithValue((record.Value, record.Timestamp)));
     }
 
     private MilenaClient Client => milena.Broker.Client;
@@ -68,19 +76,25 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
         var lastHour = Begin.AddHours(24);
         var builder = new StreamsBuilder();
         var standsStill = true;
-        var events = builder.Stream<string, string>(_id).ProcessValues(() => new WithTime()).MapValuesAsync(async (key, value, closing) =>
-        {
-            await Task.Delay(standsStill && key == "many" && value.Time >= halfway ? Timeout.Infinite : 0, closing);
-            return value.Colour;
-        });
+        var events = builder.Stream<string, string>(_id)
+            .ProcessValues(() => new WithTime())
+            .MapValuesAsync(async (key, value, closing) =>
+            {
+                await Task.Delay(standsStill && key == "many" && value.Time >= halfway ? Timeout.Infinite : 0, closing);
+                return value.Colour;
+            });
         Text(ByColour(events).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count("hours")).To($"{_id}-out");
         var expected = ComputeLiveResults("hours", CreateHistory());
         await using (var first = builder.Start(Client, _id, new StreamsOptions { Time = new RunningClock(speed: 10) }))
         {
             // The windows before the slow partition close, and those up to the end of the fast one are open.
             await AssertResultsAsync(
-                [.. expected.Where(result => DateTimeOffset.Parse(result.Split(' ')[2], CultureInfo.InvariantCulture) < halfway)]);
-            await first.WhenAsync(() => first.WindowStore<string, long>("hours").FetchAll(lastHour, lastHour).Count() >= Colours.Length);
+                [
+                    .. expected.Where(
+                        result => DateTimeOffset.Parse(result.Split(' ')[2], CultureInfo.InvariantCulture) < halfway),
+                ]);
+            await first.WhenAsync(
+                () => first.WindowStore<string, long>("hours").FetchAll(lastHour, lastHour).Count() >= Colours.Length);
         }
 
         standsStill = false;
@@ -103,10 +117,12 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     public async Task Records_that_an_earlier_version_has_repartitioned_are_counted()
     {
         await WriteAsync([]);
-        await Client.Admin.CreateTopicAsync($"{_id}-colours-repartition", 4, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+        await Client.Admin.CreateTopicAsync(
+            $"{_id}-colours-repartition", 4, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
         foreach (var item in CreateHistory().OrderByDescending(entry => entry.Partition))
         {
-            await Client.Producer.PostAsync($"{_id}-colours-repartition", Bytes(item.Colour), Bytes(item.Colour), timestamp: item.Time);
+            await Client.Producer.PostAsync(
+                $"{_id}-colours-repartition", Bytes(item.Colour), Bytes(item.Colour), timestamp: item.Time);
         }
 
         await Client.Producer.FlushAsync(_deadline);
@@ -114,7 +130,8 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
         await AssertResultsAsync(ComputeLiveResults("hours", CreateHistory()));
     }
 
-    private static KGroupedStream<string, string> ByColour(KStream<string, string> events) => events.GroupBy((_, colour) => colour, name: "colours");
+    private static KGroupedStream<string, string> ByColour(KStream<string, string> events) =>
+        events.GroupBy((_, colour) => colour, name: "colours");
 
     private static KStream<string, string> Joined(KStream<string, string> events) =>
         events.Filter((key, _) => key == "few").SelectKey((_, colour) => colour).LeftJoin(
@@ -126,11 +143,17 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    /// <summary>In the order of time, with pauses that end sessions. The last events close all earlier windows.</summary>
+    /// <summary>
+    /// In the order of time, with pauses that end sessions. The last events close all earlier windows.
+    /// </summary>
     private static List<Event> CreateHistory() =>
     [
-        .. Enumerable.Range(0, Many).Where(i => i % 500 < 450).Select(i => new Event(0, "many", Colours[i % 3], Begin + (i * Step)))
-            .Concat(Enumerable.Range(0, Many / 95).Select(i => new Event(1, "few", Colours[i % 3], Begin + (((i * 95) + 0.5) * Step))))
+        .. Enumerable.Range(0, Many)
+            .Where(i => i % 500 < 450)
+            .Select(i => new Event(0, "many", Colours[i % 3], Begin + (i * Step)))
+            .Concat(
+                Enumerable.Range(0, Many / 95)
+                    .Select(i => new Event(1, "few", Colours[i % 3], Begin + (((i * 95) + 0.5) * Step))))
             .Concat(Colours.Select(colour => new Event(2, "early", colour, Begin + (Step / 4))))
             .Concat(Colours.Select(colour => new Event(0, "many", colour, Begin + (2 * Many * Step))))
             .OrderBy(item => item.Time),
@@ -147,19 +170,30 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     {
         using var driver = new TopologyTestDriver(Build(topology));
         history.ForEach(item => driver.Send(_id, item.Key, item.Colour, item.Time));
-        return [.. driver.ReadAll<string, string>($"{_id}-out").Select(record => $"{record.Key} {record.Value}").Order(StringComparer.Ordinal)];
+        return
+        [
+            .. driver.ReadAll<string, string>($"{_id}-out")
+                .Select(record => $"{record.Key} {record.Value}")
+                .Order(StringComparer.Ordinal),
+        ];
     }
 
-    /// <param name="inTransaction">Has the partitions end with a marker, behind the last offset that the application commits.</param>
+    /// <param name="inTransaction">
+    /// Has the partitions end with a marker, behind the last offset that the application commits.
+    /// </param>
     private async Task WriteAsync(List<Event> history, bool inTransaction = false)
     {
-        await Client.Admin.CreateTopicAsync(_id, 4, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
-        await Client.Admin.CreateTopicAsync($"{_id}-out", 1, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
-        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = inTransaction ? $"history-{_id}" : null });
+        await Client.Admin.CreateTopicAsync(
+            _id, 4, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+        await Client.Admin.CreateTopicAsync(
+            $"{_id}-out", 1, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+        await using var producer = Client.CreateProducer(
+            new ProducerOptions { TransactionalId = inTransaction ? $"history-{_id}" : null });
         var transaction = inTransaction ? await producer.BeginTransactionAsync(_deadline) : null;
         foreach (var item in history)
         {
-            await producer.PostAsync(_id, Bytes(item.Key), Bytes(item.Colour), partition: item.Partition, timestamp: item.Time);
+            await producer.PostAsync(
+                _id, Bytes(item.Key), Bytes(item.Colour), partition: item.Partition, timestamp: item.Time);
         }
 
         await (transaction?.CommitAsync(_deadline) ?? producer.FlushAsync(_deadline));
@@ -168,7 +202,8 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
     private async Task AssertResultsAsync(List<string> expected)
     {
         Assert.NotEmpty(expected);
-        await using var consumer = Client.CreateConsumer<string, string>([$"{_id}-out"], null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = Client.CreateConsumer<string, string>(
+            [$"{_id}-out"], null, new ConsumerOptions { ReadCommitted = true });
         for (var missing = expected.ToList(); missing.Count > 0;)
         {
             var record = await consumer.NextAsync(_deadline);

@@ -10,18 +10,22 @@ public sealed class UnreachableClusterTests
     [Fact]
     public async Task An_application_waits_for_its_cluster()
     {
-        await using var milena = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["words", "names"] });
+        await using var milena =
+            await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["words", "names"] });
         await milena.Client.SendAsync("names", "t", "tea");
         await milena.Client.SendAsync("words", "key", "t");
         await milena.KillAsync();
 
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>("words").Join(builder.GlobalTable<string, string>("names"), (_, word) => word, (_, name) => name)
+        builder.Stream<string, string>("words")
+            .Join(builder.GlobalTable<string, string>("names"), (_, word) => word, (_, name) => name)
             .GroupBy((_, name) => name).Count("counts");
         using var logs = new CapturedLogs();
-        await using var client = MilenaClient.Connect(milena.BootstrapServers, new ClientOptions { Time = milena.Clock, Logs = logs });
+        await using var client = MilenaClient.Connect(
+            milena.BootstrapServers, new ClientOptions { Time = milena.Clock, Logs = logs });
         await using var app = builder.Start(client, "early", new StreamsOptions { Logs = logs });
-        // Its first call has begun, and is over when the clock says so. A short timeout would also end the calls after the restart.
+        // Its first call has begun, and is over when the clock says so. A short timeout would also end the calls after
+        // the restart.
         await logs.WhenLoggedAsync("No broker responds");
         milena.Clock.Advance(new ClientOptions().CallTimeout);
         await logs.WhenLoggedAsync("cannot begin yet");

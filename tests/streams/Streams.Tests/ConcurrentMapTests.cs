@@ -15,7 +15,8 @@ public sealed class ConcurrentMapTests : IDisposable
     [InlineData(true, 100_000, 5000)]
     // These generations are large enough to become table files.
     [InlineData(true, 13_000_000, 100_000)]
-    public async Task A_map_keeps_its_entries_while_it_is_queried_and_across_a_restart(bool hasDisk, int maxBytes, int keys)
+    public async Task A_map_keeps_its_entries_while_it_is_queried_and_across_a_restart(
+        bool hasDisk, int maxBytes, int keys)
     {
         var memory = new StateMemory(hasDisk ? new RocksDisk(_folder) : null, maxBytes);
         var map = memory.CreateMap("table");
@@ -27,7 +28,9 @@ public sealed class ConcurrentMapTests : IDisposable
         {
             var number = random.Next(keys);
             var found = map.Get(KeyOf(number));
-            Assert.True(AreEqual(ValueOf(number, 0), found) || AreEqual(ValueOf(number, 1), found), $"Key {number} has a foreign value.");
+            Assert.True(
+                AreEqual(ValueOf(number, 0), found) || AreEqual(ValueOf(number, 1), found),
+                $"Key {number} has a foreign value.");
         }
 
         await writing;
@@ -48,7 +51,9 @@ public sealed class ConcurrentMapTests : IDisposable
         Assert.True(memory.IsFull);
     }
 
-    /// <summary>Keys sort as their numbers. The first is empty, and the next ones are larger than a pooled array.</summary>
+    /// <summary>
+    /// Keys sort as their numbers. The first is empty, and the next ones are larger than a pooled array.
+    /// </summary>
     private static byte[] KeyOf(int number)
     {
         if (number == 0)
@@ -61,7 +66,9 @@ public sealed class ConcurrentMapTests : IDisposable
     }
 
     private static byte[]? ValueOf(int number, int round) =>
-        (number + round) % 7 == 3 ? null : [.. Enumerable.Repeat((byte)(number + round), (number + (round * 50)) % 140)];
+        (number + round) % 7 == 3
+            ? null
+            : [.. Enumerable.Repeat((byte)(number + round), (number + (round * 50)) % 140)];
 
     private static bool AreEqual(byte[]? expected, byte[]? actual) =>
         expected is null ? actual is null : actual is not null && expected.AsSpan().SequenceEqual(actual);
@@ -87,6 +94,8 @@ public sealed class ConcurrentMapTests : IDisposable
         var found = entries.ToList();
         Assert.Equal(numbers.Count, found.Count);
         Assert.DoesNotContain(
-            numbers.Zip(found), pair => !AreEqual(KeyOf(pair.First), pair.Second.Key) || !AreEqual(ValueOf(pair.First, round), pair.Second.Value));
+            numbers.Zip(found),
+            pair => !AreEqual(KeyOf(pair.First), pair.Second.Key)
+                || !AreEqual(ValueOf(pair.First, round), pair.Second.Value));
     }
 }

@@ -53,7 +53,8 @@ public sealed class DiskHistoryAndBufferTests : IDisposable
                 var timeMs = (now - _random.Next(800)) / 10;
                 var value = Encoding.UTF8.GetBytes($"{now}");
                 Assert.Equal(expected.Get(key), actual.Get(key));
-                Assert.Equal(expected.Put(key, timeMs, value, value.Length), actual.Put(key, timeMs, value, value.Length));
+                Assert.Equal(
+                    expected.Put(key, timeMs, value, value.Length), actual.Put(key, timeMs, value, value.Length));
             }
             else if (expected.First is { } first)
             {
@@ -64,7 +65,9 @@ public sealed class DiskHistoryAndBufferTests : IDisposable
                 actual.Remove(key);
             }
 
-            Assert.Equal((expected.Count, expected.SizeBytes, expected.FirstTimeMs), (actual.Count, actual.SizeBytes, actual.FirstTimeMs));
+            Assert.Equal(
+                (expected.Count, expected.SizeBytes, expected.FirstTimeMs),
+                (actual.Count, actual.SizeBytes, actual.FirstTimeMs));
             if (now == 3000)
             {
                 Reopen(actual.Save, actual.Close, actual.Load);

@@ -33,7 +33,9 @@ public sealed class DiskStateTests
                     expected.Remove(key);
                     break;
                 default:
-                    Assert.Equal(expected.GetValueOrDefault(key), map.Get(bytes) is { } found ? System.Text.Encoding.UTF8.GetString(found) : null);
+                    Assert.Equal(
+                        expected.GetValueOrDefault(key),
+                        map.Get(bytes) is { } found ? System.Text.Encoding.UTF8.GetString(found) : null);
                     break;
             }
 
@@ -41,14 +43,20 @@ public sealed class DiskStateTests
             {
                 AssertSame(expected, map.Scan());
                 AssertSame(
-                    expected.Where(pair => string.CompareOrdinal(pair.Key, "key-0500") >= 0 && string.CompareOrdinal(pair.Key, "key-0700") <= 0),
+                    expected.Where(
+                        pair => string.CompareOrdinal(pair.Key, "key-0500") >= 0
+                            && string.CompareOrdinal(pair.Key, "key-0700") <= 0),
                     map.Scan("key-0500"u8.ToArray(), "key-0700"u8.ToArray()));
                 AssertSame(expected.Reverse(), map.ScanBack());
                 AssertSame(
-                    expected.Where(pair => string.CompareOrdinal(pair.Key, "key-0500") >= 0 && string.CompareOrdinal(pair.Key, "key-0700") <= 0)
+                    expected.Where(
+                        pair => string.CompareOrdinal(pair.Key, "key-0500") >= 0
+                            && string.CompareOrdinal(pair.Key, "key-0700") <= 0)
                         .Reverse(),
                     map.ScanBack("key-0500"u8.ToArray(), "key-0700"u8.ToArray()));
-                AssertSame(expected.Where(pair => pair.Key.StartsWith("key-12", StringComparison.Ordinal)), map.ScanPrefix("key-12"u8.ToArray()));
+                AssertSame(
+                    expected.Where(pair => pair.Key.StartsWith("key-12", StringComparison.Ordinal)),
+                    map.ScanPrefix("key-12"u8.ToArray()));
             }
         }
 
@@ -86,7 +94,8 @@ public sealed class DiskStateTests
             {
                 // Earlier releases saved the entries that were in memory behind the name of the files.
                 file.Position--;
-                Array.ForEach(["key-0001"u8.ToArray(), "new"u8.ToArray(), "key-0002"u8.ToArray(), null, null], writer.WriteBytes);
+                Array.ForEach(
+                    ["key-0001"u8.ToArray(), "new"u8.ToArray(), "key-0002"u8.ToArray(), null, null], writer.WriteBytes);
                 expected["key-0001"] = "new";
                 expected.Remove("key-0002");
             }
@@ -105,15 +114,19 @@ public sealed class DiskStateTests
     [InlineData(1_500_000, 40_000, "", true)]
     [InlineData(1_500_000, 40_000, "key-", true, 1)]
     [InlineData(400_000, 500, "", false)]
-    public void A_restored_map_holds_the_last_change_of_each_key(int maxBytes, int keys, string prefix, bool usesDisk, int waitingRestores = 0)
+    public void A_restored_map_holds_the_last_change_of_each_key(
+        int maxBytes, int keys, string prefix, bool usesDisk, int waitingRestores = 0)
     {
         var folder = Directory.CreateTempSubdirectory("milena-disk-").FullName;
         var memory = new StateMemory(new RocksDisk(folder), maxBytes);
         var map = memory.CreateMap("counts");
         var expected = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var random = new Random(1);
-        // Keys that begin with others, differ only in zero bytes at their end, or share more bytes than one pass of the sort compares.
-        string KeyOf(int key) => prefix + (key < 20 ? new string('\0', key) : $"{new string('k', key % 17)}{key / 3}{new string('\0', key % 3)}");
+        // Keys that begin with others, differ only in zero bytes at their end, or share more bytes than one pass of the
+        // sort compares.
+        string KeyOf(int key) =>
+            prefix
+            + (key < 20 ? new string('\0', key) : $"{new string('k', key % 17)}{key / 3}{new string('\0', key % 3)}");
         for (var i = 0; i < 100_000; i++)
         {
             if (i == 2000)
@@ -158,7 +171,9 @@ public sealed class DiskStateTests
         map.Load(reader);
         Assert.All(Enumerable.Range(0, keys).Select(KeyOf), key => Assert.Equal(
             expected.GetValueOrDefault(key),
-            map.Get(System.Text.Encoding.UTF8.GetBytes(key)) is { } found ? System.Text.Encoding.UTF8.GetString(found) : null));
+            map.Get(System.Text.Encoding.UTF8.GetBytes(key)) is { } found
+                ? System.Text.Encoding.UTF8.GetString(found)
+                : null));
         map.Close();
         Directory.Delete(folder);
     }
@@ -172,7 +187,10 @@ public sealed class DiskStateTests
     {
         var map = new MemoryMap();
         Array.ForEach("00 01FF 01FF00 02 FF FFFF01".Split(' '), key => map.Put(Convert.FromHexString(key), []));
-        Assert.Equal(found, string.Join(' ', map.ScanPrefix(Convert.FromHexString(prefix)).Select(entry => Convert.ToHexString(entry.Key))));
+        Assert.Equal(
+            found,
+            string.Join(
+                ' ', map.ScanPrefix(Convert.FromHexString(prefix)).Select(entry => Convert.ToHexString(entry.Key))));
     }
 
     [Fact]
@@ -195,7 +213,10 @@ public sealed class DiskStateTests
         var folder = Directory.CreateTempSubdirectory("milena-disk-").FullName;
         var disk = new RocksDisk(folder).Open("counts");
         disk.Write(
-            Enumerable.Range(0, 1000).Select(i => KeyValuePair.Create(System.Text.Encoding.UTF8.GetBytes($"{i:0000}"), (byte[]?)new byte[1000])));
+            Enumerable.Range(0, 1000)
+                .Select(
+                    i => KeyValuePair.Create(
+                        System.Text.Encoding.UTF8.GetBytes($"{i:0000}"), (byte[]?)new byte[1000])));
         using var entries = disk.Scan(null, null).GetEnumerator();
         Assert.True(entries.MoveNext());
         var abandoned = disk.Scan(null, null).GetEnumerator();
@@ -244,7 +265,9 @@ public sealed class DiskStateTests
         var kept = Path.Combine(folder, "kept");
         using (var written = disk.Open("counts"))
         {
-            written.Write(Enumerable.Range(0, 2000).Select(_ => KeyValuePair.Create(Guid.NewGuid().ToByteArray(), (byte[]?)new byte[20])));
+            written.Write(
+                Enumerable.Range(0, 2000)
+                    .Select(_ => KeyValuePair.Create(Guid.NewGuid().ToByteArray(), (byte[]?)new byte[20])));
             written.Keep(kept);
         }
 
@@ -254,16 +277,20 @@ public sealed class DiskStateTests
         File.WriteAllBytes(table, bytes);
         using (var map = GuardedDisk.Open(disk, "counts", kept))
         {
-            var error = Assert.Throws<StreamsException>(() => (isBack ? map.ScanBack(null, null) : map.Scan(null, null)).Count());
-            Assert.StartsWith("The disk fails that keeps the state store counts", error.Message, StringComparison.Ordinal);
+            var error = Assert.Throws<StreamsException>(
+                () => (isBack ? map.ScanBack(null, null) : map.Scan(null, null)).Count());
+            Assert.StartsWith(
+                "The disk fails that keeps the state store counts", error.Message, StringComparison.Ordinal);
         }
 
         Directory.Delete(folder, recursive: true);
     }
 
-    private static void AssertSame(IEnumerable<KeyValuePair<string, string>> expected, IEnumerable<KeyValuePair<byte[], byte[]>> actual) =>
+    private static void AssertSame(
+        IEnumerable<KeyValuePair<string, string>> expected, IEnumerable<KeyValuePair<byte[], byte[]>> actual) =>
         Assert.Equal(
             expected,
             actual.Select(pair =>
-                KeyValuePair.Create(System.Text.Encoding.UTF8.GetString(pair.Key), System.Text.Encoding.UTF8.GetString(pair.Value))));
+                KeyValuePair.Create(
+                    System.Text.Encoding.UTF8.GetString(pair.Key), System.Text.Encoding.UTF8.GetString(pair.Value))));
 }

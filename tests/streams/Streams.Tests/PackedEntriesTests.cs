@@ -37,7 +37,8 @@ public sealed class PackedEntriesTests
             if (i % 20_000 == 0)
             {
                 Assert.Equal(expected.Select(Text), table.Sort(_ => true).Select(Text));
-                Assert.Equal(expected.Sum(pair => StoreSize.EstimateEntryBytes(pair.Key, pair.Value ?? [])), table.Bytes);
+                Assert.Equal(
+                    expected.Sum(pair => StoreSize.EstimateEntryBytes(pair.Key, pair.Value ?? [])), table.Bytes);
                 table.Clear(willRefill: true);
                 expected.Clear();
             }
@@ -104,7 +105,8 @@ public sealed class PackedEntriesTests
                 Assert.Equal(expected.Values.Sum(change => change.Bytes), buffer.Bytes);
                 Assert.Equal(
                     expected.Select(pair => $"{pair.Key} {pair.Value.Text}"),
-                    buffer.EnumerateInOrder().Select(pair => $"{Encoding.UTF8.GetString(pair.Key.Span)} {Text(pair.Change)}"));
+                    buffer.EnumerateInOrder()
+                        .Select(pair => $"{Encoding.UTF8.GetString(pair.Key.Span)} {Text(pair.Change)}"));
                 buffer.Clear();
                 expected.Clear();
             }

@@ -15,9 +15,11 @@ public sealed class ProducerOutputTests
         silent.Start();
         await using var client = MilenaClient.Connect($"{silent.LocalEndpoint}");
         await using var producer = client.CreateProducer(new ProducerOptions { Idempotent = false });
-        var output = new ProducerOutput(client, producer, isTransactional: false, new Throughput(TimeProvider.System), traffic: null);
+        var output = new ProducerOutput(
+            client, producer, isTransactional: false, new Throughput(TimeProvider.System), traffic: null);
         var serde = new UnreadySerde();
-        void Send() => output.Send("results", null, new Record<string, string>(null, "v", DateTimeOffset.UnixEpoch), serde, serde);
+        void Send() =>
+            output.Send("results", null, new Record<string, string>(null, "v", DateTimeOffset.UnixEpoch), serde, serde);
 
         for (var i = 0; i < 2000; i++)
         {
@@ -43,9 +45,11 @@ public sealed class ProducerOutputTests
             throw new IOException("The registry is down.");
         }
 
-        public void Write(string value, IBufferWriter<byte> destination, ref RecordPart part) => throw new NotSupportedException();
+        public void Write(string value, IBufferWriter<byte> destination, ref RecordPart part) =>
+            throw new NotSupportedException();
 
-        public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default) =>
+        public ValueTask PrepareToReadAsync(
+            ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default) =>
             throw new NotSupportedException();
 
         public string Read(ReadOnlySpan<byte> bytes, RecordPart part) => throw new NotSupportedException();

@@ -25,7 +25,8 @@ public sealed class SchemaTopologyTests
         driver.Send("baskets", "alice", new Basket("apples", 2), values: Baskets());
         driver.Send("baskets", "bob", new Basket("apples", 3), values: Baskets());
 
-        Assert.Equal([2, 5], driver.ReadAll<string, Basket>("sold", values: Baskets()).Select(record => record.Value!.Count));
+        Assert.Equal(
+            [2, 5], driver.ReadAll<string, Basket>("sold", values: Baskets()).Select(record => record.Value!.Count));
         var read = await _registry.GetVersionAsync("baskets-value");
         var written = await _registry.GetVersionAsync("sold-value");
         Assert.Equal((read.Id, 1, format), (written.Id, written.Version, written.Schema.Format));
@@ -56,12 +57,15 @@ public sealed class SchemaTopologyTests
         var referring = new SchemaDefinition(SchemaFormat.Avro, line, new SchemaReference("Unit", "units", 1));
         Assert.Equal(40401, await CodeOf(_registry.RegisterAsync("lines", referring)));
         Assert.Equal(42201, await CodeOf(_registry.RegisterAsync("lines", new(SchemaFormat.Avro, line))));
-        await _registry.RegisterAsync("units", new(SchemaFormat.Avro, """{ "type": "enum", "name": "Unit", "symbols": ["KG"] }"""));
+        await _registry.RegisterAsync(
+            "units", new(SchemaFormat.Avro, """{ "type": "enum", "name": "Unit", "symbols": ["KG"] }"""));
         var added = await _registry.RegisterAsync("lines", referring);
         Assert.Equal(added, await _registry.FindAsync("lines", referring));
         Assert.Equal(added.Id, (await _registry.GetAsync(added.Guid!.Value)).Id);
-        Assert.Equal((40402, 40403), (await CodeOf(_registry.GetVersionAsync("lines", 2)), await CodeOf(_registry.GetAsync(9))));
+        Assert.Equal(
+            (40402, 40403), (await CodeOf(_registry.GetVersionAsync("lines", 2)), await CodeOf(_registry.GetAsync(9))));
 
-        static async Task<int> CodeOf(ValueTask<RegisteredSchema> call) => (await Assert.ThrowsAsync<RegistryException>(call.AsTask)).ErrorCode;
+        static async Task<int> CodeOf(ValueTask<RegisteredSchema> call) =>
+            (await Assert.ThrowsAsync<RegistryException>(call.AsTask)).ErrorCode;
     }
 }

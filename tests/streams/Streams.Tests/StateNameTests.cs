@@ -21,7 +21,8 @@ public sealed class StateNameTests : IDisposable
         var pairs = Names.SelectMany(_ => Names, (application, store) => (application, store)).ToList();
         foreach (var (application, store) in pairs)
         {
-            new StateFolder(_folder, application).Save(new TextStore(store) { Text = $"{application} {store}" }, Partition, Position);
+            new StateFolder(_folder, application)
+                .Save(new TextStore(store) { Text = $"{application} {store}" }, Partition, Position);
         }
 
         Assert.Empty(PortableNames.FindProblems(_folder));
@@ -92,7 +93,8 @@ public sealed class StateNameTests : IDisposable
 
         public void Load(StateReader reader) => Text = reader.ReadString();
 
-        public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs) => throw new NotSupportedException();
+        public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs) =>
+            throw new NotSupportedException();
 
         public void Close() => Text = "";
     }

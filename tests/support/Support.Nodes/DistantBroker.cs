@@ -8,7 +8,9 @@ public sealed class DistantBroker : IAsyncDisposable
 {
     public const int Records = 3000;
 
-    /// <summary>Far below what batches carry, so that heartbeats and idle fetches on a busy machine do not matter.</summary>
+    /// <summary>
+    /// Far below what batches carry, so that heartbeats and idle fetches on a busy machine do not matter.
+    /// </summary>
     private const int MinRecordsPerRequest = 10;
 
     private static readonly string[] Settings =
@@ -69,7 +71,8 @@ public sealed class DistantBroker : IAsyncDisposable
     public async Task<List<string>> ReadAsync(string topic)
     {
         var timeout = Wait.Token();
-        await using var consumer = Near.CreateConsumer<byte[], string>([topic], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = Near.CreateConsumer<byte[], string>(
+            [topic], group: null, new ConsumerOptions { ReadCommitted = true });
         List<string> values = [];
         while (values.Count < Records)
         {
@@ -79,7 +82,9 @@ public sealed class DistantBroker : IAsyncDisposable
         return values;
     }
 
-    /// <exception cref="InvalidOperationException">The link has carried no request of these kinds, or too many.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The link has carried no request of these kinds, or too many.
+    /// </exception>
     public void AssertBatched(params ApiKey[] keys)
     {
         var requests = keys.Sum(Link.CountRequests);

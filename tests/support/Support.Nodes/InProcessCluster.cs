@@ -12,7 +12,8 @@ using Milena.Storage;
 namespace Milena.Support.Nodes;
 
 /// <summary>
-/// Whole nodes of one cluster in the test's own process, on loopback and free ports, each with a folder of its own that goes with the cluster.
+/// Whole nodes of one cluster in the test's own process, on loopback and free ports, each with a folder of its own that
+/// goes with the cluster.
 /// </summary>
 /// <example>
 /// Three nodes that take clients, and a topic on all of them:
@@ -32,8 +33,12 @@ public sealed class InProcessCluster : IAsyncDisposable
     private const int MaxStarts = 3;
     private const string SessionTimeout = "broker.session.timeout.ms=";
 
-    /// <summary>With the built-in failure detectors, a stall of two seconds moves leaders. A node that has ended is still noticed at once.</summary>
-    private static readonly string[] LongTimeouts = ["--set", $"{SessionTimeout}40000", "--set", "controller.quorum.fetch.timeout.ms=25000"];
+    /// <summary>
+    /// With the built-in failure detectors, a stall of two seconds moves leaders. A node that has ended is still
+    /// noticed at once.
+    /// </summary>
+    private static readonly string[] LongTimeouts =
+        ["--set", $"{SessionTimeout}40000", "--set", "controller.quorum.fetch.timeout.ms=25000"];
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-in-process-");
     private readonly ConcurrentDictionary<int, MilenaNode> _nodes = new();
@@ -44,35 +49,48 @@ public sealed class InProcessCluster : IAsyncDisposable
 
     /// <summary>A cluster of which no node runs yet.</summary>
     /// <param name="initialVoters">
-    /// The ids of the nodes that found the cluster together: each waits for a majority of them. Other nodes may join later.
+    /// The ids of the nodes that found the cluster together: each waits for a majority of them. Other nodes may join
+    /// later.
     /// </param>
-    public InProcessCluster(params int[] initialVoters) => Join = string.Join(',', initialVoters.Select(id => $"127.0.0.1:{ClusterPortOf(id)}"));
+    public InProcessCluster(params int[] initialVoters) =>
+        Join = string.Join(',', initialVoters.Select(id => $"127.0.0.1:{ClusterPortOf(id)}"));
 
-    /// <summary>What the nodes have above their brokers. Each port is off until an argument gives it an address.</summary>
+    /// <summary>
+    /// What the nodes have above their brokers. Each port is off until an argument gives it an address.
+    /// </summary>
     public IReadOnlyList<NodeModule> Modules { get; init; } = [];
 
     /// <summary>The value of <c>--join</c> that all nodes get.</summary>
     public string Join { get; }
 
     /// <summary>Where clients find the nodes that run.</summary>
-    public string BootstrapServers => string.Join(',', _nodes.OrderBy(node => node.Key).Select(node => $"127.0.0.1:{node.Value.Bound[0].Port}"));
+    public string BootstrapServers =>
+        string.Join(',', _nodes.OrderBy(node => node.Key).Select(node => $"127.0.0.1:{node.Value.Bound[0].Port}"));
 
     /// <summary>The node with that id, which must run.</summary>
     public MilenaNode this[int id] => _nodes[id];
 
-    /// <summary>Starts a cluster of so many nodes, with ids from 1 on. All of them take clients, and know each other, when it is returned.</summary>
-    /// <param name="arguments">Further arguments of <c>milena start</c> for each node, such as <c>--set</c> and <c>min.insync.replicas=2</c>.</param>
-    public static Task<InProcessCluster> StartedAsync(int nodes = 1, params string[] arguments) => StartedAsync([], nodes, arguments);
+    /// <summary>
+    /// Starts a cluster of so many nodes, with ids from 1 on. All of them take clients, and know each other, when it is
+    /// returned.
+    /// </summary>
+    /// <param name="arguments">
+    /// Further arguments of <c>milena start</c> for each node, such as <c>--set</c> and <c>min.insync.replicas=2</c>.
+    /// </param>
+    public static Task<InProcessCluster> StartedAsync(int nodes = 1, params string[] arguments) =>
+        StartedAsync([], nodes, arguments);
 
     /// <inheritdoc cref="StartedAsync(int, string[])"/>
-    public static async Task<InProcessCluster> StartedAsync(IReadOnlyList<NodeModule> modules, int nodes = 1, params string[] arguments)
+    public static async Task<InProcessCluster> StartedAsync(
+        IReadOnlyList<NodeModule> modules, int nodes = 1, params string[] arguments)
     {
         int[] ids = [.. Enumerable.Range(1, nodes)];
         var cluster = new InProcessCluster(ids) { Modules = modules };
         try
         {
             var started = await Task.WhenAll(ids.Select(id => cluster.StartAsync(id, more: arguments)));
-            if (Array.Find(started, node => node.Ended.IsCompleted) is { } ended && await ended.Ended is { StartAgain: false } end)
+            if (Array.Find(started, node => node.Ended.IsCompleted) is { } ended
+                && await ended.Ended is { StartAgain: false } end)
             {
                 throw new InvalidOperationException($"Node {ended.NodeId} has ended: {end.Reason}");
             }
@@ -109,13 +127,19 @@ public sealed class InProcessCluster : IAsyncDisposable
     /// <param name="more">Further arguments of <c>milena start</c>.</param>
     /// <returns>The node, which takes clients, or has ended for good.</returns>
     /// <remarks>As in the program, a node that the others leave behind while it starts is started again.</remarks>
-    public Task<MilenaNode> StartAsync(int id, string? folder = null, int? clusterPort = null, string? join = null, params string[] more) =>
+    public Task<MilenaNode> StartAsync(
+        int id, string? folder = null, int? clusterPort = null, string? join = null, params string[] more) =>
         StartAsync(id, NullLoggerFactory.Instance, folder, clusterPort, join, more);
 
     /// <inheritdoc cref="StartAsync(int, string?, int?, string?, string[])"/>
     /// <param name="logs">Gets what the node logs.</param>
     public async Task<MilenaNode> StartAsync(
-        int id, ILoggerFactory logs, string? folder = null, int? clusterPort = null, string? join = null, params string[] more)
+        int id,
+        ILoggerFactory logs,
+        string? folder = null,
+        int? clusterPort = null,
+        string? join = null,
+        params string[] more)
     {
         for (var attempt = 1; ; attempt++)
         {
@@ -135,7 +159,12 @@ public sealed class InProcessCluster : IAsyncDisposable
 
     /// <summary>Starts a node, and returns it also if it has ended in order to be started again.</summary>
     public Task<MilenaNode> StartOnceAsync(
-        int id, ILoggerFactory logs, string? folder = null, int? clusterPort = null, string? join = null, params string[] more)
+        int id,
+        ILoggerFactory logs,
+        string? folder = null,
+        int? clusterPort = null,
+        string? join = null,
+        params string[] more)
     {
         var start = RunAsync();
         _starts.Enqueue(start);
@@ -144,7 +173,8 @@ public sealed class InProcessCluster : IAsyncDisposable
         async Task<MilenaNode> RunAsync()
         {
             using var stopping = CancellationTokenSource.CreateLinkedTokenSource(_disposing.Token, Wait.Token());
-            var node = await MilenaNode.StartAsync(Configure(id, folder, clusterPort, join, more), logs, TimeProvider.System, stopping.Token);
+            var node = await MilenaNode.StartAsync(
+                Configure(id, folder, clusterPort, join, more), logs, TimeProvider.System, stopping.Token);
             node.Replicas.Directory.LeadershipChanged += _ => _changes.Notify();
             _ = node.Ended.ContinueWith(_ => _changes.Notify(), TaskScheduler.Default);
             _nodes[id] = node;
@@ -153,7 +183,9 @@ public sealed class InProcessCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a node while the others are away, and stops it when it has asked for a controller and got no response.</summary>
+    /// <summary>
+    /// Starts a node while the others are away, and stops it when it has asked for a controller and got no response.
+    /// </summary>
     /// <exception cref="InvalidOperationException">It has found a controller.</exception>
     public async Task StartInVainAsync(int id, params string[] more)
     {
@@ -172,7 +204,8 @@ public sealed class InProcessCluster : IAsyncDisposable
         };
         try
         {
-            await using var node = await MilenaNode.StartAsync(Configure(id, null, null, null, more), logs, TimeProvider.System, stopping.Token);
+            await using var node = await MilenaNode.StartAsync(
+                Configure(id, null, null, null, more), logs, TimeProvider.System, stopping.Token);
         }
         catch (OperationCanceledException)
         {
@@ -198,20 +231,24 @@ public sealed class InProcessCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Completes when a node has started, ended or stopped, when a replica has a new role, or at the <see cref="MilenaNode.NextChange"/> of a node.
+    /// Completes when a node has started, ended or stopped, when a replica has a new role, or at the
+    /// <see cref="MilenaNode.NextChange"/> of a node.
     /// </summary>
     public Task NextChange() => Task.WhenAny([_changes.Next(), .. _nodes.Values.Select(node => node.NextChange())]);
 
     /// <summary>Checks a condition now and at each <see cref="NextChange"/>, until it holds.</summary>
     public Task WhenAsync(
-        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Func<bool> condition,
+        Func<string>? describe = null,
+        [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
         Wait.WhenAsync(NextChange, condition, describe, expected);
 
     /// <summary>Completes when every running node has applied all metadata that any of them has now.</summary>
     public Task WhenMetadataIsAppliedAsync()
     {
         var newest = _nodes.Values.Max(node => node.Metadata.Current.Offset);
-        return Task.WhenAll(_nodes.Values.Select(node => node.Metadata.WhenAppliedAsync(newest))).InTime($"all nodes apply metadata {newest}");
+        return Task.WhenAll(_nodes.Values.Select(node => node.Metadata.WhenAppliedAsync(newest)))
+            .InTime($"all nodes apply metadata {newest}");
     }
 
     /// <summary>Has a node that is stopped start as after a kill: its logs are not known to be whole.</summary>
@@ -224,8 +261,8 @@ public sealed class InProcessCluster : IAsyncDisposable
     public bool HasFolder(int id, string name) => Directory.Exists(Path.Combine(FolderOf(id), name));
 
     /// <summary>
-    /// Makes one request to a node, on a connection of its own. Asks again, as clients do, while there is no controller: any pause of the machine may
-    /// cost one its place.
+    /// Makes one request to a node, on a connection of its own. Asks again, as clients do, while there is no
+    /// controller: any pause of the machine may cost one its place.
     /// </summary>
     public TResponse Ask<TResponse>(int id, ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage

@@ -4,8 +4,14 @@ using Milena.Model;
 
 namespace Milena.Support.Nodes;
 
-/// <summary>Writes random records to a topic with a key index, remembers them, and compares the responses of a cluster with them.</summary>
-/// <remarks>A difference throws <see cref="InvalidDataException"/>. Nothing may be deleted from the topic that the model has written.</remarks>
+/// <summary>
+/// Writes random records to a topic with a key index, remembers them, and compares the responses of a cluster with
+/// them.
+/// </summary>
+/// <remarks>
+/// A difference throws <see cref="InvalidDataException"/>. Nothing may be deleted from the topic that the model has
+/// written.
+/// </remarks>
 public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = false)
 {
     private const string Header = "origin";
@@ -16,8 +22,11 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
     private readonly Random _random = new(seed);
     private readonly Dictionary<string, List<Entry>> _keys = [];
 
-    /// <summary>Each write is a second later than the last. So segments are short, and old enough to be closed and tiered.</summary>
-    private DateTimeOffset _time = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.AddDays(-1).ToUnixTimeSeconds());
+    /// <summary>
+    /// Each write is a second later than the last. So segments are short, and old enough to be closed and tiered.
+    /// </summary>
+    private DateTimeOffset _time = DateTimeOffset.FromUnixTimeSeconds(
+        DateTimeOffset.UtcNow.AddDays(-1).ToUnixTimeSeconds());
 
     public string Topic => topic;
 
@@ -30,7 +39,9 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
         ["retention.ms"] = "-1",
     };
 
-    /// <summary>Fills some segments with appends of one or several records, tombstones among them, and a few plain produces.</summary>
+    /// <summary>
+    /// Fills some segments with appends of one or several records, tombstones among them, and a few plain produces.
+    /// </summary>
     public async Task WriteAsync(MilenaClient client)
     {
         var writes = WritesPerSegment * (TestProfile.IsNightly ? 40 : 4);
@@ -52,7 +63,9 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
         {
             await CheckConflictAsync(client, key, KeyVersion.None);
             await CheckConflictAsync(client, key, entries.Count > 1 ? entries[^2].Offset : entries[^1].Offset + 1);
-            foreach (var append in entries.Where(entry => entry.AppendId is not null).GroupBy(entry => entry.AppendId).Take(2))
+            foreach (var append in entries.Where(entry => entry.AppendId is not null)
+                .GroupBy(entry => entry.AppendId)
+                .Take(2))
             {
                 var before = entries.FindLast(entry => entry.Offset < append.First().Offset)?.Offset ?? KeyVersion.None;
                 var version = await client.Keys.AppendRecordsAsync(
@@ -66,18 +79,27 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
     {
         foreach (var (key, entries) in _keys)
         {
-            Expect($"the records of {key}", entries.Select(Text), await client.Keys.ReadAsync<string, string>(topic, key).Select(Text).ToListAsync());
+            Expect(
+                $"the records of {key}",
+                entries.Select(Text),
+                await client.Keys.ReadAsync<string, string>(topic, key).Select(Text).ToListAsync());
             var latest = await client.Keys.ReadLatestAsync<string, string>(topic, key);
             Expect($"the latest record of {key}", [Text(entries[^1])], latest.Records.Select(Text));
 
             var from = _random.NextInt64(entries[^1].Offset + 2);
             var page = await client.Keys.ReadPageAsync<string, string>(topic, key, from, maxRecords: 3);
-            Expect($"the page of {key} from {from}", entries.Where(entry => entry.Offset >= from).Take(3).Select(Text), page.Records.Select(Text));
+            Expect(
+                $"the page of {key} from {from}",
+                entries.Where(entry => entry.Offset >= from).Take(3).Select(Text),
+                page.Records.Select(Text));
             Expect($"the version of {key}", [entries[^1].Offset, entries[^1].Offset], [latest.Version, page.Version]);
         }
 
         var absent = await client.Keys.ReadPageAsync<string, string>(topic, AbsentKey);
-        Expect("the version and number of records of a key without any", [KeyVersion.None, 0], [absent.Version, absent.Records.Count]);
+        Expect(
+            "the version and number of records of a key without any",
+            [KeyVersion.None, 0],
+            [absent.Version, absent.Records.Count]);
     }
 
     private async Task AppendAsync(MilenaClient client, string key)
@@ -85,7 +107,8 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
         var id = $"append-{seed}-{_time.ToUnixTimeSeconds()}";
         var entries = Enumerable.Range(0, _random.Next(1, 4)).Select(_ => NewEntry() with { AppendId = id }).ToList();
         var expected = _random.Next(5) == 0 ? KeyVersion.Any : VersionOf(key);
-        var version = await client.Keys.AppendRecordsAsync(topic, key, expected, entries.ConvertAll(entry => entry.ToRecord()), appendId: id);
+        var version = await client.Keys.AppendRecordsAsync(
+            topic, key, expected, entries.ConvertAll(entry => entry.ToRecord()), appendId: id);
         Remember(key, entries, version);
     }
 
@@ -96,7 +119,8 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
         Remember(key, [entry], position.Offset);
     }
 
-    private Entry NewEntry() => new(_random.Next(10) == 0 ? null : new string('v', _random.Next(300)) + _random.Next(), $"{_random.Next()}", _time);
+    private Entry NewEntry() =>
+        new(_random.Next(10) == 0 ? null : new string('v', _random.Next(300)) + _random.Next(), $"{_random.Next()}", _time);
 
     private long VersionOf(string key) => _keys[key].LastOrDefault()?.Offset ?? KeyVersion.None;
 
@@ -105,7 +129,8 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
         var first = version - entries.Count + 1;
         if (first <= VersionOf(key))
         {
-            throw new InvalidDataException($"{key} of {topic} had version {VersionOf(key)}, and has {version} after {entries.Count} more records.");
+            throw new InvalidDataException(
+                $"{key} of {topic} had version {VersionOf(key)}, and has {version} after {entries.Count} more records.");
         }
 
         _keys[key].AddRange(entries.Select((entry, index) => entry with { Offset = first + index }));
@@ -116,7 +141,8 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
         try
         {
             var version = await client.Keys.AppendAsync(topic, key, expected, "stale");
-            throw new InvalidDataException($"{key} of {topic} had version {VersionOf(key)}, but an append on {expected} got {version}.");
+            throw new InvalidDataException(
+                $"{key} of {topic} had version {VersionOf(key)}, but an append on {expected} got {version}.");
         }
         catch (VersionConflictException conflict)
         {
@@ -137,7 +163,8 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
         }
     }
 
-    private static string Text(Entry entry) => $"{entry.Offset} {entry.Time.ToUnixTimeMilliseconds()} {entry.Origin} {entry.Value ?? "tombstone"}";
+    private static string Text(Entry entry) =>
+        $"{entry.Offset} {entry.Time.ToUnixTimeMilliseconds()} {entry.Origin} {entry.Value ?? "tombstone"}";
 
     private static string Text(ConsumedRecord<string, string> record)
     {

@@ -3,12 +3,18 @@ using Milena.Host;
 
 namespace Milena.Support.Nodes;
 
-/// <summary>Settings for an actor system without a node around it: those of a node, on a free port of loopback, and without a log.</summary>
+/// <summary>
+/// Settings for an actor system without a node around it: those of a node, on a free port of loopback, and without a
+/// log.
+/// </summary>
 /// <example><code>using var system = ActorSystem.Create("milena", QuietSystem.With("akka.actor.provider = remote"));</code></example>
 public static class QuietSystem
 {
-    /// <summary>For the tests of Akka's own kit, whose actors it would else expect within five seconds of a busy machine.</summary>
-    public const string LongTimeouts = "akka { loglevel = off, test { startup-timeout = 2m, default-timeout = 2m, single-expect-default = 2m } }";
+    /// <summary>
+    /// For the tests of Akka's own kit, whose actors it would else expect within five seconds of a busy machine.
+    /// </summary>
+    public const string LongTimeouts =
+        "akka { loglevel = off, test { startup-timeout = 2m, default-timeout = 2m, single-expect-default = 2m } }";
 
     /// <param name="own">Settings in HOCON that take precedence over the node's.</param>
     public static Config With(string own = "")

@@ -4,7 +4,8 @@ using Milena.Model;
 namespace Milena.Support.Nodes;
 
 /// <summary>
-/// Produces records to a topic all the time, each known by its timestamp, and afterwards tells how many acknowledged ones are missing.
+/// Produces records to a topic all the time, each known by its timestamp, and afterwards tells how many acknowledged
+/// ones are missing.
 /// </summary>
 /// <example>
 /// <code>
@@ -16,7 +17,8 @@ namespace Milena.Support.Nodes;
 public sealed class TopicUnderLoad : IAsyncDisposable
 {
     /// <summary>
-    /// The timestamp of records that are not counted. Those of the others follow it: were they from long ago, retention would delete them.
+    /// The timestamp of records that are not counted. Those of the others follow it: were they from long ago, retention
+    /// would delete them.
     /// </summary>
     private readonly long _uncounted = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -42,7 +44,9 @@ public sealed class TopicUnderLoad : IAsyncDisposable
     /// <summary>Completes when so many further records are acknowledged.</summary>
     public Task WhenMoreAreAcknowledgedAsync(int count) => _acknowledged.WhenCountAsync(Acknowledged + count);
 
-    /// <summary>Ends the load, reads the topic to its end, and counts the acknowledged records that are not there.</summary>
+    /// <summary>
+    /// Ends the load, reads the topic to its end, and counts the acknowledged records that are not there.
+    /// </summary>
     public async Task<int> LostAsync(int askedAt)
     {
         await _stopping.CancelAsync();
@@ -51,8 +55,10 @@ public sealed class TopicUnderLoad : IAsyncDisposable
         for (var partition = 0; partition < _partitions; partition++)
         {
             // A new leader's high watermark may lag. Once it acknowledges a record, it serves all earlier ones too.
-            await Wait.UntilAsync(() => TryProduce(askedAt, partition, _uncounted), () => $"{_topic}-{partition} takes a last record");
-            await Wait.UntilAsync(() => TryRead(askedAt, partition, found), () => $"{_topic}-{partition} is read to its end");
+            await Wait.UntilAsync(
+                () => TryProduce(askedAt, partition, _uncounted), () => $"{_topic}-{partition} takes a last record");
+            await Wait.UntilAsync(
+                () => TryRead(askedAt, partition, found), () => $"{_topic}-{partition} is read to its end");
         }
 
         return _acknowledged.Count(id => !found.Contains(id));
@@ -86,7 +92,8 @@ public sealed class TopicUnderLoad : IAsyncDisposable
         var leader = _cluster.DescribeAll(askedAt, _topic)[partition].LeaderId;
         try
         {
-            return leader > 0 && _cluster.Produce(leader, _topic, partition, Batches.Plain(timestampMs: id)) == ErrorCode.None;
+            return leader > 0
+                && _cluster.Produce(leader, _topic, partition, Batches.Plain(timestampMs: id)) == ErrorCode.None;
         }
         catch (Exception e) when (e is IOException or SocketException)
         {
@@ -114,7 +121,8 @@ public sealed class TopicUnderLoad : IAsyncDisposable
 
             if (response.ErrorCode != ErrorCode.None)
             {
-                throw new InvalidOperationException($"Broker {leader} answers {response.ErrorCode} for offset {offset} of {_topic}-{partition}.");
+                throw new InvalidOperationException(
+                    $"Broker {leader} answers {response.ErrorCode} for offset {offset} of {_topic}-{partition}.");
             }
 
             var batches = BatchesIn(response.Records.Memory).ToList();
@@ -128,7 +136,8 @@ public sealed class TopicUnderLoad : IAsyncDisposable
             {
                 if (offset != response.HighWatermark)
                 {
-                    throw new InvalidOperationException($"Broker {leader} sends nothing from offset {offset} of {_topic}-{partition} on, below the high watermark {response.HighWatermark}.");
+                    throw new InvalidOperationException(
+                        $"Broker {leader} sends nothing from offset {offset} of {_topic}-{partition} on, below the high watermark {response.HighWatermark}.");
                 }
 
                 return true;

@@ -12,11 +12,17 @@ public sealed class CapturedLogs : ILoggerFactory, ILogger
 
     /// <summary>Completes with the first message that contains the text, be it an earlier one.</summary>
     public Task<string> WhenLoggedAsync(string text) =>
-        Messages.FirstAsync(message => message.Contains(text, StringComparison.Ordinal), $"a log message with '{text}'");
+        Messages.FirstAsync(
+            message => message.Contains(text, StringComparison.Ordinal), $"a log message with '{text}'");
 
     public ILogger CreateLogger(string categoryName) => this;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter)
     {
         var message = formatter(state, exception);
         Messages.Add(message);
@@ -28,7 +34,8 @@ public sealed class CapturedLogs : ILoggerFactory, ILogger
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
-    public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("There is one place for what is logged.");
+    public void AddProvider(ILoggerProvider provider) =>
+        throw new NotSupportedException("There is one place for what is logged.");
 
     public void Dispose()
     {

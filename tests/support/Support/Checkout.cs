@@ -19,13 +19,18 @@ public static class Checkout
     /// <remarks>The samples are left out: they are built from packages, and are not part of the solution.</remarks>
     public static IEnumerable<string> ProjectsIn(string top) => ProjectsBelow(PathOf(top));
 
-    /// <summary>A path in the folder of the project with that name, such as <c>Storage</c> or <c>Storage.Tests</c>.</summary>
-    public static string InProject(string name, params string[] parts) => Path.Combine([Projects.Value[name], .. parts]);
+    /// <summary>
+    /// A path in the folder of the project with that name, such as <c>Storage</c> or <c>Storage.Tests</c>.
+    /// </summary>
+    public static string InProject(string name, params string[] parts) =>
+        Path.Combine([Projects.Value[name], .. parts]);
 
-    private static IEnumerable<string> ProjectsBelow(string folder) => Directory.EnumerateFiles(folder, "*.csproj").Any()
-        ? [folder]
-        : Directory.EnumerateDirectories(folder).Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "samples"))
-            .SelectMany(ProjectsBelow);
+    private static IEnumerable<string> ProjectsBelow(string folder) =>
+        Directory.EnumerateFiles(folder, "*.csproj").Any()
+            ? [folder]
+            : Directory.EnumerateDirectories(folder)
+                .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "samples"))
+                .SelectMany(ProjectsBelow);
 
     private static string FindRoot()
     {
@@ -37,6 +42,7 @@ public static class Checkout
             }
         }
 
-        throw new InvalidOperationException($"No folder above {AppContext.BaseDirectory} holds {Solution}: these tests run where they were built.");
+        throw new InvalidOperationException(
+            $"No folder above {AppContext.BaseDirectory} holds {Solution}: these tests run where they were built.");
     }
 }

@@ -9,7 +9,9 @@ public sealed record ProgramResult(string Command, int ExitCode, string Output, 
     public string Text => Output + Error;
 
     /// <returns>Its standard output.</returns>
-    /// <exception cref="InvalidOperationException">The exit code is not 0. The message has all that it printed.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The exit code is not 0. The message has all that it printed.
+    /// </exception>
     public string EnsureSuccess()
     {
         if (ExitCode != 0)
@@ -25,20 +27,25 @@ public sealed record ProgramResult(string Command, int ExitCode, string Output, 
 public static class ExternalProgram
 {
     /// <inheritdoc cref="RunAsync(ProcessStartInfo, byte[], TimeSpan?)"/>
-    public static ProgramResult Run(string program, params string[] arguments) => Run(new ProcessStartInfo(program, arguments));
+    public static ProgramResult Run(string program, params string[] arguments) =>
+        Run(new ProcessStartInfo(program, arguments));
 
     /// <inheritdoc cref="RunAsync(ProcessStartInfo, byte[], TimeSpan?)"/>
     public static ProgramResult Run(ProcessStartInfo start, byte[]? input = null, TimeSpan? timeout = null) =>
         RunAsync(start, input, timeout).GetAwaiter().GetResult();
 
     /// <inheritdoc cref="RunAsync(ProcessStartInfo, byte[], TimeSpan?)"/>
-    public static Task<ProgramResult> RunAsync(string program, params string[] arguments) => RunAsync(new ProcessStartInfo(program, arguments));
+    public static Task<ProgramResult> RunAsync(string program, params string[] arguments) =>
+        RunAsync(new ProcessStartInfo(program, arguments));
 
     /// <summary>Runs it, and reads all that it prints.</summary>
     /// <param name="input">Its standard input; null for an empty one.</param>
-    /// <param name="timeout">For a download or a release build, which may need more than <see cref="Wait.Timeout"/>.</param>
+    /// <param name="timeout">
+    /// For a download or a release build, which may need more than <see cref="Wait.Timeout"/>.
+    /// </param>
     /// <exception cref="TimeoutException">It did not end, and was killed with its children.</exception>
-    public static async Task<ProgramResult> RunAsync(ProcessStartInfo start, byte[]? input = null, TimeSpan? timeout = null)
+    public static async Task<ProgramResult> RunAsync(
+        ProcessStartInfo start, byte[]? input = null, TimeSpan? timeout = null)
     {
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         // A process of MSBuild that stayed for later builds would hold the output open.
@@ -58,7 +65,8 @@ public static class ExternalProgram
             process.Kill(entireProcessTree: true);
             // The pipes close with the last process that holds them, which may have left the tree.
             await Task.WhenAny(error, Task.Delay(TimeSpan.FromSeconds(5))).ConfigureAwait(false);
-            throw new TimeoutException($"{command} did not end within {limit}: {(error.IsCompleted ? await error : "")}");
+            throw new TimeoutException(
+                $"{command} did not end within {limit}: {(error.IsCompleted ? await error : "")}");
         }
 
         return new ProgramResult(command, process.ExitCode, await output, await error);

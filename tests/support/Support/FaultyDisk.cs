@@ -15,7 +15,8 @@ public enum DiskOperation
 
 /// <summary>A disk in memory that fills up, fails, corrupts, and forgets in a crash what was not synced.</summary>
 /// <remarks>
-/// Names (creations, renames, deletions) are durable at once, unless <see cref="ForgetsNames"/> is set; contents only by a sync of their file.
+/// Names (creations, renames, deletions) are durable at once, unless <see cref="ForgetsNames"/> is set; contents only
+/// by a sync of their file.
 /// </remarks>
 public sealed class FaultyDisk(DiskRules rules) : IDisk
 {
@@ -35,8 +36,8 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
     public OpenFiles OpenFiles { get; set; } = new(max: 1_000);
 
     /// <summary>
-    /// A crash may take back the last names that were given to files since a folder was last synced, as file systems with a journal do: never one
-    /// without those after it.
+    /// A crash may take back the last names that were given to files since a folder was last synced, as file systems
+    /// with a journal do: never one without those after it.
     /// </summary>
     public bool ForgetsNames { get; set; }
 
@@ -52,7 +53,8 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
     /// <summary>From now on nothing in that folder can be made or written, and the rest can.</summary>
     public void FailIn(string folder) => Fault = (operation, path) =>
     {
-        if (operation != DiskOperation.Read && path.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal))
+        if (operation != DiskOperation.Read
+            && path.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal))
         {
             throw new IOException("Input/output error.");
         }
@@ -68,7 +70,10 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
     {
         get
         {
-            lock (_lock) return _files.Values.Sum(file => (long)file.Length);
+            lock (_lock)
+            {
+                return _files.Values.Sum(file => (long)file.Length);
+            }
         }
     }
 
@@ -76,18 +81,32 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
     {
         get
         {
-            lock (_lock) return [.. _files.Keys.Order(StringComparer.Ordinal)];
+            lock (_lock)
+            {
+                return [.. _files.Keys.Order(StringComparer.Ordinal)];
+            }
         }
     }
 
-    /// <summary>The machine loses power: of each file's unsynced writes a random part survives, the last one perhaps torn. Locks are gone.</summary>
+    /// <summary>
+    /// The machine loses power: of each file's unsynced writes a random part survives, the last one perhaps torn. Locks
+    /// are gone.
+    /// </summary>
     public void Crash(Random random)
     {
         lock (_lock)
         {
-            for (var forgotten = random.Next(_unsyncedNames.Count + 1); forgotten > 0; forgotten--) _unsyncedNames.Pop()();
+            for (var forgotten = random.Next(_unsyncedNames.Count + 1); forgotten > 0; forgotten--)
+            {
+                _unsyncedNames.Pop()();
+            }
+
             _unsyncedNames.Clear();
-            foreach (var file in _files.Values) file.Crash(random);
+            foreach (var file in _files.Values)
+            {
+                file.Crash(random);
+            }
+
             _locked.Clear();
             _openFiles.Clear();
         }
@@ -95,12 +114,18 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
 
     public void CorruptByte(string path, long position)
     {
-        lock (_lock) _files[path].Corrupt((int)position);
+        lock (_lock)
+        {
+            _files[path].Corrupt((int)position);
+        }
     }
 
     public byte[] Content(string path)
     {
-        lock (_lock) return _files[path].ToArray();
+        lock (_lock)
+        {
+            return _files[path].ToArray();
+        }
     }
 
     public void SetContent(string path, byte[] content)
@@ -116,9 +141,21 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         Fault?.Invoke(DiskOperation.Open, path);
         lock (_lock)
         {
-            if (_files.TryGetValue(path, out var file)) return OpenHandle(file);
-            if (opening != FileOpenMode.ReadWrite) throw new FileNotFoundException("No such file.", path);
-            if (!_folders.Contains(Path.GetDirectoryName(path)!)) throw new DirectoryNotFoundException(path);
+            if (_files.TryGetValue(path, out var file))
+            {
+                return OpenHandle(file);
+            }
+
+            if (opening != FileOpenMode.ReadWrite)
+            {
+                throw new FileNotFoundException("No such file.", path);
+            }
+
+            if (!_folders.Contains(Path.GetDirectoryName(path)!))
+            {
+                throw new DirectoryNotFoundException(path);
+            }
+
             rules.CheckName(path);
             ThrowIfOpen(path);
             file = new FaultyFile(path);
@@ -132,17 +169,26 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
 
     public bool FileExists(string path)
     {
-        lock (_lock) return _files.ContainsKey(path);
+        lock (_lock)
+        {
+            return _files.ContainsKey(path);
+        }
     }
 
     public bool FolderExists(string path)
     {
-        lock (_lock) return _folders.Contains(path);
+        lock (_lock)
+        {
+            return _folders.Contains(path);
+        }
     }
 
     public long FileLength(string path)
     {
-        lock (_lock) return _files.TryGetValue(path, out var file) ? file.Length : 0;
+        lock (_lock)
+        {
+            return _files.TryGetValue(path, out var file) ? file.Length : 0;
+        }
     }
 
     public void CreateFolder(string path)
@@ -150,7 +196,10 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         rules.CheckName(path);
         lock (_lock)
         {
-            for (var folder = path; folder is not null; folder = Path.GetDirectoryName(folder)) _folders.Add(folder);
+            for (var folder = path; folder is not null; folder = Path.GetDirectoryName(folder))
+            {
+                _folders.Add(folder);
+            }
         }
     }
 
@@ -159,7 +208,10 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         Fault?.Invoke(DiskOperation.Delete, path);
         lock (_lock)
         {
-            if (_files.Remove(path, out var file)) RecordNameChange(() => _files[path] = file);
+            if (_files.Remove(path, out var file))
+            {
+                RecordNameChange(() => _files[path] = file);
+            }
         }
     }
 
@@ -168,7 +220,11 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         Fault?.Invoke(DiskOperation.Delete, path);
         lock (_lock)
         {
-            foreach (var file in _files.Keys.Where(file => IsBelow(file, path)).ToList()) _files.Remove(file);
+            foreach (var file in _files.Keys.Where(file => IsBelow(file, path)).ToList())
+            {
+                _files.Remove(file);
+            }
+
             ThrowIfOpen(path);
             _folders.RemoveWhere(folder => IsSame(folder, path) || IsBelow(folder, path));
         }
@@ -181,14 +237,22 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         {
             rules.CheckName(to);
             ThrowIfOpen(to);
-            if (!_files.Remove(from, out var file)) throw new FileNotFoundException("No such file.", from);
+            if (!_files.Remove(from, out var file))
+            {
+                throw new FileNotFoundException("No such file.", from);
+            }
+
             var replaced = _files.GetValueOrDefault(to);
             file.Path = to;
             _files[to] = file;
             RecordNameChange(() =>
             {
                 _files.Remove(to);
-                if (replaced is not null) _files[to] = replaced;
+                if (replaced is not null)
+                {
+                    _files[to] = replaced;
+                }
+
                 file.Path = from;
                 _files[from] = file;
             });
@@ -202,7 +266,11 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         {
             rules.CheckName(to);
             ThrowIfOpen(from);
-            if (_folders.Contains(to)) throw new IOException($"'{to}' exists.");
+            if (_folders.Contains(to))
+            {
+                throw new IOException($"'{to}' exists.");
+            }
+
             foreach (var path in _files.Keys.Where(file => IsBelow(file, from)).ToList())
             {
                 _files.Remove(path, out var file);
@@ -217,20 +285,29 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
     public IReadOnlyList<string> Files(string folder)
     {
         FolderOpened?.Invoke(folder);
-        lock (_lock) return [.. _files.Keys.Where(file => IsSame(Path.GetDirectoryName(file), folder))];
+        lock (_lock)
+        {
+            return [.. _files.Keys.Where(file => IsSame(Path.GetDirectoryName(file), folder))];
+        }
     }
 
     public IReadOnlyList<string> Folders(string folder)
     {
         FolderOpened?.Invoke(folder);
-        lock (_lock) return [.. _folders.Where(each => IsSame(Path.GetDirectoryName(each), folder))];
+        lock (_lock)
+        {
+            return [.. _folders.Where(each => IsSame(Path.GetDirectoryName(each), folder))];
+        }
     }
 
     public void SyncFolder(string path)
     {
         FolderOpened?.Invoke(path);
         Fault?.Invoke(DiskOperation.Sync, path);
-        lock (_lock) _unsyncedNames.Clear();
+        lock (_lock)
+        {
+            _unsyncedNames.Clear();
+        }
     }
 
     public (long TotalBytes, long UsableBytes) Space(string folder) => (CapacityBytes, CapacityBytes - UsedBytes);
@@ -241,17 +318,27 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
     {
         lock (_lock)
         {
-            if (!_locked.Add(path)) return null;
+            if (!_locked.Add(path))
+            {
+                return null;
+            }
+
             return new Unlocking(() =>
             {
-                lock (_lock) _locked.Remove(path);
+                lock (_lock)
+                {
+                    _locked.Remove(path);
+                }
             });
         }
     }
 
     private void RecordNameChange(Action undo)
     {
-        if (ForgetsNames) _unsyncedNames.Push(undo);
+        if (ForgetsNames)
+        {
+            _unsyncedNames.Push(undo);
+        }
     }
 
     private Handle OpenHandle(FaultyFile file)
@@ -265,12 +352,16 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
     /// <summary>A file that was deleted while open still has its path.</summary>
     private void ThrowIfOpen(string path)
     {
-        if (rules.ProtectsOpenFiles && _openFiles.Any(file => IsSame(file.Path, path) || IsBelow(file.Path, path))) throw DiskErrors.InUse(path);
+        if (rules.ProtectsOpenFiles && _openFiles.Any(file => IsSame(file.Path, path) || IsBelow(file.Path, path)))
+        {
+            throw DiskErrors.InUse(path);
+        }
     }
 
     private bool IsSame(string? path, string other) => string.Equals(path, other, rules.Comparison);
 
-    private bool IsBelow(string path, string folder) => path.StartsWith(folder + Path.DirectorySeparatorChar, rules.Comparison);
+    private bool IsBelow(string path, string folder) =>
+        path.StartsWith(folder + Path.DirectorySeparatorChar, rules.Comparison);
 
     private sealed class Volume(FaultyDisk disk, string folder) : IDiskVolume
     {
@@ -279,7 +370,10 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
             disk.SyncFolder(folder);
             lock (disk._lock)
             {
-                foreach (var file in disk._files.Values) file.Sync();
+                foreach (var file in disk._files.Values)
+                {
+                    file.Sync();
+                }
             }
         }
 
@@ -300,7 +394,10 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         public int Read(long position, Span<byte> destination)
         {
             Check(DiskOperation.Read);
-            lock (disk._lock) return file.Read((int)position, destination);
+            lock (disk._lock)
+            {
+                return file.Read((int)position, destination);
+            }
         }
 
         public void Write(long position, ReadOnlySpan<byte> bytes)
@@ -322,13 +419,19 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         public void SetLength(long length)
         {
             Check(DiskOperation.SetLength);
-            lock (disk._lock) file.SetLength((int)length);
+            lock (disk._lock)
+            {
+                file.SetLength((int)length);
+            }
         }
 
         public void Sync()
         {
             Check(DiskOperation.Sync);
-            lock (disk._lock) file.Sync();
+            lock (disk._lock)
+            {
+                file.Sync();
+            }
         }
 
         public void Evict(long position, long length)
@@ -339,12 +442,19 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
 
         public void Dispose()
         {
-            if (Interlocked.Exchange(ref _disposed, true)) return;
+            if (Interlocked.Exchange(ref _disposed, true))
+            {
+                return;
+            }
+
             Interlocked.Decrement(ref disk._handles);
             lock (disk._lock)
             {
                 file.OpenHandles--;
-                if (file.OpenHandles == 0) disk._openFiles.Remove(file);
+                if (file.OpenHandles == 0)
+                {
+                    disk._openFiles.Remove(file);
+                }
             }
         }
 

@@ -20,7 +20,11 @@ internal sealed class FaultyFile(string path)
     public int Read(int position, Span<byte> destination)
     {
         var count = Math.Clamp(Length - position, 0, destination.Length);
-        if (count > 0) _content.AsSpan(position, count).CopyTo(destination);
+        if (count > 0)
+        {
+            _content.AsSpan(position, count).CopyTo(destination);
+        }
+
         return count;
     }
 
@@ -38,7 +42,11 @@ internal sealed class FaultyFile(string path)
 
     public void Sync()
     {
-        if (_unsynced.Count == 0) return;
+        if (_unsynced.Count == 0)
+        {
+            return;
+        }
+
         _durable = ToArray();
         _unsynced.Clear();
     }
@@ -57,7 +65,10 @@ internal sealed class FaultyFile(string path)
         for (var i = 0; i < kept; i++)
         {
             // The kernel writes pages back in any order: an earlier change may be missing where a later one is there.
-            if (random.NextDouble() >= HoleShare) Apply(changes[i]);
+            if (random.NextDouble() >= HoleShare)
+            {
+                Apply(changes[i]);
+            }
         }
         if (kept < changes.Count && changes[kept].Bytes is { Length: > 0 } bytes && random.NextDouble() < TornShare)
         {
@@ -73,14 +84,26 @@ internal sealed class FaultyFile(string path)
             Resize(change.Length);
             return;
         }
-        if (change.Position + bytes.Length > Length) Resize(change.Position + bytes.Length);
+        if (change.Position + bytes.Length > Length)
+        {
+            Resize(change.Position + bytes.Length);
+        }
+
         bytes.CopyTo(_content, change.Position);
     }
 
     private void Resize(int length)
     {
-        if (length > _content.Length) Array.Resize(ref _content, Math.Max(length, _content.Length * 2));
-        if (length < Length) _content.AsSpan(length, Length - length).Clear();
+        if (length > _content.Length)
+        {
+            Array.Resize(ref _content, Math.Max(length, _content.Length * 2));
+        }
+
+        if (length < Length)
+        {
+            _content.AsSpan(length, Length - length).Clear();
+        }
+
         Length = length;
     }
 }

@@ -3,9 +3,12 @@ using System.Net.Sockets;
 
 namespace Milena.Support;
 
-/// <summary>Ports of this machine that nobody listens on at the moment, and that no other test process gets while this one runs.</summary>
+/// <summary>
+/// Ports of this machine that nobody listens on at the moment, and that no other test process gets while this one runs.
+/// </summary>
 /// <remarks>
-/// A port that was handed out may be free for a while, before its node starts or after it was killed. So each process has blocks of ports for itself.
+/// A port that was handed out may be free for a while, before its node starts or after it was killed. So each process
+/// has blocks of ports for itself.
 /// </remarks>
 public static class FreePorts
 {
@@ -20,7 +23,8 @@ public static class FreePorts
     private static readonly Lock AllocationLock = new();
 
     /// <summary>
-    /// The first port of each block of this process, with the open file that keeps others away. The system closes it however the process ends.
+    /// The first port of each block of this process, with the open file that keeps others away. The system closes it
+    /// however the process ends.
     /// </summary>
     private static readonly List<(int First, FileStream Held)> Blocks = [];
     private static int _next;
@@ -28,13 +32,17 @@ public static class FreePorts
     private static int _repeated;
 
     /// <summary>
-    /// As <see cref="InARow"/>. Never one that the system gives out by itself: between the choice and the listener, another program's connection
-    /// would take it.
+    /// As <see cref="InARow"/>. Never one that the system gives out by itself: between the choice and the listener,
+    /// another program's connection would take it.
     /// </summary>
-    /// <remarks>The port above it stays free too, for the quorum of a node that gets this one as its cluster's.</remarks>
+    /// <remarks>
+    /// The port above it stays free too, for the quorum of a node that gets this one as its cluster's.
+    /// </remarks>
     public static int One() => InARow(2);
 
-    /// <summary>The first of so many free ports in a row. A node's quorum listens one port above its cluster's, so it needs two.</summary>
+    /// <summary>
+    /// The first of so many free ports in a row. A node's quorum listens one port above its cluster's, so it needs two.
+    /// </summary>
     public static int InARow(int count)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(count, BlockSize);
@@ -58,7 +66,10 @@ public static class FreePorts
         }
     }
 
-    /// <returns>The first port of a block that no other process has; where there is none left, of one that this process had before.</returns>
+    /// <returns>
+    /// The first port of a block that no other process has; where there is none left, of one that this process had
+    /// before.
+    /// </returns>
     private static int ReserveBlock()
     {
         Directory.CreateDirectory(Folder);
@@ -70,7 +81,12 @@ public static class FreePorts
             try
             {
                 Blocks.Add(
-                    (first, new FileStream(Path.Combine(Folder, $"{first}.lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None)));
+                    (first,
+                        new FileStream(
+                            Path.Combine(Folder, $"{first}.lock"),
+                            FileMode.OpenOrCreate,
+                            FileAccess.ReadWrite,
+                            FileShare.None)));
                 return first;
             }
             catch (IOException)
@@ -81,7 +97,8 @@ public static class FreePorts
 
         if (Blocks.Count <= 0)
         {
-            throw new InvalidOperationException($"Other test processes have all ports from {Lowest} to {Highest}: see {Folder}.");
+            throw new InvalidOperationException(
+                $"Other test processes have all ports from {Lowest} to {Highest}: see {Folder}.");
         }
 
         return Blocks[_repeated++ % Blocks.Count].First;
@@ -91,7 +108,8 @@ public static class FreePorts
     {
         try
         {
-            // It does not listen: a child process that is forked just now holds the socket for a moment, and would keep the port from its user.
+            // It does not listen: a child process that is forked just now holds the socket for a moment, and would keep
+            // the port from its user.
             using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             probe.Bind(new IPEndPoint(IPAddress.Loopback, port));
             return true;

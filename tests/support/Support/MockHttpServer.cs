@@ -6,7 +6,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Milena.Support;
 
-/// <summary>The one HTTP server that stands in for other people's: Kestrel on a free port of the loopback address.</summary>
+/// <summary>
+/// The one HTTP server that stands in for other people's: Kestrel on a free port of the loopback address.
+/// </summary>
 public sealed class MockHttpServer : IAsyncDisposable
 {
     private readonly WebApplication _application;
@@ -20,10 +22,13 @@ public sealed class MockHttpServer : IAsyncDisposable
     /// <summary>Ends with a slash.</summary>
     public Uri Address { get; }
 
-    /// <param name="respond">Handles every request. An exception becomes status 500, or a broken connection if the response has begun.</param>
+    /// <param name="respond">
+    /// Handles every request. An exception becomes status 500, or a broken connection if the response has begun.
+    /// </param>
     /// <param name="certificate">Makes it HTTPS.</param>
     /// <param name="port">For a server that comes back at its old address.</param>
-    public static async Task<MockHttpServer> StartAsync(RequestDelegate respond, X509Certificate2? certificate = null, int port = 0)
+    public static async Task<MockHttpServer> StartAsync(
+        RequestDelegate respond, X509Certificate2? certificate = null, int port = 0)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>

@@ -4,7 +4,10 @@ using Milena.Model;
 
 namespace Milena.Support;
 
-/// <summary>A real <c>milena</c> process on free ports, with a data directory of its own. Found by MILENA, else in Node's output.</summary>
+/// <summary>
+/// A real <c>milena</c> process on free ports, with a data directory of its own. Found by MILENA, else in Node's
+/// output.
+/// </summary>
 public sealed class NodeProcess : IDisposable
 {
     private static readonly Dictionary<string, string> WithoutHttpVariables = new()
@@ -15,7 +18,8 @@ public sealed class NodeProcess : IDisposable
         ["MILENA_CONNECT_LISTEN"] = "none",
         ["MILENA_SQL_LISTEN"] = "none",
         ["MILENA_CONSOLE_LISTEN"] = "none",
-        // The first statement waits for the start of SQL and of the worker, which may take a busy machine more than the default 5 s.
+        // The first statement waits for the start of SQL and of the worker, which may take a busy machine more than the
+        // default 5 s.
         ["KSQL_KSQL_SERVER_COMMAND_RESPONSE_TIMEOUT_MS"] = "60000",
         ["KSQL_KSQL_CONNECT_REQUEST_TIMEOUT_MS"] = "60000",
         // How full the disk of the machine is, or one that a test fills, says nothing of what is tested.
@@ -46,7 +50,8 @@ public sealed class NodeProcess : IDisposable
     public string Address => $"{Host}:{Port}";
 
     /// <summary>
-    /// A program and its arguments that starts the node in its own place by running it, such as <c>ip netns exec</c>; empty for none.
+    /// A program and its arguments that starts the node in its own place by running it, such as <c>ip netns exec</c>;
+    /// empty for none.
     /// </summary>
     public IReadOnlyList<string> Launcher { get; init; } = [];
 
@@ -62,7 +67,9 @@ public sealed class NodeProcess : IDisposable
     /// <summary>Takes each line that it prints of what happens, as it prints it.</summary>
     public Action<string>? OnLine { get; init; }
 
-    /// <summary>Its environment, beside that of the tests. At first it has what <see cref="WithoutHttp"/> sets.</summary>
+    /// <summary>
+    /// Its environment, beside that of the tests. At first it has what <see cref="WithoutHttp"/> sets.
+    /// </summary>
     public Dictionary<string, string> Variables { get; } = new(WithoutHttpVariables);
 
     /// <summary>Its log, which is its standard error, since its last start.</summary>
@@ -71,7 +78,9 @@ public sealed class NodeProcess : IDisposable
     /// <summary>Its standard output since its last start.</summary>
     public string Greeting => _program?.Output ?? "";
 
-    /// <summary>Arguments with which groups begin at once, and the coordinators' topics have few partitions in place of 50.</summary>
+    /// <summary>
+    /// Arguments with which groups begin at once, and the coordinators' topics have few partitions in place of 50.
+    /// </summary>
     public static IReadOnlyList<string> SmallCoordinators { get; } =
     [
         "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4",
@@ -85,18 +94,28 @@ public sealed class NodeProcess : IDisposable
     public void AwaitMatch(string pattern) => _program!.AwaitOutput(() => Regex.IsMatch(Output, pattern), pattern);
 
     public static string Program => Environment.GetEnvironmentVariable("MILENA") ?? Path.GetFullPath(Path.Combine(
-        AppContext.BaseDirectory, "../../../../../../src/Node/bin", Configuration, "net10.0", OperatingSystem.IsWindows() ? "milena.exe" : "milena"));
+        AppContext.BaseDirectory,
+        "../../../../../../src/Node/bin",
+        Configuration,
+        "net10.0",
+        OperatingSystem.IsWindows() ? "milena.exe" : "milena"));
 
     private static string Configuration =>
-        AppContext.BaseDirectory.Contains($"{Path.DirectorySeparatorChar}Release{Path.DirectorySeparatorChar}", StringComparison.Ordinal)
+        AppContext.BaseDirectory.Contains(
+            $"{Path.DirectorySeparatorChar}Release{Path.DirectorySeparatorChar}", StringComparison.Ordinal)
             ? "Release"
             : "Debug";
 
     /// <summary>Starts the program and waits for the line that it prints when clients may come.</summary>
     public NodeProcess Start(params string[] more) => StartCommand(BuildStartCommand(more));
 
-    /// <summary>As <see cref="Start"/>, with a script or another whole command that starts a node. It finds <c>milena</c> on its path.</summary>
-    /// <remarks>The command gets nothing added: it has to name <see cref="Data"/> and <see cref="Address"/> itself.</remarks>
+    /// <summary>
+    /// As <see cref="Start"/>, with a script or another whole command that starts a node. It finds <c>milena</c> on its
+    /// path.
+    /// </summary>
+    /// <remarks>
+    /// The command gets nothing added: it has to name <see cref="Data"/> and <see cref="Address"/> itself.
+    /// </remarks>
     public NodeProcess StartCommand(params string[] command)
     {
         var program = Launch(command);
@@ -126,7 +145,8 @@ public sealed class NodeProcess : IDisposable
         var program = Launch(BuildStartCommand(more));
         if (program.TryWaitForExit(after) is { } exitCode)
         {
-            throw new InvalidOperationException($"milena ended by itself while it started, with exit code {exitCode}: {Output}");
+            throw new InvalidOperationException(
+                $"milena ended by itself while it started, with exit code {exitCode}: {Output}");
         }
 
         program.Signal(signal);
@@ -134,8 +154,8 @@ public sealed class NodeProcess : IDisposable
     }
 
     /// <summary>
-    /// Has a node that is started so serve Kafka clients alone, unless its arguments name further addresses: nodes of several tests would fight over
-    /// the default ones.
+    /// Has a node that is started so serve Kafka clients alone, unless its arguments name further addresses: nodes of
+    /// several tests would fight over the default ones.
     /// </summary>
     public static ProcessStartInfo WithoutHttp(ProcessStartInfo start)
     {
@@ -151,7 +171,8 @@ public sealed class NodeProcess : IDisposable
     public static ProgramResult Run(params string[] arguments) => RunAsync(arguments).GetAwaiter().GetResult();
 
     /// <inheritdoc cref="Run"/>
-    public static Task<ProgramResult> RunAsync(params string[] arguments) => ExternalProgram.RunAsync(Program, arguments);
+    public static Task<ProgramResult> RunAsync(params string[] arguments) =>
+        ExternalProgram.RunAsync(Program, arguments);
 
     /// <summary>Runs the program with arguments that must make it give up.</summary>
     public static (int ExitCode, string Error) RunToFailure(params string[] arguments)
@@ -201,8 +222,14 @@ public sealed class NodeProcess : IDisposable
     private string[] BuildStartCommand(string[] more)
     {
         // The short form for one plain listener would win over several.
-        string[] listen = Array.Exists(more, argument => argument.StartsWith("listeners=", StringComparison.Ordinal)) ? [] : ["--listen", Address];
-        return [.. Launcher, Executable, "start", "--data", Data, .. listen, "--cluster-listen", $"{Host}:{FreePorts.One()}", .. more];
+        string[] listen = Array.Exists(more, argument => argument.StartsWith("listeners=", StringComparison.Ordinal))
+            ? []
+            : ["--listen", Address];
+        return
+        [
+            .. Launcher, Executable, "start", "--data", Data, .. listen, "--cluster-listen",
+            $"{Host}:{FreePorts.One()}", .. more,
+        ];
     }
 
     private RunningProgram Launch(string[] command)

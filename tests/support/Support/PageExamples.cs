@@ -20,7 +20,9 @@ public static partial class PageExamples
         return [.. examples.Where(example => !code.Contains(Unindented(example), StringComparison.Ordinal))];
     }
 
-    private static string Unindented(string code) => string.Join('\n', code.ReplaceLineEndings("\n").Split('\n').Select(line => line.Trim()).Where(line => line.Length > 0));
+    private static string Unindented(string code) =>
+        string.Join(
+            '\n', code.ReplaceLineEndings("\n").Split('\n').Select(line => line.Trim()).Where(line => line.Length > 0));
 
     [GeneratedRegex(@"^```csharp\n(.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex Example();

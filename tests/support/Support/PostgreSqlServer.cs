@@ -2,14 +2,18 @@ using System.Diagnostics;
 
 namespace Milena.Support;
 
-/// <summary>A PostgreSQL server of a test's own, on a free port of 127.0.0.1. The user <c>postgres</c> needs no password.</summary>
+/// <summary>
+/// A PostgreSQL server of a test's own, on a free port of 127.0.0.1. The user <c>postgres</c> needs no password.
+/// </summary>
 public sealed class PostgreSqlServer : IDisposable
 {
     private readonly string _data = Directory.CreateTempSubdirectory("milena-postgresql-").FullName;
     private readonly string _programs;
     private readonly IReadOnlyList<string> _settings;
 
-    /// <param name="programs">The folder with <c>initdb</c> and <c>pg_ctl</c>; null for that of Debian's newest version.</param>
+    /// <param name="programs">
+    /// The folder with <c>initdb</c> and <c>pg_ctl</c>; null for that of Debian's newest version.
+    /// </param>
     public PostgreSqlServer(string? programs = null)
         : this(programs, ["fsync=off", "wal_level=logical", "max_replication_slots=100"])
     {
@@ -37,7 +41,10 @@ public sealed class PostgreSqlServer : IDisposable
 
     private static string? Programs =>
         Directory.Exists("/usr/lib/postgresql")
-            ? Directory.GetDirectories("/usr/lib/postgresql").Select(version => Path.Combine(version, "bin")).Where(Directory.Exists).Max()
+            ? Directory.GetDirectories("/usr/lib/postgresql")
+                .Select(version => Path.Combine(version, "bin"))
+                .Where(Directory.Exists)
+                .Max()
             : null;
 
     /// <summary>Runs a program of a database server to its end.</summary>
@@ -46,10 +53,12 @@ public sealed class PostgreSqlServer : IDisposable
         // A server that goes on would keep pipes open, so the output goes to a file.
         var log = Path.GetTempFileName();
         using var process = Process.Start(
-            new ProcessStartInfo("/bin/sh", ["-c", $"cd /tmp && exec \"$@\" > {log} 2>&1", program, program, .. arguments]))!;
+            new ProcessStartInfo(
+                "/bin/sh", ["-c", $"cd /tmp && exec \"$@\" > {log} 2>&1", program, program, .. arguments]))!;
         if (!process.WaitForExit(Wait.Timeout) || process.ExitCode != 0)
         {
-            throw new InvalidOperationException($"{program} {(process.HasExited ? "has failed" : "does not end")}: {File.ReadAllText(log)}");
+            throw new InvalidOperationException(
+                $"{program} {(process.HasExited ? "has failed" : "does not end")}: {File.ReadAllText(log)}");
         }
 
         File.Delete(log);
@@ -60,7 +69,8 @@ public sealed class PostgreSqlServer : IDisposable
         $"-p {Port} -k {_data} -c listen_addresses=127.0.0.1{string.Concat(_settings.Select(setting => $" -c {setting}"))}");
 
     /// <param name="mode">With <c>fast</c>, the server waits until readers of its log have confirmed all of it.</param>
-    public void Stop(string mode = "immediate") => RunPostgresProgram("pg_ctl", "stop", "-D", _data, "-m", mode, "-w", "-t", "170");
+    public void Stop(string mode = "immediate") =>
+        RunPostgresProgram("pg_ctl", "stop", "-D", _data, "-m", mode, "-w", "-t", "170");
 
     public void Dispose()
     {

@@ -5,7 +5,10 @@ using System.Text;
 
 namespace Milena.Support;
 
-/// <summary>A process that runs beside the test, with all that it prints. Its input stays open. Disposing kills it and its children.</summary>
+/// <summary>
+/// A process that runs beside the test, with all that it prints. Its input stays open. Disposing kills it and its
+/// children.
+/// </summary>
 public sealed class RunningProgram : IDisposable
 {
     private readonly object _printed = new();
@@ -48,7 +51,8 @@ public sealed class RunningProgram : IDisposable
 
     /// <summary>Waits until it has printed this, on either pipe.</summary>
     /// <exception cref="InvalidOperationException">It has ended without.</exception>
-    public void AwaitOutput(string text) => AwaitOutput(() => Text.Contains(text, StringComparison.Ordinal), $"'{text}'");
+    public void AwaitOutput(string text) =>
+        AwaitOutput(() => Text.Contains(text, StringComparison.Ordinal), $"'{text}'");
 
     /// <summary>Checks a condition on what it has printed, now and after each line, until it holds.</summary>
     /// <exception cref="InvalidOperationException">It has ended before.</exception>
@@ -61,20 +65,23 @@ public sealed class RunningProgram : IDisposable
             {
                 if (_openPipes == 0)
                 {
-                    throw new InvalidOperationException($"{_process.StartInfo.FileName} has ended without {expected}: {Text}");
+                    throw new InvalidOperationException(
+                        $"{_process.StartInfo.FileName} has ended without {expected}: {Text}");
                 }
 
                 var left = Timeout - began.Elapsed;
                 if (left <= TimeSpan.Zero || !Monitor.Wait(_printed, left))
                 {
-                    throw new TimeoutException($"Not within {Timeout}: {_process.StartInfo.FileName} prints {expected}; it printed: {Text}");
+                    throw new TimeoutException(
+                        $"Not within {Timeout}: {_process.StartInfo.FileName} prints {expected}; it printed: {Text}");
                 }
             }
         }
     }
 
     /// <param name="name">Such as <c>TERM</c>.</param>
-    public void Signal(string name) => ExternalProgram.Run("kill", $"-{name}", Id.ToString(CultureInfo.InvariantCulture));
+    public void Signal(string name) =>
+        ExternalProgram.Run("kill", $"-{name}", Id.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>As <c>kill -9</c>; waits for the end.</summary>
     public void Kill()
@@ -94,7 +101,8 @@ public sealed class RunningProgram : IDisposable
     /// <summary>Waits for its end, and for the rest of what it has printed.</summary>
     /// <returns>Its exit code.</returns>
     public int WaitForExit() =>
-        TryWaitForExit(Timeout) ?? throw new TimeoutException($"{_process.StartInfo.FileName} still runs after {Timeout}: {Text}");
+        TryWaitForExit(Timeout)
+        ?? throw new TimeoutException($"{_process.StartInfo.FileName} still runs after {Timeout}: {Text}");
 
     /// <returns>Its exit code; null if it still runs after that time.</returns>
     public int? TryWaitForExit(TimeSpan time)

@@ -4,10 +4,15 @@ using System.Net.Sockets;
 
 namespace Milena.Support;
 
-/// <summary>Another project's server as a process, with a temporary folder in which it runs and keeps its log.</summary>
+/// <summary>
+/// Another project's server as a process, with a temporary folder in which it runs and keeps its log.
+/// </summary>
 public sealed class ServerProcess : IDisposable
 {
-    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Wait.Timeout };
+    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false })
+    {
+        Timeout = Wait.Timeout,
+    };
 
     private Process? _process;
 
@@ -24,7 +29,8 @@ public sealed class ServerProcess : IDisposable
 
     /// <summary>The environment that <c>.ci/install-servers</c> has made for a server, or null.</summary>
     public static string? FindInstalled(string name) =>
-        Environment.GetEnvironmentVariable("TEST_SERVERS") is { Length: > 0 } servers && Directory.Exists(Path.Combine(servers, name, "bin"))
+        Environment.GetEnvironmentVariable("TEST_SERVERS") is { Length: > 0 } servers
+            && Directory.Exists(Path.Combine(servers, name, "bin"))
             ? Path.Combine(servers, name)
             : null;
 
@@ -70,10 +76,15 @@ public sealed class ServerProcess : IDisposable
         return path;
     }
 
-    /// <exception cref="InvalidOperationException">The server has ended before it was ready. The message has its log.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The server has ended before it was ready. The message has its log.
+    /// </exception>
     public void Start(string[] command, Func<bool> isReady)
     {
-        var start = new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" < /dev/null >> \"$0\" 2>&1", Log, .. command]) { WorkingDirectory = Folder };
+        var start = new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" < /dev/null >> \"$0\" 2>&1", Log, .. command])
+        {
+            WorkingDirectory = Folder,
+        };
         foreach (var (name, value) in Variables)
         {
             start.Environment[name] = value;
@@ -84,7 +95,8 @@ public sealed class ServerProcess : IDisposable
         Wait.Until(() => process.HasExited || isReady(), () => File.ReadAllText(Log), $"{command[0]} is ready");
         if (process.HasExited)
         {
-            throw new InvalidOperationException($"{command[0]} has ended with code {process.ExitCode}: {File.ReadAllText(Log)}");
+            throw new InvalidOperationException(
+                $"{command[0]} has ended with code {process.ExitCode}: {File.ReadAllText(Log)}");
         }
     }
 

@@ -2,7 +2,9 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Milena.Support;
 
-/// <summary>A fake clock whose date can also be set, as on a machine: timestamps and timers do not notice that.</summary>
+/// <summary>
+/// A fake clock whose date can also be set, as on a machine: timestamps and timers do not notice that.
+/// </summary>
 public class SettableClock(DateTimeOffset start) : FakeTimeProvider(start)
 {
     private long _leadTicks;

@@ -7,7 +7,9 @@ using Milena.Protocol;
 
 namespace Milena.Support;
 
-/// <summary>A proxy in front of one broker that delays each request by 50 ms, and counts it. As on a real link, delays overlap.</summary>
+/// <summary>
+/// A proxy in front of one broker that delays each request by 50 ms, and counts it. As on a real link, delays overlap.
+/// </summary>
 public sealed class SlowLink : IAsyncDisposable
 {
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(50);
@@ -28,7 +30,10 @@ public sealed class SlowLink : IAsyncDisposable
 
     /// <summary>The arguments of <c>milena start</c> that put a broker behind this link.</summary>
     public string[] BrokerArguments =>
-        ["--set", $"listeners=PLAINTEXT://127.0.0.1:{_brokerPort}", "--set", $"advertised.listeners=PLAINTEXT://{Address}"];
+        [
+            "--set", $"listeners=PLAINTEXT://127.0.0.1:{_brokerPort}", "--set",
+            $"advertised.listeners=PLAINTEXT://{Address}",
+        ];
 
     /// <summary>Requests also wait for this task, so that a test decides how long the link is.</summary>
     public Task Gate { get; set; } = Task.CompletedTask;
@@ -75,7 +80,8 @@ public sealed class SlowLink : IAsyncDisposable
             await broker.ConnectAsync(IPAddress.Loopback, _brokerPort, closing.Token);
             var near = client.GetStream();
             var far = broker.GetStream();
-            Task[] directions = [ReadRequestsAsync(near), WriteRequestsAsync(far), far.CopyToAsync(near, closing.Token)];
+            Task[] directions =
+                [ReadRequestsAsync(near), WriteRequestsAsync(far), far.CopyToAsync(near, closing.Token)];
             await Task.WhenAll(directions.Select(RunUntilClosedAsync));
         }
 
@@ -103,7 +109,8 @@ public sealed class SlowLink : IAsyncDisposable
                 await near.ReadExactlyAsync(frame.AsMemory(sizeof(int)), closing.Token);
                 var key = (ApiKey)BinaryPrimitives.ReadInt16BigEndian(frame.AsSpan(sizeof(int)));
                 _requests.AddOrUpdate(key, 1, (_, count) => count + 1);
-                await requests.Writer.WriteAsync((frame, Task.WhenAll(Gate, Task.Delay(Delay, closing.Token))), closing.Token);
+                await requests.Writer.WriteAsync(
+                    (frame, Task.WhenAll(Gate, Task.Delay(Delay, closing.Token))), closing.Token);
             }
         }
 

@@ -19,7 +19,8 @@ public sealed class TestCertificates : IDisposable
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
         _authority = request.CreateSelfSigned(Now.AddYears(-2), Now.AddYears(2));
         Authority = Write("ca.pem", _authority.ExportCertificatePem());
@@ -47,14 +48,19 @@ public sealed class TestCertificates : IDisposable
         }
 
         request.CertificateExtensions.Add(names.Build());
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(ServerAuthentication), new Oid(ClientAuthentication)], false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(_authority, true, false));
+        request.CertificateExtensions.Add(
+            new X509EnhancedKeyUsageExtension([new Oid(ServerAuthentication), new Oid(ClientAuthentication)], false));
+        request.CertificateExtensions.Add(
+            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(_authority, true, false));
         var begin = from ?? Now.AddDays(-1);
         using var issued = request.Create(_authority, begin, begin.AddYears(1), RandomNumberGenerator.GetBytes(8));
         return issued.CopyWithPrivateKey(key);
     }
 
-    /// <summary>As <see cref="Issue"/>, for a connection of the test's own. Windows cannot use a key for TLS that is only in memory.</summary>
+    /// <summary>
+    /// As <see cref="Issue"/>, for a connection of the test's own. Windows cannot use a key for TLS that is only in
+    /// memory.
+    /// </summary>
     public X509Certificate2 IssueForTls(string subject, DateTimeOffset? from = null, string? host = null)
     {
         using var certificate = Issue(subject, from, host);

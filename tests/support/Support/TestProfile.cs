@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Milena.Support;
 
-/// <summary>PROFILE is unset for the quick tests, <c>full</c> for all, or <c>nightly</c> for more seeds than one waits for by day.</summary>
+/// <summary>
+/// PROFILE is unset for the quick tests, <c>full</c> for all, or <c>nightly</c> for more seeds than one waits for by
+/// day.
+/// </summary>
 public static class TestProfile
 {
     private const string Variable = "PROFILE";
@@ -12,13 +15,20 @@ public static class TestProfile
     {
         null or "" or "full" => false,
         Nightly => true,
-        var other => throw new InvalidOperationException($"{Variable} is '{other}'; it may be unset, full or {Nightly}."),
+        var other =>
+            throw new InvalidOperationException($"{Variable} is '{other}'; it may be unset, full or {Nightly}."),
     };
 
-    /// <summary>Seeds from 1: always the same first ones, so that a nightly failure's seed can be tried by day.</summary>
-    public static IEnumerable<int> Seeds(int usual, int nightly) => SelectSlice(Enumerable.Range(1, IsNightly ? nightly : usual));
+    /// <summary>
+    /// Seeds from 1: always the same first ones, so that a nightly failure's seed can be tried by day.
+    /// </summary>
+    public static IEnumerable<int> Seeds(int usual, int nightly) =>
+        SelectSlice(Enumerable.Range(1, IsNightly ? nightly : usual));
 
-    /// <summary>With <c>SLICE=2/3</c>, the second of every three cases. Several parts of the nightly set share a long test in this way.</summary>
+    /// <summary>
+    /// With <c>SLICE=2/3</c>, the second of every three cases. Several parts of the nightly set share a long test in
+    /// this way.
+    /// </summary>
     public static IEnumerable<T> SelectSlice<T>(IEnumerable<T> cases)
     {
         var slice = Environment.GetEnvironmentVariable("SLICE");

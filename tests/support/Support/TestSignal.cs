@@ -3,7 +3,10 @@ using Milena.Platform;
 
 namespace Milena.Support;
 
-/// <summary>The event of a mock, a callback or a fixture: it calls <see cref="Notify"/> after it has changed what a test waits for.</summary>
+/// <summary>
+/// The event of a mock, a callback or a fixture: it calls <see cref="Notify"/> after it has changed what a test waits
+/// for.
+/// </summary>
 public sealed class TestSignal
 {
     private readonly ChangeSignal _signal = new();
@@ -15,6 +18,8 @@ public sealed class TestSignal
 
     /// <inheritdoc cref="Wait.WhenAsync(Func{Task}, Func{Task{bool}}, Func{string}?, string?)"/>
     public Task WhenAsync(
-        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Func<bool> condition,
+        Func<string>? describe = null,
+        [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
         Wait.WhenAsync(Next, condition, describe, expected);
 }

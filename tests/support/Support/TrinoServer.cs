@@ -8,7 +8,11 @@ public sealed class TrinoServer : IDisposable
     private static readonly string? Installation = ServerProcess.FindInstalled("trino");
 
     private readonly ServerProcess _server = new() { Variables = { ["AWS_EC2_METADATA_DISABLED"] = "true" } };
-    private readonly HttpClient _http = new() { Timeout = Wait.Timeout, DefaultRequestHeaders = { { "X-Trino-User", "tests" } } };
+    private readonly HttpClient _http = new()
+    {
+        Timeout = Wait.Timeout,
+        DefaultRequestHeaders = { { "X-Trino-User", "tests" } },
+    };
     private readonly int _port = FreePorts.One();
 
     public static bool IsInstalled => Installation is not null;
@@ -17,7 +21,9 @@ public sealed class TrinoServer : IDisposable
 
     private static string Home => Path.Combine(Installation!, "opt", "trino-server");
 
-    /// <summary>Adds a catalog with the name of its connector. Only these connectors are loaded, of some fifty.</summary>
+    /// <summary>
+    /// Adds a catalog with the name of its connector. Only these connectors are loaded, of some fifty.
+    /// </summary>
     public void AddCatalog(string connector, string settings)
     {
         _server.Write($"etc/catalog/{connector}.properties", $"connector.name={connector}\n{settings}");
@@ -39,8 +45,15 @@ public sealed class TrinoServer : IDisposable
             """);
         _server.Start(
             [
-                Path.Combine(Installation!, "lib", "jvm", "bin", "java"), "-Xmx1g", .. QuickJava.Options, "-Djdk.attach.allowAttachSelf=true",
-                "-Duser.timezone=UTC", $"-Dconfig={settings}", "-cp", Path.Combine(Home, "lib", "*"), "io.trino.server.TrinoServer",
+                Path.Combine(Installation!, "lib", "jvm", "bin", "java"),
+                "-Xmx1g",
+                .. QuickJava.Options,
+                "-Djdk.attach.allowAttachSelf=true",
+                "-Duser.timezone=UTC",
+                $"-Dconfig={settings}",
+                "-cp",
+                Path.Combine(Home, "lib", "*"),
+                "io.trino.server.TrinoServer",
             ],
             () => ServerProcess.Responds($"{url}/v1/info", "\"starting\":false"));
         _http.BaseAddress = new Uri(url);

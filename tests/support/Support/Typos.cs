@@ -3,11 +3,15 @@ namespace Milena.Support;
 /// <summary>The slips of a hand on a keyboard.</summary>
 public static class Typos
 {
-    /// <summary>A name with one letter left out, doubled, replaced, or swapped with the next. It may still be a valid name.</summary>
+    /// <summary>
+    /// A name with one letter left out, doubled, replaced, or swapped with the next. It may still be a valid name.
+    /// </summary>
     /// <param name="start">How many characters at the beginning stay.</param>
     public static string Of(string name, Random random, int start = 0)
     {
-        var letters = Enumerable.Range(start, name.Length - start).Where(index => char.IsAsciiLetter(name[index])).ToList();
+        var letters = Enumerable.Range(start, name.Length - start)
+            .Where(index => char.IsAsciiLetter(name[index]))
+            .ToList();
         var at = letters[random.Next(letters.Count)];
         return random.Next(4) switch
         {

@@ -4,10 +4,15 @@ using System.Runtime.CompilerServices;
 namespace Milena.Support;
 
 /// <summary>The one timeout of all tests, the ways to wait for an event, and the one way to poll.</summary>
-/// <remarks>A test waits for events, with <c>InTime</c> and <c>WhenAsync</c>. <c>Until</c> polls what cannot announce a change.</remarks>
+/// <remarks>
+/// A test waits for events, with <c>InTime</c> and <c>WhenAsync</c>. <c>Until</c> polls what cannot announce a change.
+/// </remarks>
 public static class Wait
 {
-    /// <summary>How long any wait may take. It only ends a test that has failed, so it is generous enough for an overloaded machine.</summary>
+    /// <summary>
+    /// How long any wait may take. It only ends a test that has failed, so it is generous enough for an overloaded
+    /// machine.
+    /// </summary>
     public static TimeSpan Timeout { get; } = ReadTimeout();
 
     /// <summary>A token that is cancelled after <see cref="Timeout"/>.</summary>
@@ -16,7 +21,8 @@ public static class Wait
     /// <exception cref="TimeoutException">The task did not end within <see cref="Timeout"/>.</exception>
     public static async Task InTime(this Task task, [CallerArgumentExpression(nameof(task))] string? what = null)
     {
-        await task.WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await task.WaitAsync(Timeout)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (!task.IsCompleted)
         {
             throw CreateTimeoutError(what);
@@ -26,16 +32,21 @@ public static class Wait
     }
 
     /// <inheritdoc cref="InTime(Task, string?)"/>
-    public static async Task<T> InTime<T>(this Task<T> task, [CallerArgumentExpression(nameof(task))] string? what = null)
+    public static async Task<T> InTime<T>(
+        this Task<T> task, [CallerArgumentExpression(nameof(task))] string? what = null)
     {
         await ((Task)task).InTime(what);
         return await task;
     }
 
     /// <summary>Reads a value now and after each change, until it is the expected one.</summary>
-    /// <param name="nextChange">Gives a task that completes when the value may have changed. It is called before each read.</param>
+    /// <param name="nextChange">
+    /// Gives a task that completes when the value may have changed. It is called before each read.
+    /// </param>
     /// <param name="describe">Says what a value lacks, for the timeout's message.</param>
-    /// <exception cref="TimeoutException">No value within <see cref="Timeout"/> was the expected one. The message has the last.</exception>
+    /// <exception cref="TimeoutException">
+    /// No value within <see cref="Timeout"/> was the expected one. The message has the last.
+    /// </exception>
     public static async Task<T> WhenAsync<T>(
         Func<Task> nextChange, Func<Task<T>> read, Func<T, bool> isExpected, Func<T, string>? describe = null,
         [CallerArgumentExpression(nameof(isExpected))] string? expected = null)
@@ -51,7 +62,8 @@ public static class Wait
             }
 
             await change.WaitAsync(timeout.Token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (timeout.IsCancellationRequested)
             {
                 throw CreateTimeoutError($"{expected}\n{(describe is null ? value : describe(value))}");
@@ -62,7 +74,9 @@ public static class Wait
     }
 
     /// <summary>Checks a condition now and after each change, until it holds.</summary>
-    /// <param name="nextChange">Gives a task that completes when the condition may have changed. It is called before each check.</param>
+    /// <param name="nextChange">
+    /// Gives a task that completes when the condition may have changed. It is called before each check.
+    /// </param>
     /// <param name="describe">Says what is there instead, for the timeout's message.</param>
     public static Task WhenAsync(
         Func<Task> nextChange, Func<Task<bool>> condition, Func<string>? describe = null,
@@ -77,7 +91,9 @@ public static class Wait
 
     /// <summary>Reads a value again and again, until it is the expected one.</summary>
     /// <param name="describe">Says what a value lacks, for the timeout's message.</param>
-    /// <exception cref="TimeoutException">No value within <see cref="Timeout"/> was the expected one. The message has the last.</exception>
+    /// <exception cref="TimeoutException">
+    /// No value within <see cref="Timeout"/> was the expected one. The message has the last.
+    /// </exception>
     public static async Task<T> UntilAsync<T>(
         Func<Task<T>> read, Func<T, bool> isExpected, Func<T, string>? describe = null,
         [CallerArgumentExpression(nameof(isExpected))] string? expected = null)
@@ -102,17 +118,23 @@ public static class Wait
 
     /// <param name="describe">Says what is there instead, for the timeout's message.</param>
     public static Task UntilAsync(
-        Func<Task<bool>> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Func<Task<bool>> condition,
+        Func<string>? describe = null,
+        [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
         UntilAsync(condition, holds => holds, _ => describe?.Invoke() ?? "", expected);
 
     /// <inheritdoc cref="UntilAsync(Func{Task{bool}}, Func{string}?, string?)"/>
     public static Task UntilAsync(
-        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Func<bool> condition,
+        Func<string>? describe = null,
+        [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
         UntilAsync(() => Task.FromResult(condition()), describe, expected);
 
     /// <inheritdoc cref="UntilAsync(Func{Task{bool}}, Func{string}?, string?)"/>
     public static void Until(
-        Func<bool> condition, Func<string>? describe = null, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Func<bool> condition,
+        Func<string>? describe = null,
+        [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
         Until(condition, Timeout, () => $"{expected}\n{describe?.Invoke()}");
 
     /// <summary>For a fault campaign, whose limits are part of what it checks.</summary>
@@ -154,7 +176,8 @@ public static class Wait
     }
 
     /// <summary>A long wait asks less often, and leaves the CPU to what it waits for.</summary>
-    private static TimeSpan GetPollInterval(TimeSpan waited) => TimeSpan.FromMilliseconds(Math.Clamp(waited.TotalMilliseconds / 20, 20, 100));
+    private static TimeSpan GetPollInterval(TimeSpan waited) =>
+        TimeSpan.FromMilliseconds(Math.Clamp(waited.TotalMilliseconds / 20, 20, 100));
 
     private static TimeoutException CreateTimeoutError(string? what) => new($"Not within {Timeout}: {what}");
 }

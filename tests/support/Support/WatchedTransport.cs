@@ -16,7 +16,8 @@ public sealed class WatchedTransport : ITransport
 
     public bool RespondsInOrder => _transport.RespondsInOrder;
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         new Connection(this, await _transport.ConnectAsync(host, port, clientId, timeout, cancellation));
 
     public ValueTask DisposeAsync() => _transport.DisposeAsync();
@@ -27,7 +28,8 @@ public sealed class WatchedTransport : ITransport
 
         public short VersionOf(ApiKey key) => connection.VersionOf(key);
 
-        public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<Answer<T>> AskAsync<T>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
             owner.Asking?.Invoke(key, request);

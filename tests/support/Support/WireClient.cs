@@ -35,10 +35,15 @@ public sealed class WireClient : IDisposable
     }
 
     /// <summary>Sends all requests in one piece, and only then reads the responses.</summary>
-    public IReadOnlyList<IResponseMessage?> RequestPipelined(params (ApiKey Key, short Version, IRequestMessage Request)[] requests)
+    public IReadOnlyList<IResponseMessage?> RequestPipelined(
+        params (ApiKey Key, short Version, IRequestMessage Request)[] requests)
     {
         var first = _correlation + 1;
-        _stream.Write([.. requests.SelectMany(request => Frame(request.Key, request.Version, ++_correlation, request.Request, ClientId))]);
+        _stream.Write(
+        [
+            .. requests.SelectMany(
+                request => Frame(request.Key, request.Version, ++_correlation, request.Request, ClientId)),
+        ]);
         return [.. requests.Select((request, index) => Read(request.Key, request.Version, first + index))];
     }
 
@@ -108,7 +113,8 @@ public sealed class WireClient : IDisposable
         {
             return _stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false) == bytes.Length;
         }
-        catch (IOException e) when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })
+        catch (IOException e)
+            when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })
         {
             return false;
         }

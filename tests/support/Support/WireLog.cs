@@ -28,7 +28,8 @@ public sealed class WireLog(string servers, string topic)
         var response = Produce(batch);
         if (response.ErrorCode != ErrorCode.None)
         {
-            throw new InvalidOperationException($"{topic} refuses a batch with {response.ErrorCode}: {response.ErrorMessage}");
+            throw new InvalidOperationException(
+                $"{topic} refuses a batch with {response.ErrorCode}: {response.ErrorMessage}");
         }
 
         return response.BaseOffset;
@@ -39,9 +40,13 @@ public sealed class WireLog(string servers, string topic)
         var request = new FetchRequest
         {
             IsolationLevel = (sbyte)(committed ? 1 : 0),
-            Topics = [new() { Topic = topic, Partitions = [new() { FetchOffset = offset, PartitionMaxBytes = 8 << 20 }] }],
+            Topics =
+            [
+                new() { Topic = topic, Partitions = [new() { FetchOffset = offset, PartitionMaxBytes = 8 << 20 }] },
+            ],
         };
-        return RequestFromLeader(client => (client.Ask(ApiKey.Fetch, 10, request) as FetchResponse)?.Responses[0].Partitions[0],
+        return RequestFromLeader(
+            client => (client.Ask(ApiKey.Fetch, 10, request) as FetchResponse)?.Responses[0].Partitions[0],
             response => response.ErrorCode);
     }
 
@@ -91,7 +96,8 @@ public sealed class WireLog(string servers, string topic)
         {
             try
             {
-                using var client = new WireClient(server.Split(':')[0], int.Parse(server.Split(':')[1], CultureInfo.InvariantCulture));
+                using var client =
+                    new WireClient(server.Split(':')[0], int.Parse(server.Split(':')[1], CultureInfo.InvariantCulture));
                 result = ask(client);
             }
             catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
@@ -101,8 +107,9 @@ public sealed class WireLog(string servers, string topic)
             }
 
             last = result is null ? "the connection was closed" : errorOf(result).ToString();
-            return result is not null && errorOf(result) is not (ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition
-                or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend);
+            return result is not null
+                && errorOf(result) is not (ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition
+                    or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend);
         }
     }
 }

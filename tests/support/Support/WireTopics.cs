@@ -5,8 +5,8 @@ namespace Milena.Support;
 
 /// <summary>Topics for tests that speak the protocol themselves.</summary>
 /// <remarks>
-/// A broker responds that a topic is there, or that it has started, when the cluster has decided so; its partitions take records a moment later.
-/// Clients ask again until then, and so must a test.
+/// A broker responds that a topic is there, or that it has started, when the cluster has decided so; its partitions
+/// take records a moment later. Clients ask again until then, and so must a test.
 /// </remarks>
 public static class WireTopics
 {
@@ -40,7 +40,12 @@ public static class WireTopics
                     Partitions =
                     [
                         .. Enumerable.Range(0, partitions)
-                            .Select(partition => new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = partition, Timestamp = -1 })
+                            .Select(
+                                partition => new ListOffsetsRequest.ListOffsetsPartition
+                                {
+                                    PartitionIndex = partition,
+                                    Timestamp = -1,
+                                })
                     ]
                 }
             ],
@@ -49,7 +54,11 @@ public static class WireTopics
         Wait.Until(
             () =>
             {
-                errors = [.. ((ListOffsetsResponse)client.Ask(ApiKey.ListOffsets, 7, request)!).Topics[0].Partitions.Select(partition => partition.ErrorCode)];
+                errors =
+                [
+                    .. ((ListOffsetsResponse)client.Ask(ApiKey.ListOffsets, 7, request)!).Topics[0].Partitions.Select(
+                        partition => partition.ErrorCode),
+                ];
                 return errors.TrueForAll(error => error == ErrorCode.None);
             },
             () => $"all partitions of {topic} are led; the last response: {string.Join(", ", errors)}");

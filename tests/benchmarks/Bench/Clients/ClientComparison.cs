@@ -7,9 +7,15 @@ using Milena.Testing;
 
 namespace Milena.Bench;
 
-/// <summary>The same records through Confluent.Kafka and through Milena.Client in each of its ways, in turns, and the medians of all turns.</summary>
+/// <summary>
+/// The same records through Confluent.Kafka and through Milena.Client in each of its ways, in turns, and the medians of
+/// all turns.
+/// </summary>
 internal sealed class ClientComparison(
-    BenchOptions options, Broker broker, IReadOnlyList<(string Name, Func<ClientOptions, MilenaClient> Connect)> ways, CancellationToken stop)
+    BenchOptions options,
+    Broker broker,
+    IReadOnlyList<(string Name, Func<ClientOptions, MilenaClient> Connect)> ways,
+    CancellationToken stop)
 {
     private const int Turns = 5;
     private const long DefaultBytes = 300L << 20;
@@ -51,7 +57,8 @@ internal sealed class ClientComparison(
         if (!options.Json)
         {
             output.WriteLine($"{options.Bootstrap}; medians of {Turns} turns; CPU time and memory are this process's");
-            output.WriteLine(Layout, "client", "run", "bytes", "parts", "codec", "records", "MB/s", "CPU ms/MB", "B/record");
+            output.WriteLine(
+                Layout, "client", "run", "bytes", "parts", "codec", "records", "MB/s", "CPU ms/MB", "B/record");
         }
 
         foreach (var workload in from codec in options.Codecs
@@ -65,17 +72,21 @@ internal sealed class ClientComparison(
             for (var turn = 0; turn <= Turns; turn++)
             {
                 var inTurn = new List<ClientRun>();
-                await broker.WithTopicAsync(workload.Partitions, async topic => inTurn.AddRange(await RunConfluentAsync(workload, topic)));
+                await broker.WithTopicAsync(
+                    workload.Partitions, async topic => inTurn.AddRange(await RunConfluentAsync(workload, topic)));
                 foreach (var way in ways)
                 {
                     await broker.WithTopicAsync(
-                        workload.Partitions, async topic => inTurn.AddRange(await RunMilenaAsync(way.Name, way.Connect, workload, topic)));
+                        workload.Partitions,
+                        async topic => inTurn.AddRange(await RunMilenaAsync(way.Name, way.Connect, workload, topic)));
                 }
 
                 runs.AddRange(turn > 0 ? inTurn : []);
             }
 
-            foreach (var median in runs.GroupBy(run => (run.Run, run.Client)).OrderByDescending(group => group.Key.Run).Select(Median))
+            foreach (var median in runs.GroupBy(run => (run.Run, run.Client))
+                .OrderByDescending(group => group.Key.Run)
+                .Select(Median))
             {
                 results.Add(median);
                 if (!options.Json)
@@ -118,7 +129,12 @@ internal sealed class ClientComparison(
     {
         var all = runs.ToList();
         T Middle<T>(Func<ClientRun, T> value) => all.Select(value).Order().ElementAt(all.Count / 2);
-        return all[0] with { Elapsed = Middle(run => run.Elapsed), Cpu = Middle(run => run.Cpu), Allocated = Middle(run => run.Allocated) };
+        return all[0] with
+        {
+            Elapsed = Middle(run => run.Elapsed),
+            Cpu = Middle(run => run.Cpu),
+            Allocated = Middle(run => run.Allocated),
+        };
     }
 
     private long RecordsOf(Workload workload) => options.Records ?? (DefaultBytes / workload.RecordBytes);
@@ -141,7 +157,8 @@ internal sealed class ClientComparison(
         return [produced, consumed];
     }
 
-    private async Task<ClientRun[]> RunMilenaAsync(string name, Func<ClientOptions, MilenaClient> connect, Workload workload, string topic)
+    private async Task<ClientRun[]> RunMilenaAsync(
+        string name, Func<ClientOptions, MilenaClient> connect, Workload workload, string topic)
     {
         var values = Payloads.Make(workload.RecordBytes);
         var records = RecordsOf(workload);

@@ -5,7 +5,8 @@ namespace Milena.Bench;
 /// <summary>What a client needed for one way through a topic.</summary>
 /// <param name="Cpu">Processor time of this process, on all threads.</param>
 /// <param name="Allocated">Bytes on the managed heap; librdkafka's own memory does not count.</param>
-internal sealed record ClientRun(string Client, string Run, Workload Workload, long Records, TimeSpan Elapsed, TimeSpan Cpu, long Allocated)
+internal sealed record ClientRun(
+    string Client, string Run, Workload Workload, long Records, TimeSpan Elapsed, TimeSpan Cpu, long Allocated)
 {
     private const double BytesPerMegabyte = 1e6;
 
@@ -19,13 +20,15 @@ internal sealed record ClientRun(string Client, string Run, Workload Workload, l
 
     /// <summary>Measures one run.</summary>
     /// <param name="run">Returns the time from the first record to the last.</param>
-    public static async Task<ClientRun> MeasureAsync(string client, string name, Workload workload, long records, Func<Task<TimeSpan>> run)
+    public static async Task<ClientRun> MeasureAsync(
+        string client, string name, Workload workload, long records, Func<Task<TimeSpan>> run)
     {
         GC.Collect();
         var cpu = Process.GetCurrentProcess().TotalProcessorTime;
         var allocated = GC.GetTotalAllocatedBytes();
         var elapsed = await run();
         return new ClientRun(
-            client, name, workload, records, elapsed, Process.GetCurrentProcess().TotalProcessorTime - cpu, GC.GetTotalAllocatedBytes() - allocated);
+            client, name, workload, records, elapsed, Process.GetCurrentProcess().TotalProcessorTime - cpu,
+            GC.GetTotalAllocatedBytes() - allocated);
     }
 }

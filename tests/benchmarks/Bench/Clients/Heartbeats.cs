@@ -5,7 +5,8 @@ using Milena.Remoting;
 namespace Milena.Bench;
 
 /// <summary>
-/// Sends a node's actor system a small request ten times a second, as other nodes do with their heartbeats, on a connection of its own.
+/// Sends a node's actor system a small request ten times a second, as other nodes do with their heartbeats, on a
+/// connection of its own.
 /// </summary>
 internal sealed class Heartbeats : IAsyncDisposable
 {

@@ -16,9 +16,15 @@ internal sealed class CompactedFiles(string directory, string topic)
         get
         {
             var checkpoint = Path.Combine(directory, "cleaner-offset-checkpoint");
-            if (!File.Exists(checkpoint)) return false;
-            var active = long.Parse(Path.GetFileNameWithoutExtension(Segments()[^1].Name), CultureInfo.InvariantCulture);
-            return File.ReadLines(checkpoint).Contains(string.Create(CultureInfo.InvariantCulture, $"{topic} 0 {active}"));
+            if (!File.Exists(checkpoint))
+            {
+                return false;
+            }
+
+            var active = long.Parse(
+                Path.GetFileNameWithoutExtension(Segments()[^1].Name), CultureInfo.InvariantCulture);
+            return File.ReadLines(checkpoint)
+                .Contains(string.Create(CultureInfo.InvariantCulture, $"{topic} 0 {active}"));
         }
     }
 

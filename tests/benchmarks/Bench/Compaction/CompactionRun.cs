@@ -4,10 +4,12 @@ using System.Text;
 
 namespace Milena.Bench;
 
-/// <summary>Writes a topic full of outdated records, then has the broker compact it while a client writes to another topic.</summary>
+/// <summary>
+/// Writes a topic full of outdated records, then has the broker compact it while a client writes to another topic.
+/// </summary>
 /// <remarks>
-/// The time counts from the moment in which the topic becomes a compacted one: a broker that looks for work seldom needs a short
-/// <c>log.cleaner.backoff.ms</c>.
+/// The time counts from the moment in which the topic becomes a compacted one: a broker that looks for work seldom
+/// needs a short <c>log.cleaner.backoff.ms</c>.
 /// </remarks>
 internal sealed class CompactionRun(BenchOptions options, Broker broker, Workload workload)
 {
@@ -27,7 +29,9 @@ internal sealed class CompactionRun(BenchOptions options, Broker broker, Workloa
             ["min.cleanable.dirty.ratio"] = "0.01",
         };
         return broker.WithTopicAsync(
-            partitions: 1, topic => broker.WithTopicAsync(partitions: 1, other => CompactAsync(topic, other, report, stop)), settings);
+            partitions: 1,
+            topic => broker.WithTopicAsync(partitions: 1, other => CompactAsync(topic, other, report, stop)),
+            settings);
     }
 
     private async Task CompactAsync(string topic, string other, Action<RunResult> report, CancellationToken stop)
@@ -38,15 +42,23 @@ internal sealed class CompactionRun(BenchOptions options, Broker broker, Workloa
         {
             // A broker may make the folder after it has responded that the topic is there.
             writer.Send(new Limit(1, MaxDuration), stamped: false, stop);
-            if (!files.Exist) throw new BenchException(
-                $"The broker at {options.Bootstrap} does not keep its logs in '{options.Data}'.", BenchException.Unusable);
-            writer.Send(new Limit(options.Records ?? (DefaultBytes / workload.RecordBytes), MaxDuration), stamped: false, stop);
+            if (!files.Exist)
+            {
+                throw new BenchException(
+                    $"The broker at {options.Bootstrap} does not keep its logs in '{options.Data}'.",
+                    BenchException.Unusable);
+            }
+
+            writer.Send(
+                new Limit(options.Records ?? (DefaultBytes / workload.RecordBytes), MaxDuration), stamped: false, stop);
         }
 
         using var producer = new LoadProducer(options, workload with { Partitions = 1 }, other, _rate);
         producer.Send(new Limit(null, options.WarmUp), stamped: false, stop);
         var before = producer.Send(new Limit(null, options.Duration), stamped: false, stop);
-        report(new RunResult("without", workload, _rate, before.Records, before.Elapsed, before.Acknowledged, before.SendLag));
+        report(
+            new RunResult(
+                "without", workload, _rate, before.Records, before.Elapsed, before.Acknowledged, before.SendLag));
 
         var bytes = files.SealedBytes;
         var start = Stopwatch.GetTimestamp();
@@ -54,15 +66,22 @@ internal sealed class CompactionRun(BenchOptions options, Broker broker, Workloa
         var compacted = WhenDoneAsync(files, start, stop);
         var meanwhile = producer.Send(new Limit(null, MaxDuration, () => compacted.IsCompleted), stamped: false, stop);
         var elapsed = await compacted;
-        report(new RunResult("compact", workload, _rate, bytes / workload.RecordBytes, elapsed, meanwhile.Acknowledged, meanwhile.SendLag));
+        report(
+            new RunResult(
+                "compact", workload, _rate, bytes / workload.RecordBytes, elapsed, meanwhile.Acknowledged,
+                meanwhile.SendLag));
     }
 
     private static async Task<TimeSpan> WhenDoneAsync(CompactedFiles files, long start, CancellationToken stop)
     {
         while (!files.IsDone)
         {
-            if (Stopwatch.GetElapsedTime(start) > MaxDuration) throw new BenchException(
-                $"The topic was not compacted within {MaxDuration.TotalMinutes} minutes.", BenchException.Failed);
+            if (Stopwatch.GetElapsedTime(start) > MaxDuration)
+            {
+                throw new BenchException(
+                    $"The topic was not compacted within {MaxDuration.TotalMinutes} minutes.", BenchException.Failed);
+            }
+
             await Task.Delay(CheckInterval, stop);
         }
         return Stopwatch.GetElapsedTime(start);

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Bench.Compare;
 
-/// <summary><c>bench compare</c>: checks what it needs, measures, and writes files only if every row has succeeded.</summary>
+/// <summary>
+/// <c>bench compare</c>: checks what it needs, measures, and writes files only if every row has succeeded.
+/// </summary>
 internal static class CompareCommand
 {
     public static void Run(string[] arguments, CancellationToken stop)
@@ -24,12 +26,14 @@ internal static class CompareCommand
 
         if (options.JsonFile is not null)
         {
-            File.WriteAllText(options.JsonFile, JsonSerializer.Serialize(measurements.Samples, JsonSerializerOptions.Web));
+            File.WriteAllText(
+                options.JsonFile, JsonSerializer.Serialize(measurements.Samples, JsonSerializerOptions.Web));
         }
 
         if (options.WritesPages)
         {
-            var machine = new BenchMachine(Environment.ProcessorCount, ReadProcessorName(), KafkaCluster.FindVersion(options.KafkaLibraries)!);
+            var machine = new BenchMachine(
+                Environment.ProcessorCount, ReadProcessorName(), KafkaCluster.FindVersion(options.KafkaLibraries)!);
             var pages = new PublishedFigures(options, machine, measurements.FindMedian).WritePages(Checkout.Root);
             Console.WriteLine($"Updated {string.Join(" and ", pages)}.");
         }
@@ -39,17 +43,25 @@ internal static class CompareCommand
     {
         Require(OperatingSystem.IsLinux(), "bench compare runs only on Linux.");
         Require(File.Exists(options.MilenaProgram), $"There is no program '{options.MilenaProgram}'.");
-        Require(options.BaselineProgram is null || File.Exists(options.BaselineProgram), $"There is no program '{options.BaselineProgram}'.");
-        Require(!options.WritesPages || !IsInMemory(Path.GetTempPath()), "--write needs TMPDIR on a disk: in memory, a sync costs nothing.");
+        Require(
+            options.BaselineProgram is null || File.Exists(options.BaselineProgram),
+            $"There is no program '{options.BaselineProgram}'.");
+        Require(
+            !options.WritesPages || !IsInMemory(Path.GetTempPath()),
+            "--write needs TMPDIR on a disk: in memory, a sync costs nothing.");
         Require(!options.WritesPages || Checkout.Configuration == "Release", "--write needs a Release build.");
         if (options.Systems.Contains(SystemNames.Kafka))
         {
-            Require(KafkaCluster.FindVersion(options.KafkaLibraries) is not null, "KAFKA_LIBS must name a folder with Kafka's jars.");
+            Require(
+                KafkaCluster.FindVersion(options.KafkaLibraries) is not null,
+                "KAFKA_LIBS must name a folder with Kafka's jars.");
         }
 
         if (options.JsonFile is { } file)
         {
-            Require(Directory.Exists(Path.GetDirectoryName(file)) && !Directory.Exists(file), $"'{file}' is not a file in an existing folder.");
+            Require(
+                Directory.Exists(Path.GetDirectoryName(file)) && !Directory.Exists(file),
+                $"'{file}' is not a file in an existing folder.");
         }
     }
 
@@ -70,7 +82,8 @@ internal static class CompareCommand
 
     private static string ReadProcessorName()
     {
-        var line = File.ReadLines("/proc/cpuinfo").FirstOrDefault(line => line.StartsWith("model name", StringComparison.Ordinal));
+        var line = File.ReadLines("/proc/cpuinfo")
+            .FirstOrDefault(line => line.StartsWith("model name", StringComparison.Ordinal));
         return line?.Split(':', 2)[1].Trim() ?? RuntimeInformation.ProcessArchitecture.ToString();
     }
 }

@@ -94,7 +94,8 @@ public sealed record CompareOptions
     }
 
     /// <summary>The chosen systems that the row can measure, in the order of their turns.</summary>
-    internal IEnumerable<string> FindSystems(Row row) => SystemNames.All.Intersect(Systems).Where(system => row.Supports(system, Nodes));
+    internal IEnumerable<string> FindSystems(Row row) =>
+        SystemNames.All.Intersect(Systems).Where(system => row.Supports(system, Nodes));
 
     internal int ScaleCount(long count) => (int)Math.Ceiling(count * Scale);
 
@@ -130,13 +131,15 @@ public sealed record CompareOptions
     {
         if (Rows.FirstOrDefault(row => !FindSystems(row).Any()) is { } impossible)
         {
-            throw CreateUsageError($"The row {impossible.Name} cannot measure {string.Join(", ", Systems)} with --nodes {Nodes}.");
+            throw CreateUsageError(
+                $"The row {impossible.Name} cannot measure {string.Join(", ", Systems)} with --nodes {Nodes}.");
         }
 
         var lacksSystem = new CompareOptions().Systems.Except(Systems).Any();
         if (WritesPages && (IsTrial || lacksSystem || RowNames is not null))
         {
-            throw CreateUsageError("--write needs all rows and systems, no --scale, and at least the default rounds, seconds and warm-up.");
+            throw CreateUsageError(
+                "--write needs all rows and systems, no --scale, and at least the default rounds, seconds and warm-up.");
         }
     }
 }

@@ -2,13 +2,20 @@ using Milena.Bench.Raw;
 
 namespace Milena.Bench.Compare;
 
-/// <summary>Measures the chosen rows. The systems take turns in each round, so that changes in the machine's speed hit them alike.</summary>
-/// <param name="reportRow">Gets a row's name when all its rounds have succeeded. The first failure ends the comparison.</param>
-internal sealed class Comparison(CompareOptions options, Measurements measurements, Action<string> reportRow, CancellationToken stop)
+/// <summary>
+/// Measures the chosen rows. The systems take turns in each round, so that changes in the machine's speed hit them
+/// alike.
+/// </summary>
+/// <param name="reportRow">
+/// Gets a row's name when all its rounds have succeeded. The first failure ends the comparison.
+/// </param>
+internal sealed class Comparison(
+    CompareOptions options, Measurements measurements, Action<string> reportRow, CancellationToken stop)
 {
     private const long MaxBytesPerWarmUpCycle = 100_000_000;
 
-    // Each round waits for the deletion of its files. Compaction keeps the default, because it deletes segments while it is measured.
+    // Each round waits for the deletion of its files. Compaction keeps the default, because it deletes segments while
+    // it is measured.
     private const string PromptDeletion = "log.segment.delete.delay.ms=1000";
 
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(8);

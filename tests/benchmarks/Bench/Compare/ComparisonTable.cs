@@ -7,13 +7,15 @@ internal sealed class ComparisonTable(CompareOptions options, Measurements measu
 
     private readonly string[] _systems = [.. SystemNames.All.Intersect(options.Systems)];
 
-    private IEnumerable<string> Peers => _systems.Contains(SystemNames.Milena) ? _systems.Except([SystemNames.Milena]) : [];
+    private IEnumerable<string> Peers =>
+        _systems.Contains(SystemNames.Milena) ? _systems.Except([SystemNames.Milena]) : [];
 
     public void PrintHeader()
     {
         if (options.IsTrial)
         {
-            output.WriteLine("A trial: this run is shortened or scaled, so its figures are not comparable with the manual's.");
+            output.WriteLine(
+                "A trial: this run is shortened or scaled, so its figures are not comparable with the manual's.");
         }
 
         PrintLine("row", "median (spread)", [.. _systems, .. Peers.Select(peer => $"milena/{peer}")]);
@@ -21,7 +23,9 @@ internal sealed class ComparisonTable(CompareOptions options, Measurements measu
 
     public void PrintRow(string row)
     {
-        foreach (var unit in measurements.Samples.Where(sample => sample.Row == row).Select(sample => sample.Unit).Distinct())
+        foreach (var unit in measurements.Samples.Where(sample => sample.Row == row)
+            .Select(sample => sample.Unit)
+            .Distinct())
         {
             var medians = _systems.Select(system => FormatMedian(row, unit, system));
             var ratios = Peers.Select(peer => FormatRatio(row, unit, peer));
@@ -42,7 +46,8 @@ internal sealed class ComparisonTable(CompareOptions options, Measurements measu
 
     private string FormatRatio(string row, string unit, string peer)
     {
-        var quotient = measurements.FindMedian(row, unit, SystemNames.Milena) / measurements.FindMedian(row, unit, peer);
+        var quotient = measurements.FindMedian(row, unit, SystemNames.Milena)
+            / measurements.FindMedian(row, unit, peer);
         return quotient is { } ratio && double.IsFinite(ratio) ? $"{ratio:0.00}" : Missing;
     }
 

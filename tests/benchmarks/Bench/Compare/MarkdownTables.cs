@@ -8,13 +8,18 @@ internal sealed class MarkdownTables(string path)
     /// <param name="section">A heading of the second level.</param>
     /// <param name="label">How the row's first cell begins.</param>
     /// <param name="firstColumn">The label is in column 0.</param>
-    /// <exception cref="BenchException">The section does not have exactly one such row, or the row has too few cells.</exception>
+    /// <exception cref="BenchException">
+    /// The section does not have exactly one such row, or the row has too few cells.
+    /// </exception>
     public void SetCells(string section, string label, int firstColumn, params string[] values)
     {
-        var matches = FindLines(section).Where(index => _lines[index].StartsWith($"| {label}", StringComparison.Ordinal)).ToList();
+        var matches = FindLines(section)
+            .Where(index => _lines[index].StartsWith($"| {label}", StringComparison.Ordinal))
+            .ToList();
         if (matches is not [var row])
         {
-            throw new BenchException($"{path} has {matches.Count} rows '{label}' under '{section}', and needs one.", BenchException.Failed);
+            throw new BenchException(
+                $"{path} has {matches.Count} rows '{label}' under '{section}', and needs one.", BenchException.Failed);
         }
 
         // The first part and the last one lie outside the table.

@@ -21,7 +21,8 @@ public sealed class Measurements
         }
 
         var digits = value < 100 ? 2 : 3;
-        var rounded = double.Parse(value.ToString($"G{digits}", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
+        var rounded = double.Parse(
+            value.ToString($"G{digits}", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
         var decimals = digits - 1 - (int)Math.Floor(Math.Log10(rounded));
         return rounded.ToString($"N{Math.Max(decimals, 0)}", CultureInfo.InvariantCulture);
     }
@@ -59,5 +60,9 @@ public sealed class Measurements
     }
 
     private double[] SortValues(string row, string unit, string system) =>
-        [.. _samples.Where(sample => sample.Row == row && sample.Unit == unit && sample.System == system).Select(sample => sample.Value).Order()];
+        [
+            .. _samples.Where(sample => sample.Row == row && sample.Unit == unit && sample.System == system)
+                .Select(sample => sample.Value)
+                .Order(),
+        ];
 }

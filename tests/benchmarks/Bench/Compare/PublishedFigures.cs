@@ -5,7 +5,8 @@ public sealed record BenchMachine(int Cores, string Processor, string KafkaVersi
 
 /// <summary>Knows which figure belongs in which cell of the README and of the manual.</summary>
 /// <param name="findMedian">Takes a row, a unit and a system, as <see cref="Measurements.FindMedian"/> does.</param>
-public sealed class PublishedFigures(CompareOptions options, BenchMachine machine, Func<string, string, string, double?> findMedian)
+public sealed class PublishedFigures(
+    CompareOptions options, BenchMachine machine, Func<string, string, string, double?> findMedian)
 {
     public const string Readme = "README.md";
     public const string Manual = "docs/performance.md";
@@ -56,13 +57,15 @@ public sealed class PublishedFigures(CompareOptions options, BenchMachine machin
         return [Readme, Manual];
     }
 
-    private static string[] JoinCells(string[] first, string[] second) => [.. first.Zip(second, (left, right) => $"{left}; {right}")];
+    private static string[] JoinCells(string[] first, string[] second) =>
+        [.. first.Zip(second, (left, right) => $"{left}; {right}")];
 
     private void FillReadme(MarkdownTables page)
     {
         const string section = "Performance";
         var fetches = JoinCells(FormatPair("fetch-32k", Units.Throughput), FormatPair("fetch-1m", Units.Throughput));
-        var streams = $"{FormatRatio("streams-count", Units.RecordRate)}×; {FormatRatio("streams-filter", Units.RecordRate)}×";
+        var streams =
+            $"{FormatRatio("streams-count", Units.RecordRate)}×; {FormatRatio("streams-filter", Units.RecordRate)}×";
         page.SetCells(section, "On ", 0, $"On {machine.Cores} cores", "Milena", $"Kafka {machine.KafkaVersion}");
         page.SetCells(section, "requests/s", 1, FormatPair("produce-64", Units.RequestRate));
         page.SetCells(section, "the same with 1 KB", 1, FormatPair("durable", Units.RequestRate));
@@ -76,7 +79,8 @@ public sealed class PublishedFigures(CompareOptions options, BenchMachine machin
     private void FillConditions(MarkdownTables page)
     {
         var method = $"medians of {options.Rounds} rounds of {options.Duration.TotalSeconds} s, after {options.WarmUp.TotalSeconds} s of warm-up";
-        page.SetCells("Beside Kafka", NodesLabel, 1, $"{machine.Cores} cores, {machine.Processor}", machine.KafkaVersion, method);
+        page.SetCells(
+            "Beside Kafka", NodesLabel, 1, $"{machine.Cores} cores, {machine.Processor}", machine.KafkaVersion, method);
     }
 
     private void FillRequests(MarkdownTables page)
@@ -109,7 +113,8 @@ public sealed class PublishedFigures(CompareOptions options, BenchMachine machin
 
     private void FillCompaction(MarkdownTables page)
     {
-        var latencies = JoinCells(FormatPair("compaction", Units.P99, " ms"), FormatPair("compaction", Units.UndisturbedP99, " ms"));
+        var latencies = JoinCells(
+            FormatPair("compaction", Units.P99, " ms"), FormatPair("compaction", Units.UndisturbedP99, " ms"));
         page.SetCells("Compaction", "MB/s", 1, FormatPair("compaction", Units.Throughput));
         page.SetCells("Compaction", "p99", 1, latencies);
     }
@@ -136,7 +141,8 @@ public sealed class PublishedFigures(CompareOptions options, BenchMachine machin
     private string[] FormatPair(string row, string unit, string suffix = "") =>
         [FormatMedian(row, unit, SystemNames.Milena) + suffix, FormatMedian(row, unit, SystemNames.Kafka) + suffix];
 
-    private string FormatMedian(string row, string unit, string system) => Measurements.FormatFigure(GetMedian(row, unit, system));
+    private string FormatMedian(string row, string unit, string system) =>
+        Measurements.FormatFigure(GetMedian(row, unit, system));
 
     private string FormatRatio(string row, string unit) =>
         Measurements.FormatFigure(GetMedian(row, unit, SystemNames.Milena) / GetMedian(row, unit, SystemNames.Kafka));

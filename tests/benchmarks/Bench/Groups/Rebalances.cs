@@ -5,7 +5,10 @@ using Confluent.Kafka;
 
 namespace Milena.Bench.Groups;
 
-/// <summary>How long a group takes until each member has its part: when all come at once, when one more comes, and when one leaves.</summary>
+/// <summary>
+/// How long a group takes until each member has its part: when all come at once, when one more comes, and when one
+/// leaves.
+/// </summary>
 internal sealed class Rebalances(BenchOptions options, Broker broker, CancellationToken stop)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
@@ -34,7 +37,9 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
                             oneMoreSeconds = more,
                             oneLeavesSeconds = leave
                         })
-                    : string.Create(CultureInfo.InvariantCulture, $"{options.Members,7}{partitions,7}{join,11:0.00}{more,17:0.00}{leave,13:0.00}"));
+                    : string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{options.Members,7}{partitions,7}{join,11:0.00}{more,17:0.00}{leave,13:0.00}"));
             });
         }
     }
@@ -55,7 +60,8 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
             }
 
             void Add() => members.Add(new Member(options, group, topic, shares));
-            var join = await TimeRebalanceAsync(() => Enumerable.Range(0, options.Members).ToList().ForEach(_ => Add()));
+            var join =
+                await TimeRebalanceAsync(() => Enumerable.Range(0, options.Members).ToList().ForEach(_ => Add()));
             var more = await TimeRebalanceAsync(Add);
             var leave = await TimeRebalanceAsync(() =>
             {
@@ -66,7 +72,9 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
         }
         catch (TimeoutException)
         {
-            throw new BenchException($"The group has not come to equal parts in {Timeout.TotalMinutes:0} minutes: {shares}", BenchException.Failed);
+            throw new BenchException(
+                $"The group has not come to equal parts in {Timeout.TotalMinutes:0} minutes: {shares}",
+                BenchException.Failed);
         }
         finally
         {
@@ -107,7 +115,9 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
                 Task changed;
                 lock (_counts)
                 {
-                    if (_counts.Count == members && _counts.Values.Sum() == partitions && _counts.Values.Max() - _counts.Values.Min() <= 1)
+                    if (_counts.Count == members
+                        && _counts.Values.Sum() == partitions
+                        && _counts.Values.Max() - _counts.Values.Min() <= 1)
                     {
                         return;
                     }
@@ -139,7 +149,10 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
             _shares = shares;
             _shares.Change(this, 0);
             _reading = Task.Factory.StartNew(
-                () => Read(options, group, topic), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+                () => Read(options, group, topic),
+                CancellationToken.None,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default);
         }
 
         public void Dispose()
@@ -152,13 +165,19 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
 
         private void Read(BenchOptions options, string group, string topic)
         {
-            var config = new ConsumerConfig { GroupId = group, EnableAutoCommit = false, GroupProtocol = GroupProtocol.Consumer };
-            using var consumer = ClientSettings.Build(() => new ConsumerBuilder<Ignore, Ignore>(ClientSettings.Common(config, options))
-                .SetLogHandler((_, _) => { })
-                .SetPartitionsAssignedHandler((_, added) => _shares.Change(this, added.Count))
-                .SetPartitionsRevokedHandler((_, taken) => _shares.Change(this, -taken.Count))
-                .SetPartitionsLostHandler((_, lost) => _shares.Change(this, -lost.Count))
-                .Build());
+            var config = new ConsumerConfig
+            {
+                GroupId = group,
+                EnableAutoCommit = false,
+                GroupProtocol = GroupProtocol.Consumer,
+            };
+            using var consumer = ClientSettings.Build(
+                () => new ConsumerBuilder<Ignore, Ignore>(ClientSettings.Common(config, options))
+                    .SetLogHandler((_, _) => { })
+                    .SetPartitionsAssignedHandler((_, added) => _shares.Change(this, added.Count))
+                    .SetPartitionsRevokedHandler((_, taken) => _shares.Change(this, -taken.Count))
+                    .SetPartitionsLostHandler((_, lost) => _shares.Change(this, -lost.Count))
+                    .Build());
             consumer.Subscribe(topic);
             try
             {

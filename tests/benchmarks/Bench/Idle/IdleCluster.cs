@@ -19,7 +19,8 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
     private const int StartedAtOnce = 3;
     private const string MetadataTopic = "__cluster_metadata";
 
-    private readonly string[] _settings = [.. settings.SelectMany(setting => new[] { "--set", $"{setting.Key}={setting.Value}" })];
+    private readonly string[] _settings =
+        [.. settings.SelectMany(setting => new[] { "--set", $"{setting.Key}={setting.Value}" })];
     private readonly List<IdleNode> _nodes = [];
     private string _join = "";
 
@@ -29,7 +30,8 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
     public string Bootstrap => string.Join(',', _nodes.Take(Voters).Select(node => node.Process.Address));
 
     /// <summary>
-    /// Starts nodes until there are so many, and waits until all are registered and three of them vote. The first of all found the cluster.
+    /// Starts nodes until there are so many, and waits until all are registered and three of them vote. The first of
+    /// all found the cluster.
     /// </summary>
     public async Task GrowToAsync(int count)
     {
@@ -45,15 +47,23 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
             await Task.WhenAll(some.Select(node => Task.Run(() => node.Start(_join, _settings))));
         }
 
-        Wait.Until(() => CountRegisteredBrokers() == count, () => $"{count} nodes are registered; there are {CountRegisteredBrokers()}");
-        Wait.Until(() => count < Voters || ReadQuorumRoles().Values.Count(part => part != QuorumPart.Observer) == Voters, () => $"{Voters} nodes vote");
+        Wait.Until(
+            () => CountRegisteredBrokers() == count,
+            () => $"{count} nodes are registered; there are {CountRegisteredBrokers()}");
+        Wait.Until(
+            () => count < Voters || ReadQuorumRoles().Values.Count(part => part != QuorumPart.Observer) == Voters,
+            () => $"{Voters} nodes vote");
     }
 
     /// <summary>What each node, by its id, does for the metadata quorum.</summary>
     public IReadOnlyDictionary<int, QuorumPart> ReadQuorumRoles()
     {
-        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = MetadataTopic, Partitions = [new()] }] };
-        var quorum = Ask<DescribeQuorumResponse>(ApiKey.DescribeQuorum, 2, request).Topics.SelectMany(topic => topic.Partitions).FirstOrDefault();
+        var request = new DescribeQuorumRequest
+        {
+            Topics = [new() { TopicName = MetadataTopic, Partitions = [new()] }],
+        };
+        var quorum = Ask<DescribeQuorumResponse>(ApiKey.DescribeQuorum, 2, request).Topics.SelectMany(
+            topic => topic.Partitions).FirstOrDefault();
         return _nodes.ToDictionary(node => node.Id, GetRole);
 
         QuorumPart GetRole(IdleNode node)
@@ -70,14 +80,16 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
 
     public void Dispose() => Parallel.ForEach(_nodes, node => node.Process.Dispose());
 
-    private int CountRegisteredBrokers() => Ask<MetadataResponse>(ApiKey.Metadata, 12, new MetadataRequest { Topics = [] }).Brokers.Count;
+    private int CountRegisteredBrokers() =>
+        Ask<MetadataResponse>(ApiKey.Metadata, 12, new MetadataRequest { Topics = [] }).Brokers.Count;
 
     private TResponse Ask<TResponse>(ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage
     {
         using var client = new WireClient(_nodes[0].Process.Host, _nodes[0].Process.Port);
         return (TResponse?)client.Ask(key, version, request)
-            ?? throw new BenchException($"Node {_nodes[0].Id} closed the connection instead of responding to {key}.", BenchException.Failed);
+            ?? throw new BenchException(
+                $"Node {_nodes[0].Id} closed the connection instead of responding to {key}.", BenchException.Failed);
     }
 }
 
@@ -99,5 +111,8 @@ internal sealed class IdleNode(int id)
         [new(Process.Port, Channel.Kafka), new(_clusterPort, Channel.Akka), new(_clusterPort + 1, Channel.Quorum)];
 
     public void Start(string join, string[] settings) => Process.Start(
-        ["--node-id", id.ToString(CultureInfo.InvariantCulture), "--cluster-listen", ClusterAddress, "--join", join, .. settings]);
+        [
+            "--node-id", id.ToString(CultureInfo.InvariantCulture), "--cluster-listen", ClusterAddress, "--join", join,
+            .. settings,
+        ]);
 }

@@ -13,7 +13,9 @@ internal sealed class IdleTable(TextWriter output)
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"nodes that nobody uses, {Environment.ProcessorCount} processors, {options.Duration.TotalSeconds:0.#} s each; CPU, context switches, bytes and segments sent: a second and node"));
-        output.WriteLine(Layout, "nodes", "partitions", "who", "count", "CPU ms", "switches", "Akka B", "quorum B", "Kafka B", "segments", "MiB");
+        output.WriteLine(
+            Layout, "nodes", "partitions", "who", "count", "CPU ms", "switches", "Akka B", "quorum B", "Kafka B",
+            "segments", "MiB");
     }
 
     public void Add(IdleResult result)
@@ -35,7 +37,8 @@ internal sealed class IdleTable(TextWriter output)
             FormatNumber(each.MemoryBytes / (1 << 20))));
     }
 
-    private static string FormatNumber(double number, string format = "0") => number.ToString(format, CultureInfo.InvariantCulture);
+    private static string FormatNumber(double number, string format = "0") =>
+        number.ToString(format, CultureInfo.InvariantCulture);
 }
 
 /// <summary>The same as one JSON object, for programs.</summary>
@@ -44,7 +47,13 @@ internal static class IdleJson
     private static readonly JsonSerializerOptions Layout = new() { WriteIndented = true };
 
     public static string Write(BenchOptions options, IReadOnlyList<IdleResult> results) => JsonSerializer.Serialize(
-        new { processors = Environment.ProcessorCount, seconds = options.Duration.TotalSeconds, runs = results.Select(Row) }, Layout);
+        new
+        {
+            processors = Environment.ProcessorCount,
+            seconds = options.Duration.TotalSeconds,
+            runs = results.Select(Row),
+        },
+        Layout);
 
     private static object Row(IdleResult result) => new
     {

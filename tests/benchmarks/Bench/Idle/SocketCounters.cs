@@ -25,7 +25,8 @@ public sealed partial record SocketCounters(int ProcessId, string Ends, Channel 
     private const int LocalColumn = 3;
     private const int PeerColumn = 4;
 
-    public SocketCounters Since(SocketCounters before) => this with { Bytes = Bytes - before.Bytes, Segments = Segments - before.Segments };
+    public SocketCounters Since(SocketCounters before) =>
+        this with { Bytes = Bytes - before.Bytes, Segments = Segments - before.Segments };
 
     /// <summary>All connections of this machine one end of which is one of these ports, by process.</summary>
     /// <exception cref="BenchException"><c>ss</c>, of Linux's iproute2, is not there.</exception>
@@ -36,16 +37,21 @@ public sealed partial record SocketCounters(int ProcessId, string Ends, Channel 
             using var ss = Process.Start(new ProcessStartInfo("ss", ["-tinpHO"]) { RedirectStandardOutput = true })!;
             var lines = ss.StandardOutput.ReadToEnd().Split('\n');
             ss.WaitForExit();
-            return lines.Select(line => TryParse(line, ports)).OfType<SocketCounters>().ToLookup(socket => socket.ProcessId);
+            return lines.Select(line => TryParse(line, ports))
+                .OfType<SocketCounters>()
+                .ToLookup(socket => socket.ProcessId);
         }
         catch (System.ComponentModel.Win32Exception error)
         {
-            throw new BenchException($"What the nodes send is read with 'ss', of Linux's iproute2: {error.Message}", BenchException.Unusable);
+            throw new BenchException(
+                $"What the nodes send is read with 'ss', of Linux's iproute2: {error.Message}",
+                BenchException.Unusable);
         }
     }
 
     /// <param name="line">
-    /// As <c>ss -tinpHO</c> prints it: state, two queues, own end, other end, <c>users:(("name",pid=1,fd=2))</c>, and counters as <c>name:value</c>.
+    /// As <c>ss -tinpHO</c> prints it: state, two queues, own end, other end, <c>users:(("name",pid=1,fd=2))</c>, and
+    /// counters as <c>name:value</c>.
     /// </param>
     /// <returns>Null for a connection of others, and for one that belongs to no process any more.</returns>
     public static SocketCounters? TryParse(string line, IReadOnlyDictionary<int, Channel> ports)
@@ -56,7 +62,8 @@ public sealed partial record SocketCounters(int ProcessId, string Ends, Channel 
             return null;
         }
 
-        return ports.TryGetValue(PortOf(columns[LocalColumn]), out var channel) || ports.TryGetValue(PortOf(columns[PeerColumn]), out channel)
+        return ports.TryGetValue(PortOf(columns[LocalColumn]), out var channel)
+            || ports.TryGetValue(PortOf(columns[PeerColumn]), out channel)
             ? new(
                 int.Parse(process.Groups[1].Value, CultureInfo.InvariantCulture),
                 $"{columns[LocalColumn]} {columns[PeerColumn]}",

@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Bench.Raw;
 
-/// <summary>Linux's system calls. .NET's asynchronous sockets would add threads, which take cores from the broker.</summary>
+/// <summary>
+/// Linux's system calls. .NET's asynchronous sockets would add threads, which take cores from the broker.
+/// </summary>
 internal static class Libc
 {
     public const int DontWait = 0x40;

@@ -7,7 +7,10 @@ namespace Milena.Bench.Raw;
 /// <summary>One connection of a <see cref="RawLoad"/>. Once it is connected, it never blocks.</summary>
 internal sealed class LoadConnection : IDisposable
 {
-    private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+    {
+        NoDelay = true,
+    };
     private readonly Queue<long> _dueTimestamps = new();
     private readonly Poller _poller;
     private readonly FrameReader _responses;

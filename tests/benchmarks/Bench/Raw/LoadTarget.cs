@@ -8,11 +8,14 @@ public sealed record LoadTarget(int Port, string Topic, int Partition)
 {
     public const string Host = "127.0.0.1";
 
-    /// <summary>Reads the partition's error and high watermark. It uses a fetch, because the floor serves those too.</summary>
+    /// <summary>
+    /// Reads the partition's error and high watermark. It uses a fetch, because the floor serves those too.
+    /// </summary>
     public FetchResponse.PartitionData ReadState()
     {
         var request = RepeatedFetch.BuildRequest(this, maxBytes: 1, maxWaitMs: 0);
-        return SendRequest<FetchResponse>(Port, ApiKey.Fetch, RepeatedFetch.Version, request).Responses[0].Partitions[0];
+        return SendRequest<FetchResponse>(Port, ApiKey.Fetch, RepeatedFetch.Version, request)
+            .Responses[0].Partitions[0];
     }
 
     /// <summary>Sends one request on a connection of its own.</summary>

@@ -17,7 +17,8 @@ public sealed class LoadTopic(IReadOnlyList<LoadTarget> partitions, Cancellation
 
     public RawLoadResult Produce(ProduceShape shape, Func<RawLoad, RawLoadResult> run)
     {
-        var requests = AssignPartitions(shape.Connections).Select(target => new RepeatedProduce(target, shape.Records, shape.ValueBytes));
+        var requests = AssignPartitions(shape.Connections)
+            .Select(target => new RepeatedProduce(target, shape.Records, shape.ValueBytes));
         using var load = new RawLoad(requests, shape.InFlight, cancellationToken);
         var result = run(load);
         _acknowledgedRecords += result.Requests * shape.Records;
@@ -27,7 +28,8 @@ public sealed class LoadTopic(IReadOnlyList<LoadTarget> partitions, Cancellation
     /// <summary>Reads each partition again and again, on a connection of its own.</summary>
     public RawLoadResult Fetch(int maxBytes, TimeSpan duration)
     {
-        using var load = new RawLoad(partitions.Select(target => new RepeatedFetch(target, maxBytes)), maxInFlight: 1, cancellationToken);
+        using var load = new RawLoad(
+            partitions.Select(target => new RepeatedFetch(target, maxBytes)), maxInFlight: 1, cancellationToken);
         return load.RunFor(duration);
     }
 
@@ -37,7 +39,8 @@ public sealed class LoadTopic(IReadOnlyList<LoadTarget> partitions, Cancellation
         var stored = partitions.Sum(partition => partition.ReadState().HighWatermark);
         if (stored != _acknowledgedRecords)
         {
-            throw new BenchException($"{Name} has {stored} records, but {_acknowledgedRecords} were acknowledged.", BenchException.Failed);
+            throw new BenchException(
+                $"{Name} has {stored} records, but {_acknowledgedRecords} were acknowledged.", BenchException.Failed);
         }
     }
 }

@@ -22,7 +22,8 @@ internal sealed class Poller : IDisposable
 
     public void WatchReads(int socket) => SetEvents(Add, socket, Readable);
 
-    public void WatchWrites(int socket, bool isWatched) => SetEvents(Modify, socket, isWatched ? Readable | Writable : Readable);
+    public void WatchWrites(int socket, bool isWatched) =>
+        SetEvents(Modify, socket, isWatched ? Readable | Writable : Readable);
 
     /// <returns>The sockets that are ready; valid until the next call.</returns>
     public ReadOnlySpan<int> WaitForSockets(int timeoutMs)

@@ -6,7 +6,9 @@ namespace Milena.Bench.Raw;
 /// <param name="Elapsed">From the first request to the last response.</param>
 public sealed record RawLoadResult(long Requests, long Bytes, TimeSpan Elapsed, Percentiles Latency);
 
-/// <summary>A load that leaves the cores to the broker: ready-made requests on many connections, from one thread.</summary>
+/// <summary>
+/// A load that leaves the cores to the broker: ready-made requests on many connections, from one thread.
+/// </summary>
 /// <remarks>An instance runs once. It has a result only if every request has succeeded, and throws otherwise.</remarks>
 public sealed class RawLoad : IDisposable
 {
@@ -54,7 +56,8 @@ public sealed class RawLoad : IDisposable
     public RawLoadResult RunFor(TimeSpan duration, long maxBytes = long.MaxValue)
     {
         var start = Stopwatch.GetTimestamp();
-        return RunUntil(() => _sentRequests >= MinRequests && (_bytes >= maxBytes || Stopwatch.GetElapsedTime(start) >= duration));
+        return RunUntil(
+            () => _sentRequests >= MinRequests && (_bytes >= maxBytes || Stopwatch.GetElapsedTime(start) >= duration));
     }
 
     /// <summary>Sends a new request for each response.</summary>
@@ -75,7 +78,9 @@ public sealed class RawLoad : IDisposable
         return AwaitLastResponses(start);
     }
 
-    /// <summary>Sends at a fixed rate, on the connections in turn. Records have the time at which they are sent.</summary>
+    /// <summary>
+    /// Sends at a fixed rate, on the connections in turn. Records have the time at which they are sent.
+    /// </summary>
     public RawLoadResult RunAtRate(int requests, int requestsPerSecond)
     {
         var connections = _connections.Values.ToArray();
@@ -126,7 +131,8 @@ public sealed class RawLoad : IDisposable
         }
         else if (Stopwatch.GetElapsedTime(_lastActivity) > Timeout)
         {
-            throw new TimeoutException($"{_sentRequests - _latencies.Count} requests got no response within {Timeout}.");
+            throw new TimeoutException(
+                $"{_sentRequests - _latencies.Count} requests got no response within {Timeout}.");
         }
 
         foreach (var socket in ready)
@@ -141,7 +147,8 @@ public sealed class RawLoad : IDisposable
         }
     }
 
-    // Without these responses, a broker that stalls near the end would go unnoticed, and its offsets could not be checked.
+    // Without these responses, a broker that stalls near the end would go unnoticed, and its offsets could not be
+    // checked.
     private RawLoadResult AwaitLastResponses(long start)
     {
         while (_latencies.Count < _sentRequests)

@@ -6,7 +6,8 @@ namespace Milena.Bench.Raw;
 
 /// <summary>Reads a partition from offset 0, one request at a time. Only whole batches count as throughput.</summary>
 /// <param name="deliveries">
-/// Takes the age of each batch, for a consumer that waits at the partition's end. Null for one that starts again at offset 0.
+/// Takes the age of each batch, for a consumer that waits at the partition's end. Null for one that starts again at
+/// offset 0.
 /// </param>
 public sealed class RepeatedFetch(LoadTarget target, int maxBytes, LatencyHistogram? deliveries = null)
     : RepeatedRequest(target, ApiKey.Fetch, Version, BuildRequest(target, maxBytes, maxWaitMs: 500))
@@ -16,7 +17,9 @@ public sealed class RepeatedFetch(LoadTarget target, int maxBytes, LatencyHistog
     /// <summary>A request ends with the offset and the partition's byte limit.</summary>
     internal const int OffsetFromEnd = sizeof(long) + sizeof(int);
 
-    /// <summary>After the high watermark, the last stable offset, no aborted transactions, and the length of the records.</summary>
+    /// <summary>
+    /// After the high watermark, the last stable offset, no aborted transactions, and the length of the records.
+    /// </summary>
     internal const int RecordsAt = (2 * sizeof(long)) + (2 * sizeof(int));
 
     private long _offset;
@@ -30,7 +33,14 @@ public sealed class RepeatedFetch(LoadTarget target, int maxBytes, LatencyHistog
         MaxWaitMs = maxWaitMs,
         MinBytes = 1,
         MaxBytes = maxBytes,
-        Topics = [new() { Topic = target.Topic, Partitions = [new() { Partition = target.Partition, PartitionMaxBytes = maxBytes }] }],
+        Topics =
+        [
+            new()
+            {
+                Topic = target.Topic,
+                Partitions = [new() { Partition = target.Partition, PartitionMaxBytes = maxBytes }],
+            },
+        ],
     };
 
     protected override int ReadPartition(ReadOnlySpan<byte> fields)

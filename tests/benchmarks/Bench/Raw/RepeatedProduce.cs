@@ -4,7 +4,9 @@ using Milena.Protocol;
 
 namespace Milena.Bench.Raw;
 
-/// <summary>Appends one uncompressed batch without keys, with <c>acks=all</c>. The whole request counts as throughput.</summary>
+/// <summary>
+/// Appends one uncompressed batch without keys, with <c>acks=all</c>. The whole request counts as throughput.
+/// </summary>
 public sealed class RepeatedProduce : RepeatedRequest
 {
     private const short Version = 3;
@@ -50,6 +52,13 @@ public sealed class RepeatedProduce : RepeatedRequest
     {
         Acks = -1,
         TimeoutMs = 30_000,
-        TopicData = [new() { Name = target.Topic, PartitionData = [new() { Index = target.Partition, Records = new Records(batch) }] }],
+        TopicData =
+        [
+            new()
+            {
+                Name = target.Topic,
+                PartitionData = [new() { Index = target.Partition, Records = new Records(batch) }],
+            },
+        ],
     };
 }

@@ -5,8 +5,12 @@ using Milena.Wire;
 
 namespace Milena.Bench.Raw;
 
-/// <summary>A request for one partition, which is encoded once and which one connection sends again and again.</summary>
-/// <remarks>The versions are from before tagged fields, so that each field of a response has a fixed position.</remarks>
+/// <summary>
+/// A request for one partition, which is encoded once and which one connection sends again and again.
+/// </summary>
+/// <remarks>
+/// The versions are from before tagged fields, so that each field of a response has a fixed position.
+/// </remarks>
 public abstract class RepeatedRequest
 {
     private readonly ApiKey _key;

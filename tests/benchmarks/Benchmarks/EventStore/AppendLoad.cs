@@ -8,7 +8,8 @@ internal sealed class AppendLoad(IEventStore store, int writerCount)
     private const int AppendsPerNewKey = 5;
     private const int CheckedKeysPerWriter = 10;
 
-    private readonly Writer[] _writers = [.. Enumerable.Range(0, writerCount).Select(number => new Writer(store, number))];
+    private readonly Writer[] _writers =
+        [.. Enumerable.Range(0, writerCount).Select(number => new Writer(store, number))];
 
     /// <summary>The CPU times are microseconds for one append.</summary>
     public sealed record Round(double AppendsPerSecond, Latencies Latencies, double ServerCpu, double ClientCpu);
@@ -24,11 +25,15 @@ internal sealed class AppendLoad(IEventStore store, int writerCount)
         serverCpu = store.ServerCpu - serverCpu;
         var count = times.Sum(ofWriter => ofWriter.Count);
         return new Round(
-            count / elapsed.TotalSeconds, Latencies.Of(times.SelectMany(ofWriter => ofWriter)), serverCpu.TotalMicroseconds / count,
+            count / elapsed.TotalSeconds,
+            Latencies.Of(times.SelectMany(ofWriter => ofWriter)),
+            serverCpu.TotalMicroseconds / count,
             clientCpu.TotalMicroseconds / count);
     }
 
-    /// <exception cref="InvalidDataException">The store does not hold what it has acknowledged, or does not enforce versions.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The store does not hold what it has acknowledged, or does not enforce versions.
+    /// </exception>
     public async Task CheckAsync()
     {
         foreach (var writer in _writers)
@@ -67,7 +72,8 @@ internal sealed class AppendLoad(IEventStore store, int writerCount)
                 var id = new EventId(KeyNumber(index), events);
                 var sent = Stopwatch.GetTimestamp();
                 var version = await store.AppendAsync(number, id.Key, expected, id.Data.ToArray())
-                    ?? throw new InvalidDataException($"{store.Name} reports a conflict for the current version of {id.Key}.");
+                    ?? throw new InvalidDataException(
+                        $"{store.Name} reports a conflict for the current version of {id.Key}.");
                 times.Add(Stopwatch.GetElapsedTime(sent));
                 _keys[index] = (events + 1, version);
             }

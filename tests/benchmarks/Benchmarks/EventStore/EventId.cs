@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Milena.Benchmarks.EventStore;
 
-/// <summary>Names an event, whose key and bytes follow from it. So a read can be checked without a copy of what was written.</summary>
+/// <summary>
+/// Names an event, whose key and bytes follow from it. So a read can be checked without a copy of what was written.
+/// </summary>
 /// <param name="Sequence">How many events the key has before this one.</param>
 internal readonly record struct EventId(long KeyNumber, int Sequence)
 {
@@ -15,12 +17,14 @@ internal readonly record struct EventId(long KeyNumber, int Sequence)
     /// <summary>Keys do not ascend with their numbers, as the ids of entities mostly do not.</summary>
     public string Key => string.Create(CultureInfo.InvariantCulture, $"account-{Scramble(KeyNumber):x16}");
 
-    public ReadOnlySpan<byte> Data => Noise.AsSpan((int)((Scramble(KeyNumber) + (ulong)Sequence) % Variants), DataBytes);
+    public ReadOnlySpan<byte> Data =>
+        Noise.AsSpan((int)((Scramble(KeyNumber) + (ulong)Sequence) % Variants), DataBytes);
 
     /// <summary>Throws unless the events are the first <paramref name="count"/> of the key.</summary>
     public static void Check(IEventStore store, long keyNumber, int count, List<byte[]> events)
     {
-        if (events.Count != count || events.Index().Any(read => !new EventId(keyNumber, read.Index).Data.SequenceEqual(read.Item)))
+        if (events.Count != count
+            || events.Index().Any(read => !new EventId(keyNumber, read.Index).Data.SequenceEqual(read.Item)))
         {
             throw new InvalidDataException(
                 $"{store.Name} returns {events.Count} events of {new EventId(keyNumber, 0).Key}, which are not the {count} that were written.");

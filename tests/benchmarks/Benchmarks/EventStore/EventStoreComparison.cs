@@ -2,7 +2,10 @@ using Milena.Support;
 
 namespace Milena.Benchmarks.EventStore;
 
-/// <summary>Uses a node and a PostgreSQL server as event stores, checks what they return, and prints Milena's figures ÷ PostgreSQL's.</summary>
+/// <summary>
+/// Uses a node and a PostgreSQL server as event stores, checks what they return, and prints Milena's figures ÷
+/// PostgreSQL's.
+/// </summary>
 internal static class EventStoreComparison
 {
     public const string Name = "event-store";
@@ -29,8 +32,11 @@ internal static class EventStoreComparison
                 var name = $"events_{part.Replace('-', '_')}";
                 var hasFsync = part == "fsync";
                 await using var ours = await MilenaEventStore.CreateAsync(node, name, hasFsync, options);
-                await using var theirs = await PostgresEventStore.CreateAsync(server, name, hasFsync, part == "reads" ? 1 : options.Writers);
-                await (part == "reads" ? ReadComparison.RunAsync(ours, theirs, options.Keys) : CompareAppendsAsync(ours, theirs, hasFsync, options));
+                await using var theirs =
+                    await PostgresEventStore.CreateAsync(server, name, hasFsync, part == "reads" ? 1 : options.Writers);
+                await (part == "reads"
+                    ? ReadComparison.RunAsync(ours, theirs, options.Keys)
+                    : CompareAppendsAsync(ours, theirs, hasFsync, options));
                 Console.WriteLine($"The results are right. The node takes {node.MemoryBytes >> 20} MiB.\n");
             }
 
@@ -44,7 +50,8 @@ internal static class EventStoreComparison
         }
     }
 
-    private static async Task CompareAppendsAsync(IEventStore ours, IEventStore theirs, bool hasFsync, EventStoreOptions options)
+    private static async Task CompareAppendsAsync(
+        IEventStore ours, IEventStore theirs, bool hasFsync, EventStoreOptions options)
     {
         Console.WriteLine(
             $"Conditional appends {(hasFsync ? "with" : "without")} fsync: {options.Writers} writers, {EventId.DataBytes} bytes. "
@@ -59,7 +66,8 @@ internal static class EventStoreComparison
             }
         }
 
-        Console.WriteLine($"{"",-12}{"appends/s",10}{"median ms",11}{"p99 ms",9}{"server CPU µs",15}{"client CPU µs",15}  all rounds");
+        Console.WriteLine(
+            $"{"",-12}{"appends/s",10}{"median ms",11}{"p99 ms",9}{"server CPU µs",15}{"client CPU µs",15}  all rounds");
         var other = PrintMedian(theirs, rounds[0]);
         var own = PrintMedian(ours, rounds[1]);
         Console.WriteLine(

@@ -26,20 +26,22 @@ internal sealed record EventStoreOptions
 
     /// <returns>Null if an argument is wrong.</returns>
     public static EventStoreOptions? TryParse(string[] arguments) =>
-        arguments.Chunk(2).Aggregate((EventStoreOptions?)new EventStoreOptions(), (options, option) => options?.ApplyOption(option));
+        arguments.Chunk(2)
+            .Aggregate((EventStoreOptions?)new EventStoreOptions(), (options, option) => options?.ApplyOption(option));
 
     private EventStoreOptions? ApplyOption(string[] option) => option switch
     {
         ["--only", var parts] when parts.Split(',').All(AllParts.Contains) => this with { Parts = parts.Split(',') },
-        [var name, var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var number) && number > 0 => name switch
-        {
-            "--writers" => this with { Writers = number },
-            "--clients" => this with { Clients = number },
-            "--seconds" => this with { Seconds = number },
-            "--keys" when number >= ReadComparison.KeysPerLongKey => this with { Keys = number },
-            "--partitions" => this with { Partitions = number },
-            _ => null,
-        },
+        [var name, var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var number) && number > 0 =>
+            name switch
+            {
+                "--writers" => this with { Writers = number },
+                "--clients" => this with { Clients = number },
+                "--seconds" => this with { Seconds = number },
+                "--keys" when number >= ReadComparison.KeysPerLongKey => this with { Keys = number },
+                "--partitions" => this with { Partitions = number },
+                _ => null,
+            },
         _ => null,
     };
 }

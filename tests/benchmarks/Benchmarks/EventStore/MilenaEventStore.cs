@@ -7,7 +7,8 @@ using Milena.Support;
 namespace Milena.Benchmarks.EventStore;
 
 /// <summary>A topic with a key index.</summary>
-internal sealed class MilenaEventStore(MilenaClient[] clients, string topic, int partitions, int processId) : IEventStore
+internal sealed class MilenaEventStore(MilenaClient[] clients, string topic, int partitions, int processId)
+    : IEventStore
 {
     public string Name => "Milena";
 
@@ -20,9 +21,11 @@ internal sealed class MilenaEventStore(MilenaClient[] clients, string topic, int
         }
     }
 
-    public static async Task<IEventStore> CreateAsync(NodeProcess node, string topic, bool hasFsync, EventStoreOptions options)
+    public static async Task<IEventStore> CreateAsync(
+        NodeProcess node, string topic, bool hasFsync, EventStoreOptions options)
     {
-        MilenaClient[] clients = [.. Enumerable.Range(0, options.Clients).Select(_ => MilenaClient.Connect(node.Address))];
+        MilenaClient[] clients =
+            [.. Enumerable.Range(0, options.Clients).Select(_ => MilenaClient.Connect(node.Address))];
         var settings = new Dictionary<string, string> { [KeyIndexes.Setting] = "true", ["retention.ms"] = "-1" };
         if (hasFsync)
         {
@@ -45,7 +48,10 @@ internal sealed class MilenaEventStore(MilenaClient[] clients, string topic, int
         }
     }
 
-    /// <remarks>The keys that are read get conditional appends, so that their records lie in the log as an application leaves them.</remarks>
+    /// <remarks>
+    /// The keys that are read get conditional appends, so that their records lie in the log as an application leaves
+    /// them.
+    /// </remarks>
     public async Task LoadAsync(IEnumerable<EventId> events, int longKeys)
     {
         var versions = Enumerable.Repeat(Task.FromResult(KeyVersion.None), longKeys).ToArray();
@@ -54,7 +60,8 @@ internal sealed class MilenaEventStore(MilenaClient[] clients, string topic, int
         {
             if (id.KeyNumber < longKeys)
             {
-                versions[id.KeyNumber] = clients[0].Keys.AppendAsync(topic, id.Key, await versions[id.KeyNumber], id.Data.ToArray());
+                versions[id.KeyNumber] = clients[0].Keys.AppendAsync(
+                    topic, id.Key, await versions[id.KeyNumber], id.Data.ToArray());
             }
             else
             {
@@ -80,7 +87,8 @@ internal sealed class MilenaEventStore(MilenaClient[] clients, string topic, int
     public async Task<long> CountAsync()
     {
         await using var consumer = clients[0].CreateConsumer<byte[], byte[]>();
-        var ends = await consumer.EndOffsetsAsync([.. Enumerable.Range(0, partitions).Select(partition => new TopicPartition(topic, partition))]);
+        var ends = await consumer.EndOffsetsAsync(
+            [.. Enumerable.Range(0, partitions).Select(partition => new TopicPartition(topic, partition))]);
         return ends.Values.Sum();
     }
 

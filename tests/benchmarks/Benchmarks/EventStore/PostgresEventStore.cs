@@ -18,12 +18,21 @@ internal sealed class PostgresEventStore(NpgsqlCommand[] inserts, NpgsqlCommand 
 
     private NpgsqlConnection Connection => select.Connection!;
 
-    /// <summary>A server for one node's work: without the log for replicas, and without a checkpoint during a measurement.</summary>
+    /// <summary>
+    /// A server for one node's work: without the log for replicas, and without a checkpoint during a measurement.
+    /// </summary>
     public static PostgreSqlServer StartServer(int writers) => new(
         programs: null,
         [
-            $"shared_buffers={GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 >> 20}MB", $"max_connections={writers + 10}", "wal_level=minimal",
-            "max_wal_senders=0", "max_wal_size=16GB", "checkpoint_timeout=1h", "maintenance_work_mem=1GB", "random_page_cost=1.1", "jit=off",
+            $"shared_buffers={GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 >> 20}MB",
+            $"max_connections={writers + 10}",
+            "wal_level=minimal",
+            "max_wal_senders=0",
+            "max_wal_size=16GB",
+            "checkpoint_timeout=1h",
+            "maintenance_work_mem=1GB",
+            "random_page_cost=1.1",
+            "jit=off",
         ]);
 
     public static async Task<IEventStore> CreateAsync(PostgreSqlServer server, string table, bool hasFsync, int writers)
@@ -42,14 +51,21 @@ internal sealed class PostgresEventStore(NpgsqlCommand[] inserts, NpgsqlCommand 
                     $"CREATE TABLE {table} (version bigint, created timestamptz DEFAULT now(), key text, data bytea, PRIMARY KEY (key, version))");
             }
 
-            inserts[writer] = new NpgsqlCommand($"INSERT INTO {table} (key, version, data) VALUES ($1, $2, $3)", connection)
+            inserts[writer] = new NpgsqlCommand(
+                $"INSERT INTO {table} (key, version, data) VALUES ($1, $2, $3)", connection)
             {
-                Parameters = { Parameter("", NpgsqlDbType.Text), Parameter(0L, NpgsqlDbType.Bigint), Parameter<byte[]>([], NpgsqlDbType.Bytea) },
+                Parameters =
+                {
+                    Parameter("", NpgsqlDbType.Text),
+                    Parameter(0L, NpgsqlDbType.Bigint),
+                    Parameter<byte[]>([], NpgsqlDbType.Bytea),
+                },
             };
             await inserts[writer].PrepareAsync();
         }
 
-        var select = new NpgsqlCommand($"SELECT version, created, data FROM {table} WHERE key = $1 ORDER BY version", inserts[0].Connection)
+        var select = new NpgsqlCommand(
+            $"SELECT version, created, data FROM {table} WHERE key = $1 ORDER BY version", inserts[0].Connection)
         {
             Parameters = { Parameter("", NpgsqlDbType.Text) },
         };
@@ -78,7 +94,8 @@ internal sealed class PostgresEventStore(NpgsqlCommand[] inserts, NpgsqlCommand 
     public async Task LoadAsync(IEnumerable<EventId> events, int longKeys)
     {
         await ExecuteAsync(Connection, $"BEGIN; ALTER TABLE {table} DROP CONSTRAINT {table}_pkey; TRUNCATE {table}");
-        await using (var copy = await Connection.BeginBinaryImportAsync($"COPY {table} (key, version, data) FROM STDIN (FORMAT binary, FREEZE)"))
+        await using (var copy = await Connection.BeginBinaryImportAsync(
+            $"COPY {table} (key, version, data) FROM STDIN (FORMAT binary, FREEZE)"))
         {
             foreach (var id in events)
             {
@@ -127,9 +144,11 @@ internal sealed class PostgresEventStore(NpgsqlCommand[] inserts, NpgsqlCommand 
         }
     }
 
-    private static NpgsqlParameter<T> Parameter<T>(T value, NpgsqlDbType type) => new() { TypedValue = value, NpgsqlDbType = type };
+    private static NpgsqlParameter<T> Parameter<T>(T value, NpgsqlDbType type) =>
+        new() { TypedValue = value, NpgsqlDbType = type };
 
-    private static void Set<T>(NpgsqlCommand command, int index, T value) => ((NpgsqlParameter<T>)command.Parameters[index]).TypedValue = value;
+    private static void Set<T>(NpgsqlCommand command, int index, T value) =>
+        ((NpgsqlParameter<T>)command.Parameters[index]).TypedValue = value;
 
     private static async Task ExecuteAsync(NpgsqlConnection connection, string sql)
     {

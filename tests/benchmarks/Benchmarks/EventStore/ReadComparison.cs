@@ -2,7 +2,9 @@ using System.Diagnostics;
 
 namespace Milena.Benchmarks.EventStore;
 
-/// <summary>Fills two stores with the same events, and times reads of keys with many events among keys with one.</summary>
+/// <summary>
+/// Fills two stores with the same events, and times reads of keys with many events among keys with one.
+/// </summary>
 internal static class ReadComparison
 {
     public const int KeysPerLongKey = 1000;
@@ -18,9 +20,11 @@ internal static class ReadComparison
     {
         var longKeys = keys / KeysPerLongKey;
         var events = keys + (longKeys * (EventsPerLongKey - 1L));
-        Console.WriteLine($"Reads of the {EventsPerLongKey} events of one key, among {keys} keys with {events} events. One reader; times in ms.");
+        Console.WriteLine(
+            $"Reads of the {EventsPerLongKey} events of one key, among {keys} keys with {events} events. One reader; times in ms.");
         Side[] sides = [new(theirs), new(ours)];
-        await Task.WhenAll(sides.Select(side => Task.Run(() => side.Store.LoadAsync(Events(keys, longKeys), longKeys))));
+        await Task.WhenAll(
+            sides.Select(side => Task.Run(() => side.Store.LoadAsync(Events(keys, longKeys), longKeys))));
         foreach (var side in sides)
         {
             var stored = await side.Store.CountAsync();
@@ -29,7 +33,8 @@ internal static class ReadComparison
                 throw new InvalidDataException($"{side.Store.Name} has {stored} of {events} events.");
             }
 
-            await new Side(side.Store).ReadAsync(Enumerable.Range(0, Math.Max(longKeys, MinWarmUpReads)).Select(read => read % longKeys));
+            await new Side(side.Store)
+                .ReadAsync(Enumerable.Range(0, Math.Max(longKeys, MinWarmUpReads)).Select(read => read % longKeys));
         }
 
         var random = new Random(1);
@@ -47,15 +52,20 @@ internal static class ReadComparison
         foreach (var (side, time) in sides.Zip(times))
         {
             var cpu = side.ServerCpu.TotalMilliseconds / side.Times.Count;
-            Console.WriteLine(FormattableString.Invariant($"{side.Store.Name,-12}{time.MedianMs,9:F3}{time.P99Ms,9:F3}{cpu,12:F3}"));
+            Console.WriteLine(
+                FormattableString.Invariant($"{side.Store.Name,-12}{time.MedianMs,9:F3}{time.P99Ms,9:F3}{cpu,12:F3}"));
         }
 
         var other = times[0];
         var own = times[1];
-        Console.WriteLine(FormattableString.Invariant($"{"ratio",-12}{own.MedianMs / other.MedianMs,9:F2}{own.P99Ms / other.P99Ms,9:F2}"));
+        Console.WriteLine(
+            FormattableString.Invariant(
+                $"{"ratio",-12}{own.MedianMs / other.MedianMs,9:F2}{own.P99Ms / other.P99Ms,9:F2}"));
     }
 
-    /// <summary>In each hundredth of the sequence, every long key has one event, at a random place among the new short keys.</summary>
+    /// <summary>
+    /// In each hundredth of the sequence, every long key has one event, at a random place among the new short keys.
+    /// </summary>
     private static IEnumerable<EventId> Events(int keys, int longKeys)
     {
         var random = new Random(1);

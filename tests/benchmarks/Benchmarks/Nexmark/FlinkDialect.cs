@@ -15,7 +15,9 @@ internal static class FlinkDialect
         (@"split_part\(url, '/', (\d)\)", "SPLIT_INDEX(url, '/', $1 - 1)"),
     ];
 
-    /// <summary>The files have times in milliseconds, which Flink's JSON format reads only as numbers. The views convert them.</summary>
+    /// <summary>
+    /// The files have times in milliseconds, which Flink's JSON format reads only as numbers. The views convert them.
+    /// </summary>
     /// <param name="folder">Has a file for each stream, and the side input.</param>
     public static string[] Definitions(string folder) =>
     [
@@ -36,7 +38,9 @@ internal static class FlinkDialect
     ];
 
     public static string SqlOf(NexmarkQuery query) =>
-        query.FlinkSql ?? Spellings.Aggregate(query.Sql, (sql, spelling) => Regex.Replace(sql, spelling.Pattern, spelling.Replacement));
+        query.FlinkSql
+        ?? Spellings.Aggregate(
+            query.Sql, (sql, spelling) => Regex.Replace(sql, spelling.Pattern, spelling.Replacement));
 
     private static string Table(string folder, string stream, string columns) => $"""
         CREATE TABLE {stream}_file (id BIGINT, {columns}, date_time BIGINT, extra STRING,

@@ -37,14 +37,20 @@ internal sealed class MilenaRunner : IAsyncDisposable
     public async Task StartAsync(EventGenerator events)
     {
         string[] arguments =
-            ["--sql-listen", $"127.0.0.1:{_httpPort}", "--postgres-listen", $"127.0.0.1:{_postgresPort}", .. NodeProcess.SmallCoordinators];
+            [
+                "--sql-listen", $"127.0.0.1:{_httpPort}", "--postgres-listen", $"127.0.0.1:{_postgresPort}",
+                .. NodeProcess.SmallCoordinators,
+            ];
         _node.Start(arguments);
         await Site.LoadAsync(events);
         _node.Stop();
         _node.Start(arguments);
     }
 
-    /// <summary>Runs the query twice. The first run warms up; the second is measured, and leaves its result under the query's name.</summary>
+    /// <summary>
+    /// Runs the query twice. The first run warms up; the second is measured, and leaves its result under the query's
+    /// name.
+    /// </summary>
     public async Task<Usage> MeasureAsync(NexmarkQuery query)
     {
         await RunAsync(query, $"{query.Name}_warm_up");
@@ -83,7 +89,8 @@ internal sealed class MilenaRunner : IAsyncDisposable
             await timer.WaitForNextTickAsync();
             if (polls % PollsPerStateCheck == 0 && await _http.ListQueriesAsync() is [{ State: "ERROR", Id: var id }])
             {
-                throw new InvalidOperationException(_node.Output.Split('\n').LastOrDefault(line => line.Contains(id, StringComparison.Ordinal)));
+                throw new InvalidOperationException(
+                    _node.Output.Split('\n').LastOrDefault(line => line.Contains(id, StringComparison.Ordinal)));
             }
 
             if (polls * PollInterval > Timeout)

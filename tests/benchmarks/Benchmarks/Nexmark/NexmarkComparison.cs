@@ -4,7 +4,9 @@ using Npgsql;
 
 namespace Milena.Benchmarks.Nexmark;
 
-/// <summary>Runs Nexmark's queries on Flink and then on Milena, checks the results, and prints what each side has used.</summary>
+/// <summary>
+/// Runs Nexmark's queries on Flink and then on Milena, checks the results, and prints what each side has used.
+/// </summary>
 internal static class NexmarkComparison
 {
     public const string Name = "nexmark";
@@ -21,10 +23,12 @@ internal static class NexmarkComparison
             return 2;
         }
 
-        var hasFlink = Directory.Exists(options.FlinkLibraries) && Directory.EnumerateFiles(options.FlinkLibraries, "flink-dist*.jar").Any();
+        var hasFlink = Directory.Exists(options.FlinkLibraries)
+            && Directory.EnumerateFiles(options.FlinkLibraries, "flink-dist*.jar").Any();
         if (!hasFlink && options.Only != "milena")
         {
-            await Console.Error.WriteLineAsync("Flink is skipped: neither --flink nor FLINK_LIBS names a folder with flink-dist*.jar.");
+            await Console.Error.WriteLineAsync(
+                "Flink is skipped: neither --flink nor FLINK_LIBS names a folder with flink-dist*.jar.");
             if (options.Only == "flink")
             {
                 return 2;
@@ -52,8 +56,12 @@ internal static class NexmarkComparison
         var folder = Directory.CreateTempSubdirectory("nexmark-");
         try
         {
-            using var flink = await FlinkRunner.StartAsync(options.FlinkLibraries!, options.FlinkSettings, events, folder.FullName);
-            await ForEachAsync("Flink", outcomes, async outcome => (outcome.Flink, outcome.FlinkResult) = await flink.MeasureAsync(outcome.Query));
+            using var flink =
+                await FlinkRunner.StartAsync(options.FlinkLibraries!, options.FlinkSettings, events, folder.FullName);
+            await ForEachAsync(
+                "Flink",
+                outcomes,
+                async outcome => (outcome.Flink, outcome.FlinkResult) = await flink.MeasureAsync(outcome.Query));
         }
         finally
         {
@@ -65,10 +73,14 @@ internal static class NexmarkComparison
     {
         await using var milena = new MilenaRunner();
         await milena.StartAsync(events);
-        await ForEachAsync("Milena", outcomes, async outcome => outcome.Milena = await milena.MeasureAsync(outcome.Query));
+        await ForEachAsync(
+            "Milena", outcomes, async outcome => outcome.Milena = await milena.MeasureAsync(outcome.Query));
 
         // The checks come last, because the node keeps copies of the tables that they read.
-        await ForEachAsync("Check", outcomes.Where(outcome => outcome.Milena is not null), outcome => CheckAsync(milena.Site, outcome));
+        await ForEachAsync(
+            "Check",
+            outcomes.Where(outcome => outcome.Milena is not null),
+            outcome => CheckAsync(milena.Site, outcome));
     }
 
     private static async Task CheckAsync(AuctionSite site, QueryOutcome outcome)
@@ -87,7 +99,8 @@ internal static class NexmarkComparison
     }
 
     /// <summary>A query that fails is reported, and the others still run.</summary>
-    private static async Task ForEachAsync(string phase, IEnumerable<QueryOutcome> outcomes, Func<QueryOutcome, Task> run)
+    private static async Task ForEachAsync(
+        string phase, IEnumerable<QueryOutcome> outcomes, Func<QueryOutcome, Task> run)
     {
         foreach (var outcome in outcomes)
         {
@@ -96,12 +109,14 @@ internal static class NexmarkComparison
             {
                 await run(outcome);
             }
-            catch (Exception error) when (error is InvalidOperationException or NpgsqlException or SqlClientException or TimeoutException)
+            catch (Exception error)
+                when (error is InvalidOperationException or NpgsqlException or SqlClientException or TimeoutException)
             {
                 outcome.Failures.Add($"{phase}: {error.Message}");
             }
 
-            await Console.Error.WriteLineAsync($"{phase} {outcome.Query.Name}: {Stopwatch.GetElapsedTime(began).TotalSeconds:F1} s");
+            await Console.Error.WriteLineAsync(
+                $"{phase} {outcome.Query.Name}: {Stopwatch.GetElapsedTime(began).TotalSeconds:F1} s");
         }
     }
 }

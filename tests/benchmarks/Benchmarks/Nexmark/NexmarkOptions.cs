@@ -5,7 +5,8 @@ namespace Milena.Benchmarks.Nexmark;
 /// <summary>The command line of the benchmark.</summary>
 internal sealed record NexmarkOptions
 {
-    public const string Help = "Options: --events N, --queries q0,q1,…, --only milena|flink, --flink FOLDER, --flink-set NAME=VALUE";
+    public const string Help =
+        "Options: --events N, --queries q0,q1,…, --only milena|flink, --flink FOLDER, --flink-set NAME=VALUE";
 
     public int Events { get; private init; } = 500_000;
 
@@ -21,12 +22,15 @@ internal sealed record NexmarkOptions
 
     /// <returns>Null if an argument is wrong.</returns>
     public static NexmarkOptions? TryParse(string[] arguments) =>
-        arguments.Chunk(2).Aggregate((NexmarkOptions?)new NexmarkOptions(), (options, option) => options?.ApplyOption(option));
+        arguments.Chunk(2)
+            .Aggregate((NexmarkOptions?)new NexmarkOptions(), (options, option) => options?.ApplyOption(option));
 
     private NexmarkOptions? ApplyOption(string[] option) => option switch
     {
-        ["--events", var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var count) && count > 0 => this with { Events = count },
-        ["--queries", var names] when names.Split(',').All(name => NexmarkQueries.All.Any(query => query.Name == name)) =>
+        ["--events", var text] when int.TryParse(text, CultureInfo.InvariantCulture, out var count) && count > 0 =>
+            this with { Events = count },
+        ["--queries", var names]
+            when names.Split(',').All(name => NexmarkQueries.All.Any(query => query.Name == name)) =>
             this with { Queries = [.. NexmarkQueries.All.Where(query => names.Split(',').Contains(query.Name))] },
         ["--only", "milena" or "flink"] => this with { Only = option[1] },
         ["--flink", var folder] => this with { FlinkLibraries = folder },

@@ -14,7 +14,10 @@ internal static class NexmarkReport
         Console.WriteLine(Columns, "", "Milena", "Flink", "ratio", "Milena", "Flink", "ratio", "result");
         foreach (var outcome in outcomes)
         {
-            PrintRow($"{outcome.Query.Name,-4}{outcome.Query.Title}", [outcome], outcome.Failures.Count > 0 ? "FAILED" : outcome.Check);
+            PrintRow(
+                $"{outcome.Query.Name,-4}{outcome.Query.Title}",
+                [outcome],
+                outcome.Failures.Count > 0 ? "FAILED" : outcome.Check);
         }
 
         // Both sides' means cover the same queries, and none with a wrong result.
@@ -30,7 +33,8 @@ internal static class NexmarkReport
             var (ownSpeed, ownMemory) = Means(rows.Select(row => row.Milena));
             var (speed, memory) = Means(rows.Select(row => row.Flink));
             Console.WriteLine(string.Format(
-                CultureInfo.InvariantCulture, Columns, title, ownSpeed, speed, ownSpeed / speed, ownMemory, memory, ownMemory / memory, check));
+                CultureInfo.InvariantCulture, Columns, title, ownSpeed, speed, ownSpeed / speed, ownMemory, memory,
+                ownMemory / memory, check));
         }
 
         (double? Speed, double? Memory) Means(IEnumerable<Usage?> usages) => (

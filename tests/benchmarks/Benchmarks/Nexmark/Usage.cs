@@ -2,7 +2,9 @@ using System.Diagnostics;
 
 namespace Milena.Benchmarks.Nexmark;
 
-/// <summary>What a process has used during some work: user and system time of all its threads, and its largest resident set.</summary>
+/// <summary>
+/// What a process has used during some work: user and system time of all its threads, and its largest resident set.
+/// </summary>
 internal sealed record Usage(TimeSpan Cpu, long PeakBytes)
 {
     private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(50);
@@ -39,6 +41,7 @@ internal sealed record Usage(TimeSpan Cpu, long PeakBytes)
             await Task.Delay(IdleInterval);
             process.Refresh();
         }
-        while (process.TotalProcessorTime - before > IdleInterval / 10 && Stopwatch.GetElapsedTime(began) < MaxIdleWait);
+        while (process.TotalProcessorTime - before > IdleInterval / 10
+            && Stopwatch.GetElapsedTime(began) < MaxIdleWait);
     }
 }

@@ -60,7 +60,10 @@ internal static class Images
 
     /// <summary>An image's whole content as text, equal for equal images.</summary>
     public static string Describe(this MetadataImage image) =>
-        string.Join('\n', ImageRecords.Of(image).Select(record => $"{record.GetType().Name} {Convert.ToHexString(MetadataRecords.Encode(record))}"));
+        string.Join(
+            '\n',
+            ImageRecords.Of(image)
+                .Select(record => $"{record.GetType().Name} {Convert.ToHexString(MetadataRecords.Encode(record))}"));
 
     public static MetadataImage Random(Random random)
     {
@@ -181,7 +184,9 @@ internal static class Images
     {
         0 => ConfigResource.AllBrokers,
         1 => ConfigResource.Broker(random.Next(3)),
-        _ => topics.Count > 0 ? ConfigResource.Topic(topics[random.Next(topics.Count)].Name) : ConfigResource.AllBrokers,
+        _ => topics.Count > 0
+            ? ConfigResource.Topic(topics[random.Next(topics.Count)].Name)
+            : ConfigResource.AllBrokers,
     };
 
     private static IEnumerable<IMessage> RandomTopic(Random random)

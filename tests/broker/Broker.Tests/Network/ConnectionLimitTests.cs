@@ -10,7 +10,8 @@ public class ConnectionLimitTests : SocketTest
     private const short MetadataVersion = 12;
 
     private static readonly MetadataRequest AnyRequest = new() { Topics = [] };
-    private static readonly int FrameBytes = RawClient.Frame(ApiKey.Metadata, MetadataVersion, 1, AnyRequest).Length - sizeof(int);
+    private static readonly int FrameBytes = RawClient.Frame(ApiKey.Metadata, MetadataVersion, 1, AnyRequest).Length
+        - sizeof(int);
 
     [Fact]
     public async Task Requests_beyond_the_number_in_flight_stay_in_the_socket()
@@ -25,7 +26,8 @@ public class ConnectionLimitTests : SocketTest
         for (var id = 1; id <= 20; id++)
         {
             await server.Dispatcher.ArrivalsAsync(1);
-            // One more than the limit may have been started: it is the one that found the queue full; and one is with the writer.
+            // One more than the limit may have been started: it is the one that found the queue full; and one is with
+            // the writer.
             Assert.InRange(server.Dispatcher.Count, id, id + 3);
             server.Dispatcher.Respond(id, new MetadataResponse());
             Assert.Equal(id, await client.ReadCorrelationIdAsync());
@@ -35,7 +37,8 @@ public class ConnectionLimitTests : SocketTest
     [Fact]
     public async Task Bytes_in_flight_of_one_connection_are_bounded_and_given_back()
     {
-        await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytesPerConnection = FrameBytes * 2 });
+        await using var server =
+            await StartServerAsync(new NetworkSettings { MaxInFlightBytesPerConnection = FrameBytes * 2 });
         using var client = server.Connect();
         for (var id = 1; id <= 3; id++)
         {
@@ -100,9 +103,12 @@ public class ConnectionLimitTests : SocketTest
     public async Task Many_refused_connections_are_reported_when_they_begin_and_then_once_a_minute()
     {
         using var logs = new CapturedLogs();
-        await using var server = await StartServerAsync(limits: ConnectionLimits.None with { MaxConnections = 0 }, logs: logs);
+        await using var server =
+            await StartServerAsync(limits: ConnectionLimits.None with { MaxConnections = 0 }, logs: logs);
         await AreRejectedAsync(20);
-        Assert.StartsWith("Listener TEST refused a connection from 127.0.0.1: there are 0 connections already", Assert.Single(logs.Messages));
+        Assert.StartsWith(
+            "Listener TEST refused a connection from 127.0.0.1: there are 0 connections already",
+            Assert.Single(logs.Messages));
         server.Time.Advance(TimeSpan.FromMinutes(1));
         Assert.Contains("refused 19 more connections", logs.Messages.Skip(1).Single());
         server.Time.Advance(TimeSpan.FromMinutes(5));
@@ -143,7 +149,8 @@ public class ConnectionLimitTests : SocketTest
     [Fact]
     public void An_address_that_has_used_up_its_quota_of_new_connections_is_refused_and_brokers_are_not()
     {
-        var quota = new ConnectionQuota(TimeProvider.System, address => address == "10.0.0.1" ? TimeSpan.FromSeconds(1) : TimeSpan.Zero);
+        var quota = new ConnectionQuota(
+            TimeProvider.System, address => address == "10.0.0.1" ? TimeSpan.FromSeconds(1) : TimeSpan.Zero);
         quota.Change(ConnectionLimits.None);
         Assert.Contains("connection_creation_rate", quota.TryEnter("10.0.0.1", isBroker: false));
         Assert.Null(quota.TryEnter("10.0.0.2", isBroker: false));
@@ -178,7 +185,8 @@ public class ConnectionLimitTests : SocketTest
     public async Task Followers_come_in_over_a_listener_of_their_own_when_clients_have_reached_their_limits()
     {
         await using var server = await StartServerAsync(
-            new NetworkSettings { IsForBrokers = true }, ConnectionLimits.None with { MaxConnections = 0, MaxNewPerSecond = 0 });
+            new NetworkSettings { IsForBrokers = true },
+            ConnectionLimits.None with { MaxConnections = 0, MaxNewPerSecond = 0 });
         using var follower = server.Connect();
         await AssertServedAsync(follower);
     }
@@ -214,7 +222,8 @@ public class ConnectionLimitTests : SocketTest
     [Fact]
     public async Task A_negative_idle_time_closes_nobody()
     {
-        await using var server = await StartServerAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMilliseconds(-1) });
+        await using var server =
+            await StartServerAsync(new NetworkSettings { MaxIdle = TimeSpan.FromMilliseconds(-1) });
         using var client = server.Connect();
         await AssertServedAsync(client);
         server.Time.Advance(TimeSpan.FromDays(1));
@@ -262,8 +271,8 @@ public class ConnectionLimitTests : SocketTest
         var logs = new CapturedLogs();
         var server = await StartServerAsync(logs: logs);
         using var client = server.Connect();
-        // With a response to another one before it: the writer may not have come to the request yet when the server stops, and names the last that it
-        // had.
+        // With a response to another one before it: the writer may not have come to the request yet when the server
+        // stops, and names the last that it had.
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
         await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Respond(1, new MetadataResponse());

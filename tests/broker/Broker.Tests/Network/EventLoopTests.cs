@@ -30,14 +30,20 @@ public sealed class EventLoopTests
             {
                 await Task.Run(() => Assert.Null(EventLoop.OfThread));
                 Assert.Same(loop, EventLoop.OfThread);
-                if (i % 10 == 0) EventLoop.HandOff();
+                if (i % 10 == 0)
+                {
+                    EventLoop.HandOff();
+                }
+
                 Interlocked.Increment(ref runs);
             }
         }))).InTime();
         Assert.Equal(8000, runs);
     }
 
-    /// <remarks>The end of a short stream arrives in one event with its bytes. A long one fills the socket's buffers.</remarks>
+    /// <remarks>
+    /// The end of a short stream arrives in one event with its bytes. A long one fills the socket's buffers.
+    /// </remarks>
     [SkippableTheory]
     [InlineData(100, 200)]
     [InlineData(16 << 20, 2)]
@@ -52,7 +58,10 @@ public sealed class EventLoopTests
             var sending = Task.Run(async () =>
             {
                 using var closing = sender;
-                for (var at = 0; at < sent.Length;) at += await sender.SendAsync(sent.AsMemory(at));
+                for (var at = 0; at < sent.Length;)
+                {
+                    at += await sender.SendAsync(sent.AsMemory(at));
+                }
             });
 
             var received = await ReadToEndAsync(receiver, random, bufferBytes: 2 * maxBytes).InTime();
@@ -78,9 +87,17 @@ public sealed class EventLoopTests
         var buffer = new byte[Math.Min(bufferBytes, 100_000)];
         while (true)
         {
-            if (random.Next(3) == 0) await socket.ReceiveAsync(Memory<byte>.Empty);
+            if (random.Next(3) == 0)
+            {
+                await socket.ReceiveAsync(Memory<byte>.Empty);
+            }
+
             var read = await socket.ReceiveAsync(buffer.AsMemory(0, random.Next(1, buffer.Length)));
-            if (read == 0) return received.ToArray();
+            if (read == 0)
+            {
+                return received.ToArray();
+            }
+
             received.Write(buffer, 0, read);
         }
     }

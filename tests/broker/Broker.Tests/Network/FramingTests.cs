@@ -138,7 +138,11 @@ public class FramingTests : SocketTest
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
-        var frame = RawClient.Frame(ApiKey.ApiVersions, 3, 7, new ApiVersionsRequest { ClientSoftwareName = "raw", ClientSoftwareVersion = "1" });
+        var frame = RawClient.Frame(
+            ApiKey.ApiVersions,
+            3,
+            7,
+            new ApiVersionsRequest { ClientSoftwareName = "raw", ClientSoftwareVersion = "1" });
         foreach (var value in frame)
         {
             client.Send(value);
@@ -164,7 +168,9 @@ public class FramingTests : SocketTest
         { "a negative version", Header((short)ApiKey.Metadata, -1) },
         {
             "a body that is cut short",
-            TruncateFrame(RawClient.Frame(ApiKey.Metadata, MetadataVersion, 1, new MetadataRequest { Topics = [new() { Name = "cut" }] }))
+            TruncateFrame(
+                RawClient.Frame(
+                    ApiKey.Metadata, MetadataVersion, 1, new MetadataRequest { Topics = [new() { Name = "cut" }] }))
         },
     };
 
@@ -172,18 +178,23 @@ public class FramingTests : SocketTest
     [MemberData(nameof(Malformed))]
     public async Task What_is_malformed_closes_its_connection_and_no_other(string what, byte[] bytes)
     {
-        await using var server = await StartServerAsync(new NetworkSettings { MaxRequestBytes = NetworkTestLimits.MaxRequestBytes });
+        await using var server =
+            await StartServerAsync(new NetworkSettings { MaxRequestBytes = NetworkTestLimits.MaxRequestBytes });
         using var other = server.Connect();
         using var client = server.Connect();
         client.Send(bytes);
         await client.ClosedAsync(what);
         other.Send(ApiKey.ApiVersions, 0, 5, new ApiVersionsRequest());
         Assert.Equal(5, await other.ReadCorrelationIdAsync());
-        // What the other's request holds is given back when its response has been sent, which the client may have read by then.
+        // What the other's request holds is given back when its response has been sent, which the client may have read
+        // by then.
         await server.WhenBudgetAsync(budget => budget.Held == 0);
     }
 
-    /// <summary>As librdkafka 2.16 asks for all topics: it reserves four bytes for the list, and one is enough to say that there is none.</summary>
+    /// <summary>
+    /// As librdkafka 2.16 asks for all topics: it reserves four bytes for the list, and one is enough to say that there
+    /// is none.
+    /// </summary>
     [Fact]
     public async Task Bytes_behind_a_request_are_passed_over()
     {
@@ -247,7 +258,9 @@ public class FramingTests : SocketTest
         return [.. RawClient.Size(bytes.Length), .. bytes];
     }
 
-    private static byte[] TruncateFrame(byte[] frame) => [.. RawClient.Size(frame.Length - sizeof(int) - 3), .. frame[sizeof(int)..^3]];
+    private static byte[] TruncateFrame(byte[] frame) =>
+        [.. RawClient.Size(frame.Length - sizeof(int) - 3), .. frame[sizeof(int)..^3]];
 
-    private static byte[] PadFrame(byte[] frame) => [.. RawClient.Size(frame.Length - sizeof(int) + 3), .. frame[sizeof(int)..], 0, 0, 0];
+    private static byte[] PadFrame(byte[] frame) =>
+        [.. RawClient.Size(frame.Length - sizeof(int) + 3), .. frame[sizeof(int)..], 0, 0, 0];
 }

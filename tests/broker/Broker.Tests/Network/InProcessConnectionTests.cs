@@ -16,7 +16,8 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     private IBrokerConnection _connection = null!;
 
     public InProcessConnectionTests() =>
-        _listener = new InProcessListener("TEST", "localhost", 9092, _node, new DiskThreads("test", max: 2).RunAsync, NullLogger.Instance);
+        _listener = new InProcessListener(
+            "TEST", "localhost", 9092, _node, new DiskThreads("test", max: 2).RunAsync, NullLogger.Instance);
 
     public async Task InitializeAsync()
     {
@@ -68,9 +69,13 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     {
         var batch = Batches.Plain();
         var was = batch.ToArray();
-        var request = new ProduceRequest { TopicData = [new() { Name = "orders", PartitionData = [new() { Records = new Records(batch) }] }] };
+        var request = new ProduceRequest
+        {
+            TopicData = [new() { Name = "orders", PartitionData = [new() { Records = new Records(batch) }] }],
+        };
         var produce = RequestAsync<ProduceResponse>(ApiKey.Produce, request);
-        var taken = MemoryMarshal.AsMemory(((ProduceRequest)_node[1].Request).TopicData[0].PartitionData[0].Records.Memory);
+        var taken = MemoryMarshal.AsMemory(
+            ((ProduceRequest)_node[1].Request).TopicData[0].PartitionData[0].Records.Memory);
         Assert.True(MemoryMarshal.TryGetArray<byte>(taken, out var array) && ReferenceEquals(batch, array.Array));
         // As a log that appends it at offset 7, or so.
         taken.Span[..61].Fill(7);
@@ -90,7 +95,15 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
             {
                 Responses =
                 [
-                    new() { Partitions = [new() { Records = new Records(log.Read(0)) }, new(), new() { Records = new Records(log.Read(60)) }] }
+                    new()
+                    {
+                        Partitions =
+                        [
+                            new() { Records = new Records(log.Read(0)) },
+                            new(),
+                            new() { Records = new Records(log.Read(60)) },
+                        ],
+                    }
                 ]
             });
         using var response = await fetch;
@@ -104,10 +117,12 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     public async Task A_late_response_is_a_timeout_and_releases_its_file()
     {
         await Assert.ThrowsAsync<TimeoutException>(
-            () => _connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), TimeSpan.FromMilliseconds(1), default));
+            () => _connection.AskAsync<FetchResponse>(
+                ApiKey.Fetch, new FetchRequest(), TimeSpan.FromMilliseconds(1), default));
         Assert.False(_connection.IsClosed);
         var records = new Disposed();
-        _node.Respond(1, new FetchResponse { Responses = [new() { Partitions = [new() { Records = new Records(records) }] }] });
+        _node.Respond(
+            1, new FetchResponse { Responses = [new() { Partitions = [new() { Records = new Records(records) }] }] });
         await records.Task.InTime();
     }
 
@@ -122,7 +137,8 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
         await Assert.ThrowsAsync<IOException>(() => waiting);
         await Assert.ThrowsAsync<IOException>(() => reported.InTime());
         Assert.True(_connection.IsClosed);
-        await Assert.ThrowsAsync<IOException>(() => RequestAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest()));
+        await Assert.ThrowsAsync<IOException>(
+            () => RequestAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest()));
         await Assert.ThrowsAsync<IOException>(ConnectAsync);
     }
 
@@ -133,7 +149,9 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
         var produce = _connection.TellAsync(ApiKey.Produce, new ProduceRequest { Acks = 0 }, default);
         _node.Fail(2, new CloseConnectionException("produce was refused"));
         Assert.Contains(
-            "produce was refused", (await Assert.ThrowsAsync<IOException>(() => produce.InTime())).Message, StringComparison.Ordinal);
+            "produce was refused",
+            (await Assert.ThrowsAsync<IOException>(() => produce.InTime())).Message,
+            StringComparison.Ordinal);
         Assert.True(_connection.IsClosed);
         _node.Respond(1, new FetchResponse());
         await fetch;

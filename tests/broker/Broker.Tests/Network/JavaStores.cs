@@ -14,8 +14,10 @@ internal static class JavaStores
         var secret = Encoding.BigEndianUnicode.GetBytes(password);
         byte[] store =
         [
-            0xFE, 0xED, 0xFE, 0xED, .. EncodeInt32(2), .. EncodeInt32(1), .. EncodeInt32(1), 0, 1, (byte)'a', .. new byte[8],
-            .. WithLength(Protect(certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKey(), secret)), .. EncodeInt32(1), 0, 5, .. "X.509"u8,
+            0xFE, 0xED, 0xFE, 0xED, .. EncodeInt32(2), .. EncodeInt32(1), .. EncodeInt32(1), 0, 1, (byte)'a',
+            .. new byte[8],
+            .. WithLength(Protect(certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKey(), secret)),
+            .. EncodeInt32(1), 0, 5, .. "X.509"u8,
             .. WithLength(certificate.RawData),
         ];
         return [.. store, .. SHA1.HashData([.. secret, .. "Mighty Aphrodite"u8, .. store])];

@@ -13,7 +13,10 @@ public class LargeBufferTests : SocketTest
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
-        var request = new ProduceRequest { TopicData = [new() { Name = "t", PartitionData = [new() { Records = new Records(new byte[9 << 20]) }] }] };
+        var request = new ProduceRequest
+        {
+            TopicData = [new() { Name = "t", PartitionData = [new() { Records = new Records(new byte[9 << 20]) }] }],
+        };
         client.Send(ApiKey.Produce, version: 9, correlationId: 1, request);
         await server.Dispatcher.ArrivalsAsync(1);
         var buffer = TakeBuffer((ProduceRequest)server.Dispatcher[1].Request);
@@ -22,7 +25,8 @@ public class LargeBufferTests : SocketTest
         await client.ReadCorrelationIdAsync();
         await server.WhenBudgetAsync(budget => budget.Held == 0);
 
-        // .NET's shared pool too releases an array, after half a minute or more. So a later collection would show nothing.
+        // .NET's shared pool too releases an array, after half a minute or more. So a later collection would show
+        // nothing.
         var waited = Stopwatch.StartNew();
         var collections = 0;
         Wait.Until(() =>
@@ -47,7 +51,8 @@ public class LargeBufferTests : SocketTest
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static WeakReference TakeBuffer(ProduceRequest request)
     {
-        Assert.True(MemoryMarshal.TryGetArray<byte>(request.TopicData[0].PartitionData[0].Records.Memory, out var bytes));
+        Assert.True(
+            MemoryMarshal.TryGetArray<byte>(request.TopicData[0].PartitionData[0].Records.Memory, out var bytes));
         request.TopicData.Clear();
         return new WeakReference(bytes.Array);
     }

@@ -17,8 +17,12 @@ internal sealed class LogOnDisk : IDiskErrorSink, IDisposable
         Log = Log.Open(Folder, settings, environment, new LogRecovery(CleanShutdown: true, 0, 0));
         for (var i = 0; i < batches; i++)
         {
-            // The value's bytes are all alike, its length is not: so no two batches have the same bytes at the same place.
-            Log.Append(Batches.Plain(records: 1 + (i % 3), valueBytes: (batchBytes + i) / (1 + (i % 3))), leaderEpoch: 0, AppendOrigin.Client);
+            // The value's bytes are all alike, its length is not: so no two batches have the same bytes at the same
+            // place.
+            Log.Append(
+                Batches.Plain(records: 1 + (i % 3), valueBytes: (batchBytes + i) / (1 + (i % 3))),
+                leaderEpoch: 0,
+                AppendOrigin.Client);
         }
     }
 
@@ -27,9 +31,14 @@ internal sealed class LogOnDisk : IDiskErrorSink, IDisposable
     public Log Log { get; }
 
     public string[] SegmentFiles =>
-        [.. Directory.GetFiles(Folder).Where(file => file.Contains(".log", StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
+        [
+            .. Directory.GetFiles(Folder)
+                .Where(file => file.Contains(".log", StringComparison.Ordinal))
+                .Order(StringComparer.Ordinal),
+        ];
 
-    public LogSlice Read(long offset, int maxBytes = int.MaxValue) => Log.Read(offset, long.MaxValue, maxBytes, atLeastOneBatch: true, out _)!;
+    public LogSlice Read(long offset, int maxBytes = int.MaxValue) =>
+        Log.Read(offset, long.MaxValue, maxBytes, atLeastOneBatch: true, out _)!;
 
     public byte[] BytesOf(long offset, int maxBytes = int.MaxValue)
     {
@@ -85,7 +94,9 @@ internal sealed class LogOnDisk : IDiskErrorSink, IDisposable
                 Topic = "orders",
                 Partitions =
                 [
-                    .. sources.Select((source, index) => new FetchResponse.PartitionData { PartitionIndex = index, Records = new Records(source) })
+                    .. sources.Select(
+                        (source, index) =>
+                            new FetchResponse.PartitionData { PartitionIndex = index, Records = new Records(source) })
                 ],
             },
         ],

@@ -9,14 +9,16 @@ public class MemoryBudgetTests : SocketTest
     private const short ProduceVersion = 9;
     private const int MiB = 1 << 20;
 
-    private static readonly byte[] Produce = RawClient.Frame(ApiKey.Produce, ProduceVersion, 1, CreateProduceRequest(new byte[3 * MiB]));
+    private static readonly byte[] Produce = RawClient.Frame(
+        ApiKey.Produce, ProduceVersion, 1, CreateProduceRequest(new byte[3 * MiB]));
 
     [Fact]
     public async Task Requests_that_are_only_announced_stop_nobody()
     {
         await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytes = 64 * MiB });
         var clients = Enumerable.Range(0, 6).Select(_ => server.Connect()).ToList();
-        clients.ForEach(client => client.Send((byte[])[.. RawClient.Size(20 * MiB), 0, 0, 0, (byte)ProduceVersion, 0, 0, 0, 1]));
+        clients.ForEach(
+            client => client.Send((byte[])[.. RawClient.Size(20 * MiB), 0, 0, 0, (byte)ProduceVersion, 0, 0, 0, 1]));
         await server.WhenBudgetAsync(budget => budget.Held >= clients.Count * 4096);
         using var honest = server.Connect();
         honest.Send(Produce);
@@ -47,9 +49,14 @@ public class MemoryBudgetTests : SocketTest
     {
         await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB });
         var uploads = Enumerable.Range(0, 5)
-            .Select(id => (Client: server.Connect(), Bytes: RawClient.Frame(ApiKey.Produce, ProduceVersion, id, CreateProduceRequest(new byte[3 * MiB])))).ToList();
+            .Select(
+                id => (Client: server.Connect(),
+                    Bytes: RawClient.Frame(
+                        ApiKey.Produce, ProduceVersion, id, CreateProduceRequest(new byte[3 * MiB]))))
+            .ToList();
         // What the server does not read yet may be more than the system keeps for a connection: then sending waits.
-        var halves = uploads.ConvertAll(upload => Task.Run(() => upload.Client.Send(upload.Bytes[..(MiB + (MiB / 2))])));
+        var halves = uploads.ConvertAll(
+            upload => Task.Run(() => upload.Client.Send(upload.Bytes[..(MiB + (MiB / 2))])));
         await server.WhenBudgetAsync(budget => budget.Held >= 4 * MiB);
         var rest = uploads.Zip(halves, async (upload, half) =>
         {
@@ -61,7 +68,8 @@ public class MemoryBudgetTests : SocketTest
         {
             await server.Dispatcher.ArrivalsAsync(1);
             Assert.InRange(server.Budget.Held, 1, (4 * MiB) + Produce.Length);
-            var arrived = Enumerable.Range(0, uploads.Count).First(id => server.Dispatcher.HasParked(id) && !responded.Contains(id));
+            var arrived = Enumerable.Range(0, uploads.Count)
+                .First(id => server.Dispatcher.HasParked(id) && !responded.Contains(id));
             responded.Add(arrived);
             server.Dispatcher.Respond(arrived, new ProduceResponse());
         }
@@ -77,7 +85,8 @@ public class MemoryBudgetTests : SocketTest
     [Fact]
     public async Task A_client_that_leaves_a_request_unfinished_is_closed_when_others_wait_for_its_memory()
     {
-        await using var server = await StartServerAsync(new NetworkSettings { MaxInFlightBytes = 4 * MiB, MaxIdle = Timeout.InfiniteTimeSpan });
+        await using var server = await StartServerAsync(
+            new NetworkSettings { MaxInFlightBytes = 4 * MiB, MaxIdle = Timeout.InfiniteTimeSpan });
         using var withholding = server.Connect();
         withholding.Send([.. RawClient.Size(6 * MiB), .. Produce[sizeof(int)..], .. new byte[MiB + (MiB / 2)]]);
         await server.WhenBudgetAsync(budget => budget.Held >= 4 * MiB);
@@ -85,7 +94,8 @@ public class MemoryBudgetTests : SocketTest
         using var other = server.Connect();
         other.Send(Produce);
         await server.WhenBudgetAsync(budget => budget.IsShort);
-        await server.PassUntilAsync(withholding.ClosedAsync("eleven seconds in which nothing came"), TimeSpan.FromSeconds(11));
+        await server.PassUntilAsync(
+            withholding.ClosedAsync("eleven seconds in which nothing came"), TimeSpan.FromSeconds(11));
         await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Respond(1, new ProduceResponse());
         Assert.Equal(1, await other.ReadCorrelationIdAsync());

@@ -7,7 +7,8 @@ using Milena.Threading;
 namespace Milena.Broker.Tests.Network;
 
 /// <summary>
-/// Parks every request until the test serves it; ApiVersions and logins are served at once. All but offset commits may overlap with any other.
+/// Parks every request until the test serves it; ApiVersions and logins are served at once. All but offset commits may
+/// overlap with any other.
 /// </summary>
 internal sealed class ParkingDispatcher : IRequestDispatcher
 {
@@ -16,7 +17,10 @@ internal sealed class ParkingDispatcher : IRequestDispatcher
 
     /// <param name="PendingBefore">Requests that had come and were not served when this one came.</param>
     public sealed record Parked(
-        RequestContext Context, IRequestMessage Request, TaskCompletionSource<IResponseMessage?> Response, int PendingBefore)
+        RequestContext Context,
+        IRequestMessage Request,
+        TaskCompletionSource<IResponseMessage?> Response,
+        int PendingBefore)
     {
         public bool CameOnEventLoop { get; } = EventLoop.OfThread is not null;
     }
@@ -56,18 +60,25 @@ internal sealed class ParkingDispatcher : IRequestDispatcher
         return new ValueTask<IResponseMessage?>(parked.Response.Task);
     }
 
-    private static async ValueTask<IResponseMessage?> ContinueAsync(RequestContext context, SaslAuthenticateRequest request) =>
+    private static async ValueTask<IResponseMessage?> ContinueAsync(
+        RequestContext context, SaslAuthenticateRequest request) =>
         await context.Connection.Login!.ContinueAsync(context, request.AuthBytes);
 
     public IResponseMessage UnsupportedApiVersions() =>
-        new ApiVersionsResponse { ErrorCode = Model.ErrorCode.UnsupportedVersion, ApiKeys = [new() { ApiKey = 18, MaxVersion = 4 }] };
+        new ApiVersionsResponse
+        {
+            ErrorCode = Model.ErrorCode.UnsupportedVersion,
+            ApiKeys = [new() { ApiKey = 18, MaxVersion = 4 }],
+        };
 
     /// <summary>Waits until that many more requests have come.</summary>
     public async Task ArrivalsAsync(int count)
     {
         for (var i = 0; i < count; i++)
         {
-            Assert.True(await _arrived.WaitAsync(Wait.Timeout), $"request {i + 1} of {count} did not come within {Wait.Timeout}");
+            Assert.True(
+                await _arrived.WaitAsync(Wait.Timeout),
+                $"request {i + 1} of {count} did not come within {Wait.Timeout}");
         }
     }
 
@@ -76,7 +87,8 @@ internal sealed class ParkingDispatcher : IRequestDispatcher
     public Parked this[int correlationId] => _parked[correlationId];
 
     /// <summary>Serves the request that came with this correlation id; null means that it wants no response.</summary>
-    public void Respond(int correlationId, IResponseMessage? response) => _parked[correlationId].Response.SetResult(response);
+    public void Respond(int correlationId, IResponseMessage? response) =>
+        _parked[correlationId].Response.SetResult(response);
 
     public void Fail(int correlationId, Exception cause) => _parked[correlationId].Response.SetException(cause);
 }

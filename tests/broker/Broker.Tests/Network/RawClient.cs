@@ -13,7 +13,8 @@ internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDis
 
     public void Send(params byte[] bytes) => _stream.Write(bytes);
 
-    public void Send(ApiKey key, short version, int correlationId, IRequestMessage request) => Send(Frame(key, version, correlationId, request));
+    public void Send(ApiKey key, short version, int correlationId, IRequestMessage request) =>
+        Send(Frame(key, version, correlationId, request));
 
     /// <summary>A whole request, with its size in front.</summary>
     public static byte[] Frame(ApiKey key, short version, int correlationId, IRequestMessage request) =>
@@ -72,7 +73,9 @@ internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDis
 
     public async Task<int> ReadCorrelationIdAsync() => CorrelationIdOf(await ReadFrameAsync());
 
-    /// <summary>Waits until the server has closed, in order or by a reset, and fails when it responds instead.</summary>
+    /// <summary>
+    /// Waits until the server has closed, in order or by a reset, and fails when it responds instead.
+    /// </summary>
     public async Task ClosedAsync(string why)
     {
         using var timeout = new CancellationTokenSource(Wait.Timeout);

@@ -36,7 +36,8 @@ public class RecordsWriterTests : SocketTest
         }
 
         await server.Dispatcher.ArrivalsAsync(responses.Length);
-        var sources = responses.Select(response => response.Select(part => new Watched(log.Read(part.Offset, part.MaxBytes), fromFile)).ToArray())
+        var sources = responses.Select(
+            response => response.Select(part => new Watched(log.Read(part.Offset, part.MaxBytes), fromFile)).ToArray())
             .ToArray();
         for (var id = responses.Length - 1; id >= 0; id--)
         {
@@ -57,7 +58,9 @@ public class RecordsWriterTests : SocketTest
         var large = sources.SelectMany(source => source).Where(source => source.Length > 500_000).ToList();
         Assert.True(large.Count >= 3);
         Assert.All(large, source => Assert.True(
-            fromFile && OperatingSystem.IsLinux() ? source.BytesRead < source.Length / 4 : source.BytesRead == source.Length,
+            fromFile && OperatingSystem.IsLinux()
+                ? source.BytesRead < source.Length / 4
+                : source.BytesRead == source.Length,
             $"{source.BytesRead} of {source.Length} bytes were read"));
     }
 
@@ -74,7 +77,8 @@ public class RecordsWriterTests : SocketTest
         log.EvictFromMemory();
         var records = new Watched(log.Read(0), showsFile);
         await FetchAsync(server, client, 1, records);
-        Assert.Equal(expected, Decode(await client.ReadFrameAsync()).Responses[0].Partitions[0].Records.Memory.ToArray());
+        Assert.Equal(
+            expected, Decode(await client.ReadFrameAsync()).Responses[0].Partitions[0].Records.Memory.ToArray());
         Assert.False(records.IsReadOnPool);
     }
 
@@ -170,7 +174,10 @@ public class RecordsWriterTests : SocketTest
         using var client = server.Connect();
         var records = new byte[5_000_000];
         new Random(7).NextBytes(records);
-        var large = new ProduceRequest { TopicData = [new() { Name = "orders", PartitionData = [new() { Records = new Records(records) }] }] };
+        var large = new ProduceRequest
+        {
+            TopicData = [new() { Name = "orders", PartitionData = [new() { Records = new Records(records) }] }],
+        };
         var small = RawClient.Frame(ApiKey.Metadata, 12, 1, new MetadataRequest { Topics = [] });
         client.Send(
             [
@@ -191,7 +198,9 @@ public class RecordsWriterTests : SocketTest
         }
     }
 
-    /// <summary>More than the system keeps for a connection, so that a client that stops reading stops the sending.</summary>
+    /// <summary>
+    /// More than the system keeps for a connection, so that a client that stops reading stops the sending.
+    /// </summary>
     private static LogOnDisk CreateLargeLog() => new(LargeBatches, LargeBatchBytes, segmentBytes: 1 << 30);
 
     private static async Task FetchAsync(Server server, RawClient client, int id, IRecordsSource records)
@@ -203,7 +212,9 @@ public class RecordsWriterTests : SocketTest
 
     private static FetchResponse Decode(byte[] frame)
     {
-        Assert.True(ApiCatalog.TryReadResponse((short)ApiKey.Fetch, FetchVersion, frame.AsMemory(sizeof(int)), out var response));
+        Assert.True(
+            ApiCatalog.TryReadResponse(
+                (short)ApiKey.Fetch, FetchVersion, frame.AsMemory(sizeof(int)), out var response));
         return (FetchResponse)response;
     }
 }

@@ -81,13 +81,17 @@ public class SaslLoginTests : SocketTest
     public async Task A_connection_is_good_for_one_wrong_password()
     {
         var passwords = new CountedPasswords();
-        var login = new LoginSettings([new OfferedMechanism(new PlainMechanism(passwords), default)]) { FailureDelay = TimeSpan.Zero };
+        var login = new LoginSettings([new OfferedMechanism(new PlainMechanism(passwords), default)])
+        {
+            FailureDelay = TimeSpan.Zero,
+        };
         await using var server = await StartServerAsync(new NetworkSettings { Login = login }, logs: _logs);
         using var client = server.Connect();
         byte[] attempt =
         [
             .. RawClient.Frame(ApiKey.SaslHandshake, 1, 1, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
-            .. RawClient.Frame(ApiKey.SaslAuthenticate, 2, 2, new SaslAuthenticateRequest { AuthBytes = MessageOf("alice", "guess") }),
+            .. RawClient.Frame(
+                ApiKey.SaslAuthenticate, 2, 2, new SaslAuthenticateRequest { AuthBytes = MessageOf("alice", "guess") }),
         ];
         client.Send([.. attempt, .. attempt, .. attempt]);
         Assert.Equal(1, await client.ReadCorrelationIdAsync());
@@ -155,7 +159,8 @@ public class SaslLoginTests : SocketTest
             RawClient.Frame(ApiKey.ApiVersions, 3, 1, BrokerVersions.Request()),
             RawClient.Frame(ApiKey.SaslHandshake, 1, 2, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
             RawClient.Frame(ApiKey.SaslHandshake, 0, 2, new SaslHandshakeRequest { Mechanism = "PLAIN" }),
-            RawClient.Frame(ApiKey.SaslAuthenticate, 2, 3, new SaslAuthenticateRequest { AuthBytes = MessageOf("alice", "wrong") }),
+            RawClient.Frame(
+                ApiKey.SaslAuthenticate, 2, 3, new SaslAuthenticateRequest { AuthBytes = MessageOf("alice", "wrong") }),
         ];
         for (var i = 0; i < Connections; i++)
         {
@@ -180,17 +185,21 @@ public class SaslLoginTests : SocketTest
         Assert.Equal(0, server.Dispatcher.Count);
         Assert.DoesNotContain(
             _logs.Messages,
-            line => line.EndsWith("failed", StringComparison.Ordinal) || line.EndsWith("failed; its connection is closed", StringComparison.Ordinal));
+            line => line.EndsWith("failed", StringComparison.Ordinal)
+                || line.EndsWith("failed; its connection is closed", StringComparison.Ordinal));
     }
 
     private static byte[] MessageOf(string user, string password) => Encoding.UTF8.GetBytes($"\0{user}\0{password}");
 
-    private static async Task<SaslAuthenticateResponse> LogInAsync(RawClient client, int id, string user, string password)
+    private static async Task<SaslAuthenticateResponse> LogInAsync(
+        RawClient client, int id, string user, string password)
     {
         client.Send(ApiKey.SaslHandshake, 1, id, new SaslHandshakeRequest { Mechanism = "PLAIN" });
         Assert.Equal(id, await client.ReadCorrelationIdAsync());
-        client.Send(ApiKey.SaslAuthenticate, 2, id + 1, new SaslAuthenticateRequest { AuthBytes = MessageOf(user, password) });
-        return Frames.Decode<SaslAuthenticateResponse>(ApiKey.SaslAuthenticate, 2, id + 1, await client.ReadFrameAsync());
+        client.Send(
+            ApiKey.SaslAuthenticate, 2, id + 1, new SaslAuthenticateRequest { AuthBytes = MessageOf(user, password) });
+        return Frames.Decode<SaslAuthenticateResponse>(
+            ApiKey.SaslAuthenticate, 2, id + 1, await client.ReadFrameAsync());
     }
 
     /// <summary>Rejects every password, and counts the attempts.</summary>
@@ -207,7 +216,10 @@ public class SaslLoginTests : SocketTest
     private async Task<Server> StartAsync(TimeSpan session = default, TimeSpan? delay = null)
     {
         var plain = new PlainMechanism(new ConfiguredPasswords([new("alice", "secret")]));
-        var login = new LoginSettings([new OfferedMechanism(plain, session)]) { FailureDelay = delay ?? TimeSpan.FromMilliseconds(100) };
+        var login = new LoginSettings([new OfferedMechanism(plain, session)])
+        {
+            FailureDelay = delay ?? TimeSpan.FromMilliseconds(100),
+        };
         return await StartServerAsync(new NetworkSettings { Login = login }, logs: _logs);
     }
 }

@@ -16,7 +16,12 @@ internal sealed class Server : IAsyncDisposable
 {
     private readonly KafkaListener _listener;
 
-    private Server(KafkaListener listener, FakeTimeProvider time, ConnectionQuota quota, ByteBudget budget, ParkingDispatcher dispatcher)
+    private Server(
+        KafkaListener listener,
+        FakeTimeProvider time,
+        ConnectionQuota quota,
+        ByteBudget budget,
+        ParkingDispatcher dispatcher)
     {
         _listener = listener;
         Time = time;
@@ -38,12 +43,18 @@ internal sealed class Server : IAsyncDisposable
     /// Null for the defaults without an idle timeout, because the server's clock runs faster than its clients.
     /// </param>
     public static Task<Server> StartAsync(
-        NetworkSettings? settings = null, ConnectionLimits? limits = null, ILoggerFactory? logs = null, bool open = true) =>
+        NetworkSettings? settings = null,
+        ConnectionLimits? limits = null,
+        ILoggerFactory? logs = null,
+        bool open = true) =>
         StartAsync(_ => settings ?? new NetworkSettings { MaxIdle = Timeout.InfiniteTimeSpan }, logs, limits, open);
 
     /// <param name="settingsOf">Makes the settings, with the server's clock.</param>
     public static async Task<Server> StartAsync(
-        Func<TimeProvider, NetworkSettings> settingsOf, ILoggerFactory? logs, ConnectionLimits? limits = null, bool open = true)
+        Func<TimeProvider, NetworkSettings> settingsOf,
+        ILoggerFactory? logs,
+        ConnectionLimits? limits = null,
+        bool open = true)
     {
         var time = new FakeTimeProvider(DateTimeOffset.UnixEpoch.AddYears(50));
         var settings = settingsOf(time);
@@ -52,7 +63,8 @@ internal sealed class Server : IAsyncDisposable
         var budget = new ByteBudget(settings.MaxInFlightBytes);
         var dispatcher = new ParkingDispatcher();
         var listener = await KafkaListener.BindAsync(
-            "TEST", new IPEndPoint(IPAddress.Loopback, 0), dispatcher, settings, quota, budget, new DiskThreads("test", max: 2).RunAsync, time,
+            "TEST", new IPEndPoint(IPAddress.Loopback, 0), dispatcher, settings, quota, budget,
+            new DiskThreads("test", max: 2).RunAsync, time,
             logs ?? NullLoggerFactory.Instance);
         if (open)
         {
@@ -81,7 +93,11 @@ internal sealed class Server : IAsyncDisposable
         await client.ConnectAsync(_listener.EndPoint).InTime();
         return new RawClient(
             client,
-            await ClientTls.OpenAsync(client.GetStream(), "localhost", new CertificateStores(options, TimeProvider.System), CancellationToken.None)
+            await ClientTls.OpenAsync(
+                client.GetStream(),
+                "localhost",
+                new CertificateStores(options, TimeProvider.System),
+                CancellationToken.None)
                 .InTime());
     }
 
@@ -92,15 +108,22 @@ internal sealed class Server : IAsyncDisposable
         return new RawClient(client);
     }
 
-    /// <summary>Waits until no more connections are left: the server learns of a closed one a moment after its client has closed it.</summary>
+    /// <summary>
+    /// Waits until no more connections are left: the server learns of a closed one a moment after its client has closed
+    /// it.
+    /// </summary>
     public Task WaitForCapacityAsync(int connections) =>
-        Wait.WhenAsync(Quota.NextLeave, () => Quota.Total <= connections, () => $"{Quota.Total} connections are still counted");
+        Wait.WhenAsync(
+            Quota.NextLeave, () => Quota.Total <= connections, () => $"{Quota.Total} connections are still counted");
 
     /// <summary>Checks a condition whenever the <see cref="Budget"/> has changed.</summary>
-    public Task WhenBudgetAsync(Func<ByteBudget, bool> holds, [CallerArgumentExpression(nameof(holds))] string? expected = null) =>
+    public Task WhenBudgetAsync(
+        Func<ByteBudget, bool> holds, [CallerArgumentExpression(nameof(holds))] string? expected = null) =>
         Wait.WhenAsync(Budget.NextChange, () => holds(Budget), () => $"{Budget.Held} bytes are held", expected);
 
-    /// <summary>Lets time pass until something has happened: the server may not have begun to count when the first step is over.</summary>
+    /// <summary>
+    /// Lets time pass until something has happened: the server may not have begun to count when the first step is over.
+    /// </summary>
     public async Task PassUntilAsync(Task happened, TimeSpan step)
     {
         while (!happened.IsCompleted)
@@ -112,7 +135,10 @@ internal sealed class Server : IAsyncDisposable
         await happened;
     }
 
-    /// <summary>A failed test leaves requests without a response, and the server waits for them by its own clock, which nothing moves then.</summary>
+    /// <summary>
+    /// A failed test leaves requests without a response, and the server waits for them by its own clock, which nothing
+    /// moves then.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         var stopped = _listener.DisposeAsync().AsTask();

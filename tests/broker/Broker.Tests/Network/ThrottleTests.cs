@@ -24,7 +24,8 @@ public sealed class ThrottleTests
     {
         var clock = new SteppingClock(_time);
         var rates = ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty
-            .Add(new(new QuotaPart(null), null, null), ImmutableSortedDictionary<string, double>.Empty.Add(QuotaKeys.ProducerByteRate, 1));
+            .Add(new(new QuotaPart(null), null, null), ImmutableSortedDictionary<string, double>.Empty.Add(
+                QuotaKeys.ProducerByteRate, 1));
         var quotas = new ClientQuotas(() => rates, 10 * Second, clock);
         var throttle = new ConnectionThrottle(clock);
         var connections = new ConnectionQuota(clock);
@@ -65,7 +66,8 @@ public sealed class ThrottleTests
     public async Task A_request_times_out_only_after_the_throttle_time()
     {
         var timeouts = new ResponseTimeouts(_time);
-        var waiting = timeouts.WaitAsync(new TaskCompletionSource<int>().Task, 30 * Second, CancellationToken.None).AsTask();
+        var waiting = timeouts.WaitAsync(new TaskCompletionSource<int>().Task, 30 * Second, CancellationToken.None)
+            .AsTask();
         timeouts.RecordThrottleTime(new ProduceResponse { ThrottleTimeMs = 300_000 });
 
         await AdvanceUntilAsync(() => waiting.IsCompleted, 30 * Second);

@@ -37,9 +37,12 @@ public class TlsTests : SocketTest, IDisposable
         client.Send(ApiKey.Fetch, FetchVersion, 7, new FetchRequest());
         await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Respond(7,
-            LogOnDisk.Respond([.. parts.Select(part => new Watched(log.Read(part.Offset, part.MaxBytes), showsFile: true))]));
+            LogOnDisk.Respond(
+                [.. parts.Select(part => new Watched(log.Read(part.Offset, part.MaxBytes), showsFile: true))]));
         var frame = await client.ReadFrameAsync();
-        Assert.True(ApiCatalog.TryReadResponse((short)ApiKey.Fetch, FetchVersion, frame.AsMemory(sizeof(int)), out var response));
+        Assert.True(
+            ApiCatalog.TryReadResponse(
+                (short)ApiKey.Fetch, FetchVersion, frame.AsMemory(sizeof(int)), out var response));
         log.AssertRecordsMatch(parts, (FetchResponse)response);
     }
 
@@ -96,7 +99,8 @@ public class TlsTests : SocketTest, IDisposable
         var file = kind switch
         {
             "none" => null,
-            "expired" => _certificates.IssueFile("expired.pem", "CN=alice", DateTimeOffset.UtcNow.AddYears(-1).AddDays(-3)),
+            "expired" =>
+                _certificates.IssueFile("expired.pem", "CN=alice", DateTimeOffset.UtcNow.AddYears(-1).AddDays(-3)),
             "future" => _certificates.IssueFile("future.pem", "CN=alice", DateTimeOffset.UtcNow.AddDays(3)),
             "unnamed" => _certificates.IssueFile("unnamed.pem", "O=Acme"),
             _ => other.IssueFile("other.pem", "CN=alice"),
@@ -117,7 +121,8 @@ public class TlsTests : SocketTest, IDisposable
     public async Task A_certificate_makes_the_user()
     {
         await using var server = await StartAsync(ClientCertificates.Requested, "RULE:^CN=(.*?),O=Acme$/$1/L,DEFAULT");
-        Assert.Equal("User:alice", await PrincipalAsync(server, 1, _certificates.IssueFile("alice.pem", "CN=ALICE, O=Acme")));
+        Assert.Equal(
+            "User:alice", await PrincipalAsync(server, 1, _certificates.IssueFile("alice.pem", "CN=ALICE, O=Acme")));
         Assert.Equal(
             "User:CN=Bob,OU=\\#1\\, Sales,C=SE",
             await PrincipalAsync(server, 2, _certificates.IssueFile("bob.pem", "CN=Bob, OU=\"#1, Sales\", C=SE")));
@@ -130,7 +135,10 @@ public class TlsTests : SocketTest, IDisposable
         await using var server = await StartAsync();
         using var before = await server.ConnectAsync(Trusting);
         using var newer = new TestCertificates("Newer CA");
-        File.Copy(newer.IssueFile("server.pem", "CN=localhost"), Path.Combine(_certificates.Folder, "server.pem"), overwrite: true);
+        File.Copy(
+            newer.IssueFile("server.pem", "CN=localhost"),
+            Path.Combine(_certificates.Folder, "server.pem"),
+            overwrite: true);
         server.Time.Advance(TimeSpan.FromSeconds(1));
         using var after = await server.ConnectAsync(new TlsOptions { TrustStoreFile = newer.Authority });
         await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(Trusting));
@@ -170,7 +178,8 @@ public class TlsTests : SocketTest, IDisposable
             "pkcs12" => certificate.Export(X509ContentType.Pkcs12, TestCertificates.Password),
             _ => System.Text.Encoding.ASCII.GetBytes(
                 certificate.GetECDsaPrivateKey()!.ExportEncryptedPkcs8PrivateKeyPem(
-                    TestCertificates.Password, new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000))
+                    TestCertificates.Password,
+                    new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000))
                     + "\n" + certificate.ExportCertificatePem()),
         });
         var right = new TlsOptions
@@ -184,13 +193,20 @@ public class TlsTests : SocketTest, IDisposable
         Assert.Equal(certificate.RawData, loaded.Identity!.TargetCertificate.RawData);
         Assert.True(loaded.Identity.TargetCertificate.HasPrivateKey);
         Assert.Single(loaded.Trusted!);
-        var error = Assert.Throws<FormatException>(() => new CertificateStores(right with { KeyStorePassword = "wrong" }, TimeProvider.System));
+        var error = Assert.Throws<FormatException>(
+            () => new CertificateStores(right with { KeyStorePassword = "wrong" }, TimeProvider.System));
         Assert.Contains("password", error.Message, StringComparison.Ordinal);
         Assert.Contains(file, error.Message, StringComparison.Ordinal);
     }
 
     private static JoinGroupRequest CreateJoinRequest(byte[] metadata) =>
-        new() { GroupId = "g", MemberId = "m", ProtocolType = "consumer", Protocols = [new() { Name = "range", Metadata = metadata }] };
+        new()
+        {
+            GroupId = "g",
+            MemberId = "m",
+            ProtocolType = "consumer",
+            Protocols = [new() { Name = "range", Metadata = metadata }],
+        };
 
     private async Task<string> PrincipalAsync(Server server, int id, string? file)
     {
@@ -201,14 +217,19 @@ public class TlsTests : SocketTest, IDisposable
         return server.Dispatcher[id].Context.Connection.Principal.ToString();
     }
 
-    private async Task<Server> StartAsync(ClientCertificates clients = ClientCertificates.None, string rules = "DEFAULT")
+    private async Task<Server> StartAsync(
+        ClientCertificates clients = ClientCertificates.None, string rules = "DEFAULT")
     {
         var options = Trusting with { KeyStoreFile = _certificates.IssueFile("server.pem", "CN=localhost") };
         return await StartServerAsync(
             time => new NetworkSettings
             {
                 Tls = new ServerTls(
-                    options, clients, new PrincipalMapping(rules), time, change => _logs.CreateLogger("").LogWarning("{Change}", change))
+                    options,
+                    clients,
+                    new PrincipalMapping(rules),
+                    time,
+                    change => _logs.CreateLogger("").LogWarning("{Change}", change))
             },
             _logs);
     }

@@ -6,7 +6,10 @@ using Milena.Threading;
 
 namespace Milena.Broker.Tests.Network;
 
-/// <summary>Another source's bytes, with its file shown or kept to itself, and a count of what was read instead of sent from the file.</summary>
+/// <summary>
+/// Another source's bytes, with its file shown or kept to itself, and a count of what was read instead of sent from the
+/// file.
+/// </summary>
 internal sealed class Watched(IRecordsSource inner, bool showsFile) : IRecordsSource
 {
     private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);

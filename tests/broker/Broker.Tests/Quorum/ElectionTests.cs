@@ -31,7 +31,8 @@ public sealed class ElectionTests
     [InlineData(0, 3, true)]
     public void A_vote_goes_to_a_log_that_lacks_nothing(long lastOffset, int lastEpoch, bool granted)
     {
-        var replica = new MachineFixture(stored: new ElectionState(7, null, null), log: [Batch(0, 1, 2), Batch(2, 2, 3)]);
+        var replica =
+            new MachineFixture(stored: new ElectionState(7, null, null), log: [Batch(0, 1, 2), Batch(2, 2, 3)]);
         replica.Ask<VoteResponse>(Vote(candidate: 2, epoch: 7, lastOffset, lastEpoch));
         replica.SyncElection();
         Assert.Equal(granted, IsGranted(replica.ResponseTo<VoteResponse>(replica.LastRequestId)));
@@ -125,7 +126,9 @@ public sealed class ElectionTests
         replica.Pass(replica.Settings.FetchTimeoutMs * 5 / 4);
         Assert.False(replica.Machine.HasLeaderContact);
         replica.Respond(replica.TakeSends<VoteRequest>()[0], Voted(1, granted: false, leader: 2));
-        Assert.Equal((QuorumRole.Follower, 2, false), (replica.Machine.Role, replica.Machine.LeaderId, replica.Machine.HasLeaderContact));
+        Assert.Equal(
+            (QuorumRole.Follower, 2, false),
+            (replica.Machine.Role, replica.Machine.LeaderId, replica.Machine.HasLeaderContact));
     }
 
     [Fact]
@@ -170,7 +173,9 @@ public sealed class ElectionTests
                 [
                     new()
                     {
-                        LeaderId = 2, LeaderEpoch = 1, PreferredCandidates = [new() { CandidateId = 1, CandidateDirectoryId = KeyOf(1).DirectoryId }]
+                        LeaderId = 2,
+                        LeaderEpoch = 1,
+                        PreferredCandidates = [new() { CandidateId = 1, CandidateDirectoryId = KeyOf(1).DirectoryId }]
                     }
                 ],
             }],
@@ -200,7 +205,8 @@ public sealed class ElectionTests
         Assert.Equal(ErrorCode.InconsistentClusterId, replica.Ask<VoteResponse>(foreign)!.ErrorCode);
         var predecessor = Vote(candidate: 2, epoch: 9);
         predecessor.Topics[0].Partitions[0].VoterDirectoryId = new Guid(99, 0, 0, new byte[8]);
-        Assert.Equal(ErrorCode.InvalidVoterKey, replica.Ask<VoteResponse>(predecessor)!.Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidVoterKey, replica.Ask<VoteResponse>(predecessor)!.Topics[0].Partitions[0].ErrorCode);
         Assert.Equal(0, replica.Machine.Epoch);
     }
 

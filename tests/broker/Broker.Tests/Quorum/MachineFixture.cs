@@ -14,7 +14,8 @@ internal sealed class MachineFixture
     private long _lastVersion;
 
     /// <param name="voters">How many there are, ids from 1; 0 leaves replica 1 an observer that knows nobody.</param>
-    public MachineFixture(int voters = 3, ElectionState? stored = null, QuorumSettings? settings = null, params byte[][] log)
+    public MachineFixture(
+        int voters = 3, ElectionState? stored = null, QuorumSettings? settings = null, params byte[][] log)
     {
         var outline = new LogOutline(VoterSet.Of(Enumerable.Range(1, voters).Select(VoterOf)));
         foreach (var batch in log)
@@ -25,7 +26,8 @@ internal sealed class MachineFixture
         outline.Flushed(0, outline.EndOffset);
         Settings = settings ?? new QuorumSettings();
         var self = new QuorumIdentity(ClusterId, KeyOf(1), VoterOf(1).Endpoints);
-        Machine = new QuorumMachine(self, Settings, outline, stored ?? ElectionState.Initial, [VoterOf(2).Peer], new Random(1), NowMs);
+        Machine = new QuorumMachine(
+            self, Settings, outline, stored ?? ElectionState.Initial, [VoterOf(2).Peer], new Random(1), NowMs);
     }
 
     public QuorumMachine Machine { get; }
@@ -38,7 +40,8 @@ internal sealed class MachineFixture
 
     public static ReplicaKey KeyOf(int id) => new(id, new Guid(id, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7));
 
-    public static Voter VoterOf(int id) => new(KeyOf(id), [new QuorumEndpoint("QUORUM", "127.0.0.1", (ushort)(9000 + id))]);
+    public static Voter VoterOf(int id) =>
+        new(KeyOf(id), [new QuorumEndpoint("QUORUM", "127.0.0.1", (ushort)(9000 + id))]);
 
     public static byte[] Batch(long baseOffset = 0, int epoch = 0, int records = 1)
     {
@@ -106,13 +109,15 @@ internal sealed class MachineFixture
         return sends;
     }
 
-    public void Respond(QuorumOutput.Send send, IResponseMessage? response) => Do(machine => machine.OnResponse(send, response, NowMs));
+    public void Respond(QuorumOutput.Send send, IResponseMessage? response) =>
+        Do(machine => machine.OnResponse(send, response, NowMs));
 
-    public static VoteRequest Vote(int candidate, int epoch, long lastOffset = 0, int lastEpoch = 0, bool preVote = false) => new()
-    {
-        ClusterId = ClusterId,
-        VoterId = 1,
-        Topics = [new()
+    public static VoteRequest Vote(
+        int candidate, int epoch, long lastOffset = 0, int lastEpoch = 0, bool preVote = false) => new()
+        {
+            ClusterId = ClusterId,
+            VoterId = 1,
+            Topics = [new()
         {
             TopicName = TopicNames.ClusterMetadata,
             Partitions = [new()
@@ -126,29 +131,41 @@ internal sealed class MachineFixture
                 PreVote = preVote,
             }],
         }],
-    };
+        };
 
     public static VoteResponse Voted(int epoch, bool granted, int leader = -1) => new()
     {
         Topics =
         [
-            new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { LeaderEpoch = epoch, LeaderId = leader, VoteGranted = granted }] }
+            new()
+            {
+                TopicName = TopicNames.ClusterMetadata,
+                Partitions = [new() { LeaderEpoch = epoch, LeaderId = leader, VoteGranted = granted }],
+            }
         ],
     };
 
     public static BeginQuorumEpochRequest Begin(int leader, int epoch) => new()
     {
         ClusterId = ClusterId,
-        Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { LeaderId = leader, LeaderEpoch = epoch }] }],
+        Topics =
+        [
+            new()
+            {
+                TopicName = TopicNames.ClusterMetadata,
+                Partitions = [new() { LeaderId = leader, LeaderEpoch = epoch }],
+            },
+        ],
         LeaderEndpoints = [new() { Name = "QUORUM", Host = "127.0.0.1", Port = (ushort)(9000 + leader) }],
     };
 
-    public static FetchRequest Fetch(int replica, int epoch, long offset, int lastEpoch, long highWatermark = 0, int maxWaitMs = 200) => new()
-    {
-        ClusterId = ClusterId,
-        ReplicaState = new() { ReplicaId = replica },
-        MaxWaitMs = maxWaitMs,
-        Topics = [new()
+    public static FetchRequest Fetch(
+        int replica, int epoch, long offset, int lastEpoch, long highWatermark = 0, int maxWaitMs = 200) => new()
+        {
+            ClusterId = ClusterId,
+            ReplicaState = new() { ReplicaId = replica },
+            MaxWaitMs = maxWaitMs,
+            Topics = [new()
         {
             TopicId = new Guid(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1),
             Partitions = [new()
@@ -160,10 +177,14 @@ internal sealed class MachineFixture
                 ReplicaDirectoryId = KeyOf(replica).DirectoryId,
             }],
         }],
-    };
+        };
 
     public static FetchResponse Fetched(
-        int leader, int epoch, long highWatermark, byte[]? records = null, (int Epoch, long EndOffset)? diverging = null) => new()
+        int leader,
+        int epoch,
+        long highWatermark,
+        byte[]? records = null,
+        (int Epoch, long EndOffset)? diverging = null) => new()
         {
             Responses = [new()
         {

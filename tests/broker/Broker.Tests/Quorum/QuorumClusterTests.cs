@@ -73,7 +73,8 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         await leader.AppendAsync("after");
         _output.WriteLine($"killed to the next decision: {clock.ElapsedMilliseconds} ms");
         Start(killed);
-        await killed.WhenAsync(() => killed.Topics.SequenceEqual(["before", "after"]), "both topics at the replica that came back");
+        await killed.WhenAsync(
+            () => killed.Topics.SequenceEqual(["before", "after"]), "both topics at the replica that came back");
     }
 
     [Fact]
@@ -89,9 +90,12 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         QuorumNode[] others = [.. _nodes.Where(node => node != stopped)];
         foreach (var node in others)
         {
-            var resignations = node.ReceivedRequests.OfType<EndQuorumEpochRequest>().Select(request => request.Topics[0].Partitions[0]);
+            var resignations = node.ReceivedRequests.OfType<EndQuorumEpochRequest>()
+                .Select(request => request.Topics[0].Partitions[0]);
             var resignation = Assert.Single(resignations, ended => ended.LeaderEpoch == epoch);
-            Assert.Equal(others.Select(other => other.Id), resignation.PreferredCandidates.Select(next => next.CandidateId).Order());
+            Assert.Equal(
+                others.Select(other => other.Id),
+                resignation.PreferredCandidates.Select(next => next.CandidateId).Order());
         }
 
         var leader = await QuorumNode.LeaderAsync(others);
@@ -137,7 +141,8 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         long offset;
         try
         {
-            offset = leader.Log!.Append(leader.LeadsInEpoch, [new TopicRecord { Name = "alone", TopicId = Guid.NewGuid() }]);
+            offset = leader.Log!.Append(
+                leader.LeadsInEpoch, [new TopicRecord { Name = "alone", TopicId = Guid.NewGuid() }]);
         }
         catch (NotControllerException)
         {
@@ -166,7 +171,8 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             Assert.Equal(ErrorCode.None, Assert.IsType<AddRaftVoterResponse>(response).ErrorCode);
         }
 
-        await QuorumNode.WhenAsync(_nodes, () => _nodes.All(node => node.Log!.Status.Voters.Count == 3), "three voters at every replica");
+        await QuorumNode.WhenAsync(
+            _nodes, () => _nodes.All(node => node.Log!.Status.Voters.Count == 3), "three voters at every replica");
         await quorumNode.KillAsync();
         var leader = await QuorumNode.LeaderAsync(_nodes[1..]);
         await leader.AppendAsync("without the first");
@@ -183,25 +189,36 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         observer.Start(VoterSet.Empty, leader.Voter.Peer);
         var before = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         await leader.AppendAsync("topic");
-        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }] };
+        var request = new DescribeQuorumRequest
+        {
+            Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }],
+        };
         var end = leader.Log!.EndOffset;
         var described = await Wait.UntilAsync(
-            async () => Assert.IsType<DescribeQuorumResponse>(await observer.Transport.SendAsync(leader.Voter.Peer, request, Wait.Timeout))
+            async () => Assert.IsType<DescribeQuorumResponse>(
+                await observer.Transport.SendAsync(leader.Voter.Peer, request, Wait.Timeout))
                 .Topics[0].Partitions[0],
             quorum => quorum.Observers.Count == 1 && quorum.CurrentVoters.Concat(quorum.Observers)
                 .All(replica => replica.LogEndOffset == end && replica.LastCaughtUpTimestamp >= before));
-        Assert.Equal((leader.Id, leader.LeadsInEpoch, end), (described.LeaderId, described.LeaderEpoch, described.HighWatermark));
+        Assert.Equal(
+            (leader.Id, leader.LeadsInEpoch, end),
+            (described.LeaderId, described.LeaderEpoch, described.HighWatermark));
         Assert.Equal(
             _nodes.Select(node => node.Voter.Key),
             described.CurrentVoters.Select(voter => new ReplicaKey(voter.ReplicaId, voter.ReplicaDirectoryId)));
-        Assert.Equal(observer.Voter.Key, new ReplicaKey(described.Observers[0].ReplicaId, described.Observers[0].ReplicaDirectoryId));
+        Assert.Equal(
+            observer.Voter.Key,
+            new ReplicaKey(described.Observers[0].ReplicaId, described.Observers[0].ReplicaDirectoryId));
         Assert.All(
             described.CurrentVoters,
-            voter => Assert.True(voter.LastFetchTimestamp >= voter.LastCaughtUpTimestamp, $"voter {voter.ReplicaId} caught up after it had fetched"));
+            voter => Assert.True(
+                voter.LastFetchTimestamp >= voter.LastCaughtUpTimestamp,
+                $"voter {voter.ReplicaId} caught up after it had fetched"));
         var follower = _nodes.First(node => node != leader);
         Assert.Equal(
             ErrorCode.NotLeaderOrFollower,
-            Assert.IsType<DescribeQuorumResponse>(await follower.Log!.RequestAsync(request, CancellationToken.None)).ErrorCode);
+            Assert.IsType<DescribeQuorumResponse>(await follower.Log!.RequestAsync(request, CancellationToken.None))
+                .ErrorCode);
     }
 
     [Fact]
@@ -219,14 +236,28 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         foreach (var node in _nodes.Append(newcomer))
         {
             var described = await node.Log!.QueryLeaderAsync<DescribeQuorumResponse>(
-                new DescribeQuorumRequest { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }] }, Wait.Timeout);
+                new DescribeQuorumRequest
+                {
+                    Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }],
+                },
+                Wait.Timeout);
             Assert.Equal(leader.Id, described.Topics[0].Partitions[0].LeaderId);
         }
 
-        Assert.Equal(ErrorCode.None, (await newcomer.Log!.QueryLeaderAsync<AddRaftVoterResponse>(CreateAddVoterRequest(newcomer), Wait.Timeout)).ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            (await newcomer.Log!.QueryLeaderAsync<AddRaftVoterResponse>(CreateAddVoterRequest(newcomer), Wait.Timeout))
+                .ErrorCode);
         await newcomer.WhenAsync(() => newcomer.Log.Status.IsVoter, "the newcomer to hear that it votes");
-        var removal = new RemoveRaftVoterRequest { ClusterId = null, VoterId = 4, VoterDirectoryId = newcomer.Voter.Key.DirectoryId };
-        Assert.Equal(ErrorCode.None, (await newcomer.Log.QueryLeaderAsync<RemoveRaftVoterResponse>(removal, Wait.Timeout)).ErrorCode);
+        var removal = new RemoveRaftVoterRequest
+        {
+            ClusterId = null,
+            VoterId = 4,
+            VoterDirectoryId = newcomer.Voter.Key.DirectoryId,
+        };
+        Assert.Equal(
+            ErrorCode.None,
+            (await newcomer.Log.QueryLeaderAsync<RemoveRaftVoterResponse>(removal, Wait.Timeout)).ErrorCode);
         await newcomer.WhenAsync(() => !newcomer.Log.Status.IsVoter, "the newcomer to hear that it votes no more");
     }
 
@@ -246,7 +277,8 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         await leader.AppendAsync("topic");
         var nobody = new QuorumNode(4, _root);
         await nobody.DisposeAsync();
-        var response = await leader.Log!.QueryLeaderAsync<AddRaftVoterResponse>(CreateAddVoterRequest(nobody), Wait.Timeout);
+        var response =
+            await leader.Log!.QueryLeaderAsync<AddRaftVoterResponse>(CreateAddVoterRequest(nobody), Wait.Timeout);
         Assert.Equal(ErrorCode.RequestTimedOut, response.ErrorCode);
         Assert.StartsWith("Nothing responds at ", response.ErrorMessage);
     }
@@ -258,7 +290,12 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         node.Start(VoterSet.Of(node.Voter));
         await QuorumNode.LeaderAsync(node);
         foreach (var (topic, partitions)
-            in new (string, int[])[] { (TopicNames.ClusterMetadata, [1]), (TopicNames.ClusterMetadata, [0, 1]), ("other", [0]) })
+            in new (string, int[])[]
+            {
+                (TopicNames.ClusterMetadata, [1]),
+                (TopicNames.ClusterMetadata, [0, 1]),
+                ("other", [0]),
+            })
         {
             var described = await node.Log!.QueryLeaderAsync<DescribeQuorumResponse>(
                 new DescribeQuorumRequest
@@ -268,12 +305,18 @@ public sealed class QuorumClusterTests : IAsyncLifetime
                         new()
                         {
                             TopicName = topic,
-                            Partitions = [.. partitions.Select(index => new DescribeQuorumRequest.PartitionData { PartitionIndex = index })]
+                            Partitions =
+                            [
+                                .. partitions.Select(
+                                    index => new DescribeQuorumRequest.PartitionData { PartitionIndex = index }),
+                            ]
                         }
                     ]
                 },
                 Wait.Timeout);
-            Assert.All(described.Topics.Single().Partitions, partition => Assert.Equal(ErrorCode.UnknownTopicOrPartition, partition.ErrorCode));
+            Assert.All(
+                described.Topics.Single().Partitions,
+                partition => Assert.Equal(ErrorCode.UnknownTopicOrPartition, partition.ErrorCode));
             Assert.Equal((partitions.Length, 0), (described.Topics[0].Partitions.Count, described.Nodes.Count));
         }
     }
@@ -291,12 +334,18 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         Start(_nodes);
         var removed = await QuorumNode.LeaderAsync(_nodes);
         var response = await removed.Log!.RequestAsync(
-            new RemoveRaftVoterRequest { ClusterId = "cluster", VoterId = removed.Id, VoterDirectoryId = removed.Voter.Key.DirectoryId },
+            new RemoveRaftVoterRequest
+            {
+                ClusterId = "cluster",
+                VoterId = removed.Id,
+                VoterDirectoryId = removed.Voter.Key.DirectoryId,
+            },
             CancellationToken.None);
         Assert.Equal(ErrorCode.None, Assert.IsType<RemoveRaftVoterResponse>(response).ErrorCode);
         var leader = await QuorumNode.LeaderAsync([.. _nodes.Where(node => node != removed)]);
         await leader.AppendAsync("without it");
-        await removed.WhenAsync(() => removed.Topics.Contains("without it"), "the observer that was a leader to hear of it");
+        await removed.WhenAsync(
+            () => removed.Topics.Contains("without it"), "the observer that was a leader to hear of it");
         Assert.False(removed.Log.Status.IsVoter);
     }
 
@@ -304,7 +353,8 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     public async Task A_quorum_of_one_whose_log_was_cut_grows_to_three_that_begin_with_its_snapshot()
     {
         // The pieces are small, so that the snapshot takes many of them.
-        var nodes = Enumerable.Range(4, 3).Select(id => new QuorumNode(id, _root) { Settings = QuorumNode.Steady with { FetchMaxBytes = 1000 } })
+        var nodes = Enumerable.Range(4, 3)
+            .Select(id => new QuorumNode(id, _root) { Settings = QuorumNode.Steady with { FetchMaxBytes = 1000 } })
             .ToArray();
         try
         {
@@ -314,12 +364,14 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             quorumNode.Start(VoterSet.Of(quorumNode.Voter));
             await QuorumNode.LeaderAsync(quorumNode);
             Assert.Equal(1, quorumNode.Snapshots);
-            Assert.True(quorumNode.Log!.Status.StartOffset >= 299, $"the log begins at {quorumNode.Log.Status.StartOffset}");
+            Assert.True(
+                quorumNode.Log!.Status.StartOffset >= 299, $"the log begins at {quorumNode.Log.Status.StartOffset}");
             await quorumNode.AppendAsync("new");
             foreach (var newcomer in nodes[1..])
             {
                 newcomer.Start(VoterSet.Empty, quorumNode.Voter.Peer);
-                var response = await quorumNode.Log!.RequestAsync(CreateAddVoterRequest(newcomer), CancellationToken.None);
+                var response =
+                    await quorumNode.Log!.RequestAsync(CreateAddVoterRequest(newcomer), CancellationToken.None);
                 Assert.Equal(ErrorCode.None, Assert.IsType<AddRaftVoterResponse>(response).ErrorCode);
                 await newcomer.WhenAsync(() => newcomer.Topics.Contains("new"), $"everything at node {newcomer.Id}");
                 Assert.Equal(1, newcomer.Snapshots);
@@ -338,7 +390,9 @@ public sealed class QuorumClusterTests : IAsyncLifetime
 
             foreach (var node in nodes)
             {
-                await node.WhenAsync(() => node.Topics.Contains("without the first"), $"everything at node {node.Id} after a restart of all");
+                await node.WhenAsync(
+                    () => node.Topics.Contains("without the first"),
+                    $"everything at node {node.Id} after a restart of all");
                 Assert.Equal([.. old, "new", "without the first"], node.Topics);
                 Assert.Equal([4, 5, 6], node.Log!.Status.Voters.All.Select(voter => voter.Key.Id));
             }
@@ -369,7 +423,8 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         Assert.True(LogDirectory.TryOpen(path, "cluster", 1, environment, out var directory, out var problem), problem);
         using (directory)
         {
-            var log = LocalMetadataLog.Open(directory!, environment, new MetadataLogSettings { MaxRetentionBytes = cut ? 0 : -1 });
+            var log = LocalMetadataLog.Open(
+                directory!, environment, new MetadataLogSettings { MaxRetentionBytes = cut ? 0 : -1 });
             log.Start(node);
             foreach (var topic in topics)
             {

@@ -12,7 +12,8 @@ namespace Milena.Broker.Tests.Quorum;
 public sealed class QuorumLogTests : IDiskErrorSink
 {
     private static readonly string Directory = Path.GetFullPath("/data");
-    private static readonly string StatePath = Path.Combine(Directory, "__cluster_metadata-0", QuorumStateFile.FileName);
+    private static readonly string StatePath = Path.Combine(
+        Directory, "__cluster_metadata-0", QuorumStateFile.FileName);
 
     private readonly FaultyDisk _disk = new();
     private readonly List<Exception> _failures = [];
@@ -37,7 +38,9 @@ public sealed class QuorumLogTests : IDiskErrorSink
     public void The_election_state_of_an_older_Kafka_is_read()
     {
         using var log = QuorumLog.Open(Directory, true, Environment, new MetadataLogSettings());
-        _disk.SetContent(StatePath, """{"clusterId":"","leaderId":-1,"leaderEpoch":3,"votedId":1,"appliedOffset":0,"currentVoters":[{"voterId":1}],"data_version":0}"""u8.ToArray());
+        _disk.SetContent(
+            StatePath,
+            """{"clusterId":"","leaderId":-1,"leaderEpoch":3,"votedId":1,"appliedOffset":0,"currentVoters":[{"voterId":1}],"data_version":0}"""u8.ToArray());
         Assert.Equal(new ElectionState(3, null, new ReplicaKey(1, Guid.Empty)), log.ReadElectionState());
     }
 
@@ -45,9 +48,11 @@ public sealed class QuorumLogTests : IDiskErrorSink
     [InlineData("")]
     [InlineData("{")]
     [InlineData("""{"leaderId":1,"votedId":1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}""")]
-    [InlineData("""{"leaderId":1,"leaderEpoch":"x","votedId":1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}""")]
+    [InlineData(
+        """{"leaderId":1,"leaderEpoch":"x","votedId":1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}""")]
     [InlineData("""{"leaderId":1,"leaderEpoch":1,"votedId":1,"votedDirectoryId":"?","data_version":1}""")]
-    [InlineData("""{"leaderId":1,"leaderEpoch":1,"votedId":1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":2}""")]
+    [InlineData(
+        """{"leaderId":1,"leaderEpoch":1,"votedId":1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":2}""")]
     public void A_vote_that_cannot_be_read_is_not_taken_for_none(string content)
     {
         using var log = QuorumLog.Open(Directory, true, Environment, new MetadataLogSettings());
@@ -93,7 +98,8 @@ public sealed class QuorumLogTests : IDiskErrorSink
             using var reopened = QuorumLog.Open(Directory, false, Environment, new MetadataLogSettings());
             var end = reopened.Outline(VoterSet.Empty).EndOffset;
             Assert.True(
-                end >= flushed && end <= outline.EndOffset, $"seed {seed}: {end} after a crash, where {flushed} of {outline.EndOffset} were flushed");
+                end >= flushed && end <= outline.EndOffset,
+                $"seed {seed}: {end} after a crash, where {flushed} of {outline.EndOffset} were flushed");
             Assert.Equal(new ElectionState(epoch, null, MachineFixture.KeyOf(seed)), reopened.ReadElectionState());
         }
     }
@@ -132,7 +138,8 @@ public sealed class QuorumLogTests : IDiskErrorSink
             {
                 using (var part = log.BeginSnapshot(id))
                 {
-                    foreach (var batch in SnapshotBatches.Of(id, 1, [new NoOpRecord()], VoterSet.Of(MachineFixture.VoterOf(1)).ToRecord()))
+                    foreach (var batch in SnapshotBatches.Of(
+                        id, 1, [new NoOpRecord()], VoterSet.Of(MachineFixture.VoterOf(1)).ToRecord()))
                     {
                         part.Append(batch);
                     }
@@ -170,7 +177,8 @@ public sealed class QuorumLogTests : IDiskErrorSink
                 outline.StartOffset == 6 && outline.Voters.Count == 1,
                 $"seed {seed}: a snapshot, and a log from {outline.StartOffset} with the voters {outline.Voters}");
             Assert.True(
-                outline.EndOffset >= Math.Max(6, flushed) && outline.LastEpoch == (int)outline.EndOffset - (outline.EndOffset == 6 ? 1 : 2),
+                outline.EndOffset >= Math.Max(6, flushed)
+                    && outline.LastEpoch == (int)outline.EndOffset - (outline.EndOffset == 6 ? 1 : 2),
                 $"seed {seed}: the log ends at {outline.EndOffset} in epoch {outline.LastEpoch}");
             replaced++;
         }
@@ -196,7 +204,8 @@ public sealed class QuorumLogTests : IDiskErrorSink
     [Fact]
     public async Task A_directory_of_a_quorum_of_one_is_opened_with_its_records_and_epochs()
     {
-        Assert.True(LogDirectory.TryOpen(Directory, "cluster", 1, Environment, out var directory, out var problem), problem);
+        Assert.True(
+            LogDirectory.TryOpen(Directory, "cluster", 1, Environment, out var directory, out var problem), problem);
         var local = LocalMetadataLog.Open(directory!, Environment, new MetadataLogSettings());
         local.Start(new Ignoring());
         local.Append(1, [new TopicRecord { Name = "orders", TopicId = Guid.NewGuid() }]);

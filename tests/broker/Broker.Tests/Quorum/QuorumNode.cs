@@ -9,12 +9,16 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Quorum;
 
-/// <summary>One replica as a process would run it: a directory on the real disk, a port on the loopback, a listener that remembers.</summary>
+/// <summary>
+/// One replica as a process would run it: a directory on the real disk, a port on the loopback, a listener that
+/// remembers.
+/// </summary>
 internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncDisposable
 {
     /// <summary>
-    /// A pause of the machine is no reason for an election: who leads goes on, until its process is seen to be gone or gives up. A vote that ends
-    /// without a winner is repeated after the same time, which is far below the timeout of the tests.
+    /// A pause of the machine is no reason for an election: who leads goes on, until its process is seen to be gone or
+    /// gives up. A vote that ends without a winner is repeated after the same time, which is far below the timeout of
+    /// the tests.
     /// </summary>
     public static readonly QuorumSettings Steady = new()
     {
@@ -45,7 +49,9 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
 
     public ReplicatedMetadataLog? Log { get; private set; }
 
-    /// <summary>Names of the topics decided, in order, since the last start; those of a snapshot in the order of their names.</summary>
+    /// <summary>
+    /// Names of the topics decided, in order, since the last start; those of a snapshot in the order of their names.
+    /// </summary>
     public ConcurrentQueue<string> Topics { get; } = [];
 
     public ConcurrentQueue<IRequestMessage> ReceivedRequests { get; } = [];
@@ -79,7 +85,12 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         var self = new QuorumIdentity("cluster", Voter.Key, Voter.Endpoints);
         var log = QuorumLog.Open(_directory, _wasClean, environment, LogSettings);
         var transport = new RecordingTransport(Transport, ReceivedRequests);
-        Log = ReplicatedMetadataLog.Open(new QuorumConfiguration(self, first, [.. bootstrap], Settings), log, transport, environment, new Random(Id));
+        Log = ReplicatedMetadataLog.Open(
+            new QuorumConfiguration(self, first, [.. bootstrap], Settings),
+            log,
+            transport,
+            environment,
+            new Random(Id));
         Log.Start(this);
     }
 
@@ -103,14 +114,21 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         return applied.Task.InTime($"node {Id} applies the topic {topic}");
     }
 
-    /// <summary>Checks a condition whenever one of the nodes has applied records, or its role, leader or voters have changed.</summary>
+    /// <summary>
+    /// Checks a condition whenever one of the nodes has applied records, or its role, leader or voters have changed.
+    /// </summary>
     public static Task WhenAsync(IEnumerable<QuorumNode> nodes, Func<bool> holds, string what) =>
-        Wait.WhenAsync(() => Task.WhenAny(nodes.SelectMany(node => new[] { node._changed.Next(), node.Log!.NextChange() })), holds, expected: what);
+        Wait.WhenAsync(
+            () => Task.WhenAny(nodes.SelectMany(node => new[] { node._changed.Next(), node.Log!.NextChange() })),
+            holds,
+            expected: what);
 
     /// <inheritdoc cref="WhenAsync(IEnumerable{QuorumNode}, Func{bool}, string)"/>
     public Task WhenAsync(Func<bool> holds, string what) => WhenAsync([this], holds, what);
 
-    /// <summary>Waits for a leader that all these nodes follow. Until then, one of them may start another election.</summary>
+    /// <summary>
+    /// Waits for a leader that all these nodes follow. Until then, one of them may start another election.
+    /// </summary>
     public static async Task<QuorumNode> LeaderAsync(params QuorumNode[] nodes)
     {
         QuorumNode? leader = null;
@@ -163,9 +181,11 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
         _changed.Notify();
     }
 
-    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail($"The disk failed under {logDirectory}: {error}");
+    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) =>
+        Assert.Fail($"The disk failed under {logDirectory}: {error}");
 
-    private sealed class RecordingTransport(IQuorumTransport inner, ConcurrentQueue<IRequestMessage> received) : IQuorumTransport
+    private sealed class RecordingTransport(IQuorumTransport inner, ConcurrentQueue<IRequestMessage> received)
+        : IQuorumTransport
     {
         public event Action<QuorumPeer>? Rejected
         {

@@ -6,7 +6,10 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Quorum;
 
-/// <summary>Every file of a replica is damaged in every way: the replica has what it promised, knows what it lacks, or refuses to start.</summary>
+/// <summary>
+/// Every file of a replica is damaged in every way: the replica has what it promised, knows what it lacks, or refuses
+/// to start.
+/// </summary>
 public sealed class QuorumRecoveryTests : IDiskErrorSink
 {
     private const int EndOffset = 24;
@@ -18,7 +21,8 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     private static readonly ElectionState Vote = new(8, null, MachineFixture.KeyOf(2));
     private static readonly SnapshotId Snapshot = new(8, 2);
 
-    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail($"Damage was taken for a failed disk: {error}");
+    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) =>
+        Assert.Fail($"Damage was taken for a failed disk: {error}");
 
     [Theory]
     [InlineData(false)]
@@ -35,8 +39,12 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
                 var outline = log.Outline(VotersOf(3));
                 log.BeginCheckpoints(outline.ExtentOf(MachineFixture.KeyOf(1)));
                 AssertIntact(log, outline, damage);
-                Assert.True(outline.Lost is null == (outline.EndOffset == EndOffset), $"{damage}: the log ends at {outline.EndOffset}");
-                Assert.True(outline.IsCoveredBy(LastEpoch, EndOffset) && !outline.IsCoveredBy(LastEpoch, EndOffset - 1), damage);
+                Assert.True(
+                    outline.Lost is null == (outline.EndOffset == EndOffset),
+                    $"{damage}: the log ends at {outline.EndOffset}");
+                Assert.True(
+                    outline.IsCoveredBy(LastEpoch, EndOffset) && !outline.IsCoveredBy(LastEpoch, EndOffset - 1),
+                    damage);
                 losses += outline.Lost is null ? 0 : 1;
             }
         }
@@ -65,7 +73,8 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
             {
                 errors++;
                 Assert.Matches(
-                    $@"lost the offsets \d+ to {EndOffset - 1}: .*__cluster_metadata-0.*delete '.*{QuorumCheckpointFile.FileName}'", e.Message);
+                    $@"lost the offsets \d+ to {EndOffset - 1}: .*__cluster_metadata-0.*delete '.*{QuorumCheckpointFile.FileName}'",
+                    e.Message);
                 Assert.Equal(before, ContentOf(disk));
             }
         }
@@ -123,8 +132,10 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
         using var log = Open(disk);
         log.VerifySnapshot(Snapshot);
         disk.CorruptByte(Path.Combine(Folder, Snapshot.FileName), 70);
-        Assert.Contains("is damaged", Assert.Throws<MetadataDamagedException>(() => log.VerifySnapshot(Snapshot)).Message);
-        Assert.Contains("is missing", Assert.Throws<MetadataDamagedException>(() => log.VerifySnapshot(Snapshot)).Message);
+        Assert.Contains(
+            "is damaged", Assert.Throws<MetadataDamagedException>(() => log.VerifySnapshot(Snapshot)).Message);
+        Assert.Contains(
+            "is missing", Assert.Throws<MetadataDamagedException>(() => log.VerifySnapshot(Snapshot)).Message);
     }
 
     private static void AssertIntact(QuorumLog log, LogOutline outline, string damage)
@@ -133,7 +144,9 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
         Assert.True(election.Epoch > Vote.Epoch || election with { LeaderId = null } == Vote, $"{damage}: {election}");
         for (var offset = outline.StartOffset; offset < outline.EndOffset; offset += 2)
         {
-            Assert.True(BatchAt(offset).AsSpan().SequenceEqual(log.Read(offset, offset + 2, 1)), $"{damage}: offset {offset} has changed");
+            Assert.True(
+                BatchAt(offset).AsSpan().SequenceEqual(log.Read(offset, offset + 2, 1)),
+                $"{damage}: offset {offset} has changed");
         }
     }
 
@@ -159,7 +172,8 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
                 if (random.Next(share) == 0 || position % BatchAt(0).Length == 0)
                 {
                     yield return (With(bytes[..position]), $"{path} cut at {position}");
-                    yield return (With([.. bytes[..position], .. new byte[bytes.Length - position]]), $"{path} zeroed from {position}");
+                    yield return (With([.. bytes[..position], .. new byte[bytes.Length - position]]),
+                        $"{path} zeroed from {position}");
                 }
             }
 
@@ -206,11 +220,16 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     }
 
     private QuorumLog Open(FaultyDisk disk) => QuorumLog.Open(
-        Directory, wasCleanShutdown: false, new LogEnvironment(disk, TestClock.Create(), new Random(1), this), new() { MaxRetentionBytes = 0 });
+        Directory,
+        wasCleanShutdown: false,
+        new LogEnvironment(disk, TestClock.Create(), new Random(1), this),
+        new() { MaxRetentionBytes = 0 });
 
-    private static byte[] BatchAt(long offset) => MachineFixture.Batch(offset, epoch: 1 + (int)(offset / 4), records: 2);
+    private static byte[] BatchAt(long offset) =>
+        MachineFixture.Batch(offset, epoch: 1 + (int)(offset / 4), records: 2);
 
-    private static VoterSet VotersOf(int count) => VoterSet.Of(Enumerable.Range(1, count).Select(MachineFixture.VoterOf));
+    private static VoterSet VotersOf(int count) =>
+        VoterSet.Of(Enumerable.Range(1, count).Select(MachineFixture.VoterOf));
 
     private static byte[] FlipBit(byte[] bytes, int bit)
     {

@@ -41,11 +41,16 @@ public sealed class QuorumRepairTests : IAsyncLifetime
         Directory.Delete(FolderOf(damaged), recursive: true);
         damaged.Start(_voters);
         lagging.Start(_voters);
-        await lagging.WhenAsync(() => lagging.Log!.Status.Role != QuorumRole.Unattached, "the lagging voter to ask for votes");
-        await lagging.WhenAsync(() => lagging.Log!.Status.Role is QuorumRole.Unattached or QuorumRole.Leader, "its election to end");
+        await lagging.WhenAsync(
+            () => lagging.Log!.Status.Role != QuorumRole.Unattached, "the lagging voter to ask for votes");
+        await lagging.WhenAsync(
+            () => lagging.Log!.Status.Role is QuorumRole.Unattached or QuorumRole.Leader, "its election to end");
         Assert.Null(lagging.Log!.Status.LeaderId);
         leader.Start(_voters);
-        await QuorumNode.WhenAsync(_nodes, () => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])), "both topics at every replica");
+        await QuorumNode.WhenAsync(
+            _nodes,
+            () => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])),
+            "both topics at every replica");
     }
 
     [Fact]
@@ -54,7 +59,8 @@ public sealed class QuorumRepairTests : IAsyncLifetime
     {
         var (leader, _, lagging) = await CommitWithoutOneAsync();
         var segment = Directory.GetFiles(FolderOf(leader), "*.log").Single();
-        using (var file = new FileStream(segment, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))
+        using (var file =
+            new FileStream(segment, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))
         {
             file.Seek(-10, SeekOrigin.End);
             file.Write("0123456789"u8);
@@ -66,7 +72,10 @@ public sealed class QuorumRepairTests : IAsyncLifetime
         await leader.StopAsync();
         await QuorumNode.LeaderAsync([.. _nodes.Where(node => node != leader)]);
         leader.Start(_voters);
-        await QuorumNode.WhenAsync(_nodes, () => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])), "both topics at every replica");
+        await QuorumNode.WhenAsync(
+            _nodes,
+            () => _nodes.All(node => node.Topics.SequenceEqual(["first", "second"])),
+            "both topics at every replica");
     }
 
     private async Task<(QuorumNode Leader, QuorumNode Follower, QuorumNode Lagging)> CommitWithoutOneAsync()

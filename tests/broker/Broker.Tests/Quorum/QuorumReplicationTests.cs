@@ -16,7 +16,9 @@ public sealed class QuorumReplicationTests
         Assert.Equal(3, replica.Machine.Log.EndOffset);
         Assert.Empty(replica.TakeSends<FetchRequest>());
         replica.SyncLog();
-        Assert.Equal(3, ((FetchRequest)Assert.Single(replica.TakeSends<FetchRequest>()).Request).Topics[0].Partitions[0].FetchOffset);
+        Assert.Equal(
+            3,
+            ((FetchRequest)Assert.Single(replica.TakeSends<FetchRequest>()).Request).Topics[0].Partitions[0].FetchOffset);
     }
 
     [Fact]
@@ -40,7 +42,9 @@ public sealed class QuorumReplicationTests
 
         Assert.Equal(QuorumRole.Follower, replica.Machine.Role);
         replica.SyncLog();
-        Assert.Equal(5, ((FetchRequest)Assert.Single(replica.TakeSends<FetchRequest>()).Request).Topics[0].Partitions[0].FetchOffset);
+        Assert.Equal(
+            5,
+            ((FetchRequest)Assert.Single(replica.TakeSends<FetchRequest>()).Request).Topics[0].Partitions[0].FetchOffset);
     }
 
     [Fact]
@@ -97,13 +101,15 @@ public sealed class QuorumReplicationTests
         replica.Pass(199);
         Assert.Null(replica.ResponseTo<FetchResponse>(replica.LastRequestId));
         replica.Pass(1);
-        Assert.Equal(end, replica.ResponseTo<FetchResponse>(replica.LastRequestId)!.Responses[0].Partitions[0].HighWatermark);
+        Assert.Equal(
+            end, replica.ResponseTo<FetchResponse>(replica.LastRequestId)!.Responses[0].Partitions[0].HighWatermark);
     }
 
     [Fact]
     public void A_log_that_differs_is_cut_where_it_can_be_the_leaders()
     {
-        var replica = new MachineFixture(stored: new ElectionState(3, null, null), log: [Batch(0, 1, 4), Batch(4, 2, 4)]).Follow(epoch: 3);
+        var replica = new MachineFixture(
+            stored: new ElectionState(3, null, null), log: [Batch(0, 1, 4), Batch(4, 2, 4)]).Follow(epoch: 3);
         replica.Respond(replica.TakeSends<FetchRequest>()[^1], Fetched(2, 3, 0, diverging: (1, 6)));
         Assert.Contains(new QuorumOutput.Truncate(4), replica.Outputs);
         Assert.Equal(4, replica.Machine.Log.EndOffset);
@@ -113,7 +119,8 @@ public sealed class QuorumReplicationTests
     [Fact]
     public void A_leader_says_where_a_followers_log_differs()
     {
-        var replica = new MachineFixture(stored: new ElectionState(4, null, null), log: [Batch(0, 1, 4), Batch(4, 3, 1)]).Lead();
+        var replica = new MachineFixture(
+            stored: new ElectionState(4, null, null), log: [Batch(0, 1, 4), Batch(4, 3, 1)]).Lead();
         var response = replica.Ask<FetchResponse>(Fetch(2, 5, 8, 2))!.Responses[0].Partitions[0];
         Assert.Equal((1, 4L), (response.DivergingEpoch.Epoch, response.DivergingEpoch.EndOffset));
         Assert.Equal(0, replica.Machine.HighWatermark);
@@ -152,7 +159,8 @@ public sealed class QuorumReplicationTests
         var response = replica.Ask<FetchResponse>(Fetch(2, epoch, 0, 0))!;
         Assert.Equal(error, response.Responses[0].Partitions[0].ErrorCode);
         Assert.Equal((1, 1),
-            (response.Responses[0].Partitions[0].CurrentLeader.LeaderId, response.Responses[0].Partitions[0].CurrentLeader.LeaderEpoch));
+            (response.Responses[0].Partitions[0].CurrentLeader.LeaderId,
+                response.Responses[0].Partitions[0].CurrentLeader.LeaderEpoch));
         Assert.Equal(9001, response.NodeEndpoints.Single().Port);
     }
 

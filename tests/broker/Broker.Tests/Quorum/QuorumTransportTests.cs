@@ -9,8 +9,10 @@ namespace Milena.Broker.Tests.Quorum;
 
 public sealed class QuorumTransportTests : IAsyncLifetime
 {
-    private readonly TcpQuorumTransport _server = TcpQuorumTransport.Bind(new IPEndPoint(IPAddress.Loopback, FreePorts.One()), TimeProvider.System);
-    private readonly TcpQuorumTransport _client = TcpQuorumTransport.Bind(new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System);
+    private readonly TcpQuorumTransport _server = TcpQuorumTransport.Bind(
+        new IPEndPoint(IPAddress.Loopback, FreePorts.One()), TimeProvider.System);
+    private readonly TcpQuorumTransport _client = TcpQuorumTransport.Bind(
+        new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System);
 
     private QuorumPeer Server => new(1, "127.0.0.1", (ushort)_server.Port);
 
@@ -27,7 +29,8 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     {
         _server.Serve(
             (request, _) =>
-                Task.FromResult<IResponseMessage?>(MachineFixture.Voted(((VoteRequest)request).Topics[0].Partitions[0].ReplicaEpoch, granted: true)));
+                Task.FromResult<IResponseMessage?>(
+                    MachineFixture.Voted(((VoteRequest)request).Topics[0].Partitions[0].ReplicaEpoch, granted: true)));
         for (var epoch = 1; epoch < 20; epoch++)
         {
             var response = await _client.SendAsync(Server, MachineFixture.Vote(2, epoch), Wait.Timeout);
@@ -40,7 +43,9 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     {
         var parked = new TaskCompletionSource<IResponseMessage?>();
         _server.Serve(
-            (request, _) => request is FetchRequest ? parked.Task : Task.FromResult<IResponseMessage?>(MachineFixture.Voted(1, granted: true)));
+            (request, _) => request is FetchRequest
+                ? parked.Task
+                : Task.FromResult<IResponseMessage?>(MachineFixture.Voted(1, granted: true)));
         var fetch = _client.SendAsync(Server, MachineFixture.Fetch(2, 1, 0, 0), Wait.Timeout);
         Assert.IsType<VoteResponse>(await _client.SendAsync(Server, MachineFixture.Vote(2, 1), Wait.Timeout));
         Assert.False(fetch.IsCompleted);
@@ -76,13 +81,19 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     [Fact]
     public async Task It_says_what_it_serves()
     {
-        _server.Serve((request, _) => Task.FromResult<IResponseMessage?>(new MachineFixture().Ask<ApiVersionsResponse>(request)));
+        _server.Serve(
+            (request, _) => Task.FromResult<IResponseMessage?>(new MachineFixture().Ask<ApiVersionsResponse>(request)));
         var response = Assert.IsType<ApiVersionsResponse>(
-            await _client.SendAsync(Server, new ApiVersionsRequest { ClientSoftwareName = "test", ClientSoftwareVersion = "1" }, Wait.Timeout));
+            await _client.SendAsync(
+                Server,
+                new ApiVersionsRequest { ClientSoftwareName = "test", ClientSoftwareVersion = "1" },
+                Wait.Timeout));
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         Assert.Equal([1, 18, 52, 53, 54, 55, 59, 80, 81, 82], response.ApiKeys.Select(api => (int)api.ApiKey));
         Assert.All(response.ApiKeys, api => Assert.Equal(ApiCatalog.Find(api.ApiKey)!.MaxVersion, api.MaxVersion));
-        Assert.Equal(("kraft.version", (short)1), (response.SupportedFeatures.Single().Name, response.SupportedFeatures.Single().MaxVersion));
+        Assert.Equal(
+            ("kraft.version", (short)1),
+            (response.SupportedFeatures.Single().Name, response.SupportedFeatures.Single().MaxVersion));
     }
 
     [Fact]
@@ -113,8 +124,10 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     [Fact]
     public async Task A_stream_factory_wraps_both_ends()
     {
-        await using var server = TcpQuorumTransport.Bind(new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, Flipped);
-        await using var client = TcpQuorumTransport.Bind(new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, Flipped);
+        await using var server = TcpQuorumTransport.Bind(
+            new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, Flipped);
+        await using var client = TcpQuorumTransport.Bind(
+            new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, Flipped);
         server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.Voted(3, granted: true)));
         var peer = new QuorumPeer(1, "127.0.0.1", (ushort)server.Port);
         Assert.IsType<VoteResponse>(await client.SendAsync(peer, MachineFixture.Vote(2, 1), Wait.Timeout));
@@ -148,9 +161,14 @@ public sealed class QuorumTransportTests : IAsyncLifetime
 
         public override long Length => throw new NotSupportedException();
 
-        public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
+        public override long Position
+        {
+            get => throw new NotSupportedException(); set =>
+            throw new NotSupportedException();
+        }
 
-        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        public override async ValueTask<int> ReadAsync(
+            Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
             var read = await inner.ReadAsync(buffer, cancellationToken);
             foreach (ref var value in buffer.Span[..read])
@@ -161,7 +179,8 @@ public sealed class QuorumTransportTests : IAsyncLifetime
             return read;
         }
 
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+        public override ValueTask WriteAsync(
+            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
             inner.WriteAsync(buffer.ToArray().Select(value => (byte)(value ^ 0xff)).ToArray(), cancellationToken);
 
         public override void Flush() => inner.Flush();

@@ -18,7 +18,8 @@ public sealed class SnapshotFetchTests
     [InlineData(12, 2)]
     public void A_leader_offers_its_newest_snapshot_to_a_log_that_ends_out_of_its_reach(long endOffset, int epoch)
     {
-        var replica = new MachineFixture(stored: new ElectionState(3, null, null), log: [Batch(0, 3, 10), Batch(10, 3, 5)]).LeadAndCommit();
+        var replica = new MachineFixture(
+            stored: new ElectionState(3, null, null), log: [Batch(0, 3, 10), Batch(10, 3, 5)]).LeadAndCommit();
         replica.Do(machine => machine.SnapshotWritten(At10));
         replica.Do(machine => machine.LogCut(At10));
         replica.Do(machine => machine.SnapshotWritten(new SnapshotId(15, 3)));
@@ -33,27 +34,35 @@ public sealed class SnapshotFetchTests
     [InlineData(15, 3)]
     public void A_leader_gives_records_to_a_log_that_ends_where_its_own_begins_or_above(long endOffset, int epoch)
     {
-        var replica = new MachineFixture(stored: new ElectionState(3, null, null), log: [Batch(0, 3, 10), Batch(10, 3, 5)]).LeadAndCommit();
+        var replica = new MachineFixture(
+            stored: new ElectionState(3, null, null), log: [Batch(0, 3, 10), Batch(10, 3, 5)]).LeadAndCommit();
         replica.Do(machine => machine.SnapshotWritten(At10));
         replica.Do(machine => machine.LogCut(At10));
         var response = replica.Ask<FetchResponse>(Fetch(2, 4, endOffset, epoch))!.Responses[0].Partitions[0];
         Assert.Equal((-1L, -1), (response.SnapshotId.EndOffset, response.DivergingEpoch.Epoch));
-        Assert.Contains(replica.Outputs.OfType<QuorumOutput.RespondWithRecords>(), output => output.FromOffset == endOffset);
+        Assert.Contains(
+            replica.Outputs.OfType<QuorumOutput.RespondWithRecords>(), output => output.FromOffset == endOffset);
     }
 
     [Fact]
     public void A_leader_serves_pieces_and_says_what_it_does_not_have()
     {
         var replica = new MachineFixture(settings: new QuorumSettings { FetchMaxBytes = 4 }).LeadAndCommit();
-        replica.Do(machine => machine.Receive(77, CreatePieceRequest(1, At10, position: 4, maxBytes: 1000), replica.NowMs));
+        replica.Do(
+            machine => machine.Receive(77, CreatePieceRequest(1, At10, position: 4, maxBytes: 1000), replica.NowMs));
         var response = replica.Outputs.OfType<QuorumOutput.RespondWithSnapshot>().Single();
         Assert.Equal((77L, At10, 4L, 4), (response.RequestId, response.Snapshot, response.Position, response.MaxBytes));
         Assert.Equal(ErrorCode.SnapshotNotFound, response.Fill(null, []).Topics[0].Partitions[0].ErrorCode);
         Assert.Equal(ErrorCode.PositionOutOfRange, response.Fill(4, []).Topics[0].Partitions[0].ErrorCode);
         var piece = response.Fill(10, TenBytes[4..8]).Topics[0].Partitions[0];
-        Assert.Equal((ErrorCode.None, 10L, 4L, 4), (piece.ErrorCode, piece.Size, piece.Position, piece.UnalignedRecords.Length));
-        Assert.Equal(ErrorCode.FencedLeaderEpoch, replica.Ask<FetchSnapshotResponse>(CreatePieceRequest(0, At10, 0, 1))!.Topics[0].Partitions[0].ErrorCode);
-        Assert.Equal(ErrorCode.PositionOutOfRange, replica.Ask<FetchSnapshotResponse>(CreatePieceRequest(1, At10, -1, 1))!.Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal(
+            (ErrorCode.None, 10L, 4L, 4), (piece.ErrorCode, piece.Size, piece.Position, piece.UnalignedRecords.Length));
+        Assert.Equal(
+            ErrorCode.FencedLeaderEpoch,
+            replica.Ask<FetchSnapshotResponse>(CreatePieceRequest(0, At10, 0, 1))!.Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.PositionOutOfRange,
+            replica.Ask<FetchSnapshotResponse>(CreatePieceRequest(1, At10, -1, 1))!.Topics[0].Partitions[0].ErrorCode);
     }
 
     [Fact]
@@ -68,7 +77,9 @@ public sealed class SnapshotFetchTests
         replica.Pass(replica.Settings.RetryBackoffMs);
         Assert.Equal(6, TakeRequestedPosition(replica, out var third));
         replica.Respond(third, Piece(6, TenBytes[6..]));
-        Assert.Equal(TenBytes, replica.Outputs.OfType<QuorumOutput.AppendSnapshotPiece>().SelectMany(append => append.Piece.ToArray()));
+        Assert.Equal(
+            TenBytes,
+            replica.Outputs.OfType<QuorumOutput.AppendSnapshotPiece>().SelectMany(append => append.Piece.ToArray()));
         Assert.Contains(new QuorumOutput.FreezeSnapshot(At10), replica.Outputs);
         Assert.Equal(0, replica.Machine.Log.EndOffset);
     }
@@ -92,16 +103,21 @@ public sealed class SnapshotFetchTests
         var replica = CreateFollowerWithAllPieces(Batch(0, 1, 25));
         replica.Do(machine => machine.SnapshotFrozen(At10, null, replica.NowMs));
         Assert.Contains(new QuorumOutput.ReplaceLog(At10), replica.Outputs);
-        Assert.Equal((10L, 10L, 3), (replica.Machine.Log.StartOffset, replica.Machine.Log.EndOffset, replica.Machine.Log.LastEpoch));
+        Assert.Equal(
+            (10L, 10L, 3),
+            (replica.Machine.Log.StartOffset, replica.Machine.Log.EndOffset, replica.Machine.Log.LastEpoch));
     }
 
     [Fact]
     public void A_log_that_meanwhile_got_what_the_snapshot_says_keeps_what_it_acknowledged()
     {
         var replica = CreateFollowerWithAllPieces();
-        // Another leader, whose log reaches back to the beginning, fills the log while the disk is busy with the snapshot.
+        // Another leader, whose log reaches back to the beginning, fills the log while the disk is busy with the
+        // snapshot.
         replica.Follow(leader: 3, epoch: 5);
-        replica.Respond(replica.TakeSends<FetchRequest>()[^1], MachineFixture.Fetched(3, 5, 0, [.. Batch(0, 3, 10), .. Batch(10, 5, 4)]));
+        replica.Respond(
+            replica.TakeSends<FetchRequest>()[^1],
+            MachineFixture.Fetched(3, 5, 0, [.. Batch(0, 3, 10), .. Batch(10, 5, 4)]));
         replica.SyncLog();
         replica.Do(machine => machine.SnapshotFrozen(At10, null, replica.NowMs));
         Assert.Empty(replica.Outputs.OfType<QuorumOutput.ReplaceLog>());
@@ -139,7 +155,8 @@ public sealed class SnapshotFetchTests
     [InlineData(3, 4, 10)]
     [InlineData(0, 0, 10)]
     [InlineData(0, 10, 9)]
-    public void A_piece_that_is_none_ends_the_attempt_and_the_next_offer_begins_another(long position, int bytes, long size)
+    public void A_piece_that_is_none_ends_the_attempt_and_the_next_offer_begins_another(
+        long position, int bytes, long size)
     {
         var replica = CreateFollowerWithOffer();
         TakeRequestedPosition(replica, out var sent);
@@ -195,7 +212,8 @@ public sealed class SnapshotFetchTests
 
     private static MachineFixture CreateFollowerWithOffer(params byte[][] log)
     {
-        var replica = new MachineFixture(stored: new ElectionState(3, null, null), log: log).Follow(leader: 2, epoch: 4);
+        var replica = new MachineFixture(stored: new ElectionState(3, null, null), log: log)
+            .Follow(leader: 2, epoch: 4);
         replica.Respond(replica.TakeSends<FetchRequest>()[^1], Offer(At10));
         return replica;
     }
@@ -218,16 +236,21 @@ public sealed class SnapshotFetchTests
     private static FetchResponse Offer(SnapshotId snapshot)
     {
         var response = MachineFixture.Fetched(2, 4, 0);
-        response.Responses[0].Partitions[0].SnapshotId = new() { EndOffset = snapshot.EndOffset, Epoch = snapshot.Epoch };
+        response.Responses[0].Partitions[0].SnapshotId = new()
+        {
+            EndOffset = snapshot.EndOffset,
+            Epoch = snapshot.Epoch,
+        };
         return response;
     }
 
-    private static FetchSnapshotRequest CreatePieceRequest(int epoch, SnapshotId snapshot, long position, int maxBytes) => new()
-    {
-        ClusterId = ClusterId,
-        ReplicaId = 2,
-        MaxBytes = maxBytes,
-        Topics = [new()
+    private static FetchSnapshotRequest CreatePieceRequest(
+        int epoch, SnapshotId snapshot, long position, int maxBytes) => new()
+        {
+            ClusterId = ClusterId,
+            ReplicaId = 2,
+            MaxBytes = maxBytes,
+            Topics = [new()
         {
             Name = TopicNames.ClusterMetadata,
             Partitions = [new()
@@ -238,7 +261,7 @@ public sealed class SnapshotFetchTests
                 ReplicaDirectoryId = KeyOf(2).DirectoryId,
             }],
         }],
-    };
+        };
 
     private static FetchSnapshotResponse Piece(long position, byte[] bytes, long size = 10) => new()
     {

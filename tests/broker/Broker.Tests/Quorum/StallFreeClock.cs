@@ -1,6 +1,8 @@
 namespace Milena.Broker.Tests.Quorum;
 
-/// <summary>The system's clock, except that a stall of the process counts as a moment. So a stall causes no election.</summary>
+/// <summary>
+/// The system's clock, except that a stall of the process counts as a moment. So a stall causes no election.
+/// </summary>
 internal sealed class StallFreeClock : TimeProvider
 {
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);

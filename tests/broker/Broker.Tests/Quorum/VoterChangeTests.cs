@@ -36,7 +36,8 @@ public sealed class VoterChangeTests
         replica.Ask<AddRaftVoterResponse>(Add(4, timeoutMs: 100));
         RespondToApiVersions(replica, 4);
         replica.Pass(100);
-        Assert.Equal(ErrorCode.RequestTimedOut, replica.ResponseTo<AddRaftVoterResponse>(replica.LastRequestId)!.ErrorCode);
+        Assert.Equal(
+            ErrorCode.RequestTimedOut, replica.ResponseTo<AddRaftVoterResponse>(replica.LastRequestId)!.ErrorCode);
         Assert.Equal(3, replica.Machine.Log.Voters.Count);
     }
 
@@ -68,7 +69,9 @@ public sealed class VoterChangeTests
         List<ApiVersionsResponse.SupportedFeatureKey> features = level < 0
             ? []
             : [new() { Name = "kraft.version", MinVersion = 0, MaxVersion = level }];
-        replica.Respond(Assert.Single(replica.TakeSends<ApiVersionsRequest>()), new ApiVersionsResponse { SupportedFeatures = features });
+        replica.Respond(
+            Assert.Single(replica.TakeSends<ApiVersionsRequest>()),
+            new ApiVersionsResponse { SupportedFeatures = features });
         Assert.Equal(ErrorCode.InvalidRequest, replica.ResponseTo<AddRaftVoterResponse>(request)!.ErrorCode);
     }
 
@@ -165,25 +168,29 @@ public sealed class VoterChangeTests
     [Fact]
     public void A_voter_with_another_address_than_the_log_says_tells_the_leader()
     {
-        var moved = VoterSet.Of(VoterOf(2), VoterOf(3), VoterOf(1) with { Endpoints = [new QuorumEndpoint("QUORUM", "old", 1)] });
+        var moved = VoterSet.Of(
+            VoterOf(2), VoterOf(3), VoterOf(1) with { Endpoints = [new QuorumEndpoint("QUORUM", "old", 1)] });
         var batch = ControlRecords.ToBatch(1, moved.ToRecord());
         RecordBatchHeader.SetLeaderEpoch(batch, 1);
         var replica = new MachineFixture(stored: new ElectionState(1, null, null), log: batch).Follow();
         var update = (UpdateRaftVoterRequest)Assert.Single(replica.TakeSends<UpdateRaftVoterRequest>()).Request;
-        Assert.Equal((1, "127.0.0.1", (ushort)9001), (update.VoterId, update.Listeners[0].Host, update.Listeners[0].Port));
+        Assert.Equal(
+            (1, "127.0.0.1", (ushort)9001), (update.VoterId, update.Listeners[0].Host, update.Listeners[0].Port));
     }
 
     [Fact]
     public void A_sole_voter_that_moved_leads_and_says_where_it_is()
     {
-        var before = ControlRecords.ToBatch(1, VoterSet.Of(VoterOf(1) with { Endpoints = [new QuorumEndpoint("QUORUM", "old", 1)] }).ToRecord());
+        var before = ControlRecords.ToBatch(
+            1, VoterSet.Of(VoterOf(1) with { Endpoints = [new QuorumEndpoint("QUORUM", "old", 1)] }).ToRecord());
         RecordBatchHeader.SetLeaderEpoch(before, 1);
         var replica = new MachineFixture(voters: 0, stored: new ElectionState(1, null, null), log: before);
         replica.Pass(0);
         replica.SyncElection();
         replica.SyncLog();
         Assert.True(
-            replica.Machine.Log.Voters.Find(1)!.HasEndpoints(VoterOf(1).Endpoints), $"the log still has {replica.Machine.Log.Voters.Find(1)!.Peer}");
+            replica.Machine.Log.Voters.Find(1)!.HasEndpoints(VoterOf(1).Endpoints),
+            $"the log still has {replica.Machine.Log.Voters.Find(1)!.Peer}");
         replica.SyncLog();
         Assert.Equal(replica.Machine.Log.EndOffset, replica.Machine.HighWatermark);
     }
@@ -207,7 +214,8 @@ public sealed class VoterChangeTests
         Case("no id", ErrorCode.InvalidRequest, request => request.VoterId = -1);
         Case("no directory", ErrorCode.InvalidRequest, request => request.VoterDirectoryId = Guid.Empty);
         Case("no address", ErrorCode.InvalidRequest, request => request.Listeners.Clear());
-        Case("no address under the quorum's name", ErrorCode.InvalidRequest, request => request.Listeners[0].Name = "OTHER");
+        Case("no address under the quorum's name", ErrorCode.InvalidRequest, request =>
+            request.Listeners[0].Name = "OTHER");
         Case("an empty host", ErrorCode.InvalidRequest, request => request.Listeners[0].Host = "");
         Case("port 0", ErrorCode.InvalidRequest, request => request.Listeners[0].Port = 0);
         Case("a voter's id", ErrorCode.DuplicateVoter, request =>
@@ -235,7 +243,12 @@ public sealed class VoterChangeTests
     [InlineData(ClusterId, -1, true, ErrorCode.InvalidRequest)]
     public void A_voter_that_cannot_be_removed_is_refused(string? cluster, int id, bool hasDirectory, ErrorCode error)
     {
-        var request = new RemoveRaftVoterRequest { ClusterId = cluster, VoterId = id, VoterDirectoryId = hasDirectory ? Guid.NewGuid() : Guid.Empty };
+        var request = new RemoveRaftVoterRequest
+        {
+            ClusterId = cluster,
+            VoterId = id,
+            VoterDirectoryId = hasDirectory ? Guid.NewGuid() : Guid.Empty,
+        };
         Assert.Equal(error, new MachineFixture().LeadAndCommit().Ask<RemoveRaftVoterResponse>(request)!.ErrorCode);
     }
 
@@ -262,7 +275,9 @@ public sealed class VoterChangeTests
 
     [Fact]
     public void Who_does_not_lead_refuses_changes() =>
-        Assert.Equal(ErrorCode.NotLeaderOrFollower, new MachineFixture().Follow().Ask<RemoveRaftVoterResponse>(Remove(3))!.ErrorCode);
+        Assert.Equal(
+            ErrorCode.NotLeaderOrFollower,
+            new MachineFixture().Follow().Ask<RemoveRaftVoterResponse>(Remove(3))!.ErrorCode);
 
     /// <summary>The leader asks the newcomer what it serves, and gets the response.</summary>
     private static void RespondToApiVersions(MachineFixture replica, int id)
@@ -272,7 +287,8 @@ public sealed class VoterChangeTests
         replica.Respond(asked, CreateApiVersionsResponse());
     }
 
-    private static ApiVersionsResponse CreateApiVersionsResponse() => new MachineFixture().Ask<ApiVersionsResponse>(new ApiVersionsRequest())!;
+    private static ApiVersionsResponse CreateApiVersionsResponse() =>
+        new MachineFixture().Ask<ApiVersionsResponse>(new ApiVersionsRequest())!;
 
     private static AddRaftVoterRequest Add(int id, int timeoutMs = 5000) => new()
     {
@@ -283,5 +299,6 @@ public sealed class VoterChangeTests
         Listeners = [new() { Name = "QUORUM", Host = "127.0.0.1", Port = (ushort)(9000 + id) }],
     };
 
-    private static RemoveRaftVoterRequest Remove(int id) => new() { ClusterId = ClusterId, VoterId = id, VoterDirectoryId = KeyOf(id).DirectoryId };
+    private static RemoveRaftVoterRequest Remove(int id) =>
+        new() { ClusterId = ClusterId, VoterId = id, VoterDirectoryId = KeyOf(id).DirectoryId };
 }

@@ -5,8 +5,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// A batch is in its leader's log and waits for the followers when that replica stops leading. Clients send a batch again, also without
-/// retries, when the code says that it was not written.
+/// A batch is in its leader's log and waits for the followers when that replica stops leading. Clients send a batch
+/// again, also without retries, when the code says that it was not written.
 /// </summary>
 public sealed class AbandonedAppendTests
 {
@@ -40,7 +40,9 @@ public sealed class AbandonedAppendTests
         }
 
         Assert.Equal(ErrorCode.NotEnoughReplicasAfterAppend, await waiting);
-        Assert.Contains(await ProduceAsync(node, replica.Id.TopicId), (ErrorCode[])[ErrorCode.NotLeaderOrFollower, ErrorCode.KafkaStorageError]);
+        Assert.Contains(
+            await ProduceAsync(node, replica.Id.TopicId),
+            (ErrorCode[])[ErrorCode.NotLeaderOrFollower, ErrorCode.KafkaStorageError]);
     }
 
     private static async Task<ErrorCode> ProduceAsync(TestNode node, Guid topicId)
@@ -49,7 +51,14 @@ public sealed class AbandonedAppendTests
         {
             Acks = -1,
             TimeoutMs = 600_000,
-            TopicData = [new() { TopicId = topicId, PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain()) }] }],
+            TopicData =
+            [
+                new()
+                {
+                    TopicId = topicId,
+                    PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain()) }],
+                },
+            ],
         };
         return ((ProduceResponse)await node.RequestAsync(ApiKey.Produce, request)).Responses[0].PartitionResponses[0].ErrorCode;
     }

@@ -45,11 +45,16 @@ public sealed class BatchAppenderTests
         var node = cluster.Nodes[1];
         await cluster.AppendAsync(Orders, Batches.Idempotent(Producer, epoch: 0, sequence: 0, transactional: true));
         // The transaction is open in the log, so no coordinator is asked.
-        var handler = new ProduceHandler(node.Context, _schemas, new TransactionVerification(node.Context, null!, null!, null!));
-        var outcome = ProduceAsync(handler, Batches.Idempotent(Producer, epoch: 0, sequence: 1, transactional: true), "transaction");
+        var handler =
+            new ProduceHandler(node.Context, _schemas, new TransactionVerification(node.Context, null!, null!, null!));
+        var outcome = ProduceAsync(
+            handler, Batches.Idempotent(Producer, epoch: 0, sequence: 1, transactional: true), "transaction");
         await _schemas.Refreshing.Task.InTime();
         var abort = new ReplicaActor.Append(
-            Batches.Marker(Producer, epoch: 0, commit: false), Acks: 1, new AppendCompletion(), Origin: AppendOrigin.Coordinator);
+            Batches.Marker(Producer, epoch: 0, commit: false),
+            Acks: 1,
+            new AppendCompletion(),
+            Origin: AppendOrigin.Coordinator);
         node.Find(Orders)!.Actor.Tell(abort, ActorRefs.NoSender);
         Assert.Equal(2, await node.BarrierAsync(Orders));
         _schemas.Refreshed.SetResult(null);
@@ -64,7 +69,8 @@ public sealed class BatchAppenderTests
         return cluster;
     }
 
-    private static async Task<(ErrorCode Error, long BaseOffset)> ProduceAsync(ProduceHandler handler, byte[] batch, string? transactionalId = null)
+    private static async Task<(ErrorCode Error, long BaseOffset)> ProduceAsync(
+        ProduceHandler handler, byte[] batch, string? transactionalId = null)
     {
         var request = new ProduceRequest
         {
@@ -73,19 +79,26 @@ public sealed class BatchAppenderTests
             TimeoutMs = 30_000,
             TopicData = [new() { Name = Orders.Topic, PartitionData = [new() { Records = new Records(batch) }] }],
         };
-        var response = (ProduceResponse)(await handler.HandleAsync(TestNode.RequestOf(ApiKey.Produce, version: 12), request).AsTask().InTime())!;
+        var response = (ProduceResponse)(await handler.HandleAsync(
+            TestNode.RequestOf(ApiKey.Produce, version: 12), request)
+            .AsTask()
+            .InTime())!;
         var partition = response.Responses[0].PartitionResponses[0];
         return (partition.ErrorCode, partition.BaseOffset);
     }
 
-    /// <summary>Knows no schema until the test ends the refresh, and all schemas after a refresh that succeeded.</summary>
+    /// <summary>
+    /// Knows no schema until the test ends the refresh, and all schemas after a refresh that succeeded.
+    /// </summary>
     private sealed class SlowSchemas : IRecordSchemas
     {
         public TaskCompletionSource Refreshing { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public TaskCompletionSource<string?> Refreshed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<string?> Refreshed { get; } =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public string? FindProblem(SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
+        public string? FindProblem(
+            SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
         {
             mayPassLater = Refreshed.Task is not { IsCompleted: true, Result: null };
             return mayPassLater ? "The schema is unknown." : null;

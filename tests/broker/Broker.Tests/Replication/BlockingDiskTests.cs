@@ -6,7 +6,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// The threads that everything in a node runs on do not wait for its disks when partitions are made and deleted: others would take the node for gone.
+/// The threads that everything in a node runs on do not wait for its disks when partitions are made and deleted: others
+/// would take the node for gone.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class BlockingDiskTests
@@ -27,7 +28,8 @@ public sealed class BlockingDiskTests
         }
 
         cluster.Controller.CreateTopic("payments", Partitions, TestCluster.Ids);
-        foreach (var partition in Enumerable.Range(0, Partitions).Select(index => new TopicPartition("payments", index)))
+        foreach (var partition in Enumerable.Range(0, Partitions)
+            .Select(index => new TopicPartition("payments", index)))
         {
             await cluster.AppendAsync(partition, Batches.Plain());
             await cluster.SyncedAsync(partition);
@@ -35,7 +37,8 @@ public sealed class BlockingDiskTests
 
         cluster.Controller.DeleteTopic("payments");
         await cluster.WhenAsync(
-            "the topic is gone from all disks", () => TestCluster.Ids.All(id => !cluster.DiskOf(id).AllFiles.Any(path => path.Contains("payments"))));
+            "the topic is gone from all disks",
+            () => TestCluster.Ids.All(id => !cluster.DiskOf(id).AllFiles.Any(path => path.Contains("payments"))));
         Assert.Empty(_waited);
     }
 
@@ -60,11 +63,13 @@ public sealed class BlockingDiskTests
         await cluster.SyncedAsync(new TopicPartition("brief", 0));
         await cluster.WhenAsync(
             "one partition of it is left on each disk",
-            () => TestCluster.Ids.All(id => FoldersOf(cluster, id).Count() == 1 && cluster.Nodes[id].Host.Directory.Count == 2),
+            () => TestCluster.Ids.All(
+                id => FoldersOf(cluster, id).Count() == 1 && cluster.Nodes[id].Host.Directory.Count == 2),
             () =>
                 string.Join(
                     "; ",
-                    TestCluster.Ids.Select(id => $"{cluster.Nodes[id].Host.Directory.Count} replicas, {string.Join(", ", FoldersOf(cluster, id))}")));
+                    TestCluster.Ids.Select(
+                        id => $"{cluster.Nodes[id].Host.Directory.Count} replicas, {string.Join(", ", FoldersOf(cluster, id))}")));
     }
 
     [Fact]
@@ -76,7 +81,8 @@ public sealed class BlockingDiskTests
         cluster.Controller.CreateTopic(slow.Topic, partitions: 1, replicas: [1]);
         cluster.Controller.Configure(slow.Topic, "flush.messages", "1");
         await cluster.WhenAsync(
-            "broker 1 leads the other topic", () => node.Find(slow) is { Leadership.IsLeader: true, Log.Settings.FlushMessages: 1 });
+            "broker 1 leads the other topic",
+            () => node.Find(slow) is { Leadership.IsLeader: true, Log.Settings.FlushMessages: 1 });
         var flushes = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var goesOn = new ManualResetEventSlim();
         cluster.DiskOf(1).Fault = (operation, path) =>
@@ -92,7 +98,8 @@ public sealed class BlockingDiskTests
             await node.AppendAsync(slow, Batches.Plain(), acks: 0);
             await flushes.Task.InTime();
             cluster.Controller.Elect(Orders, 2);
-            await cluster.WhenAsync("broker 2 leads, and fetches no more", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
+            await cluster.WhenAsync(
+                "broker 2 leads, and fetches no more", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
             cluster.Network.HealAll();
             await cluster.SyncedAsync(Orders);
             Assert.Equal(1, node.Find(Orders)!.Log.LogEndOffset);
@@ -111,7 +118,8 @@ public sealed class BlockingDiskTests
     /// <remarks>Who appends the first batch of an epoch notes where it starts, which waits for no disk.</remarks>
     private void RecordBlockingOperation(DiskOperation operation, string path)
     {
-        if (operation is DiskOperation.Sync or DiskOperation.Move or DiskOperation.Delete && !path.Contains("leader-epoch-checkpoint")
+        if (operation is DiskOperation.Sync or DiskOperation.Move or DiskOperation.Delete
+            && !path.Contains("leader-epoch-checkpoint")
             && Thread.CurrentThread.IsThreadPoolThread)
         {
             _waited.Enqueue($"{operation} {path}");

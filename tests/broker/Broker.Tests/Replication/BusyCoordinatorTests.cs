@@ -10,8 +10,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// What members hear while their coordinator reads its log, or cannot write to it: of some errors Java's consumers know nothing, and throw them out
-/// of poll().
+/// What members hear while their coordinator reads its log, or cannot write to it: of some errors Java's consumers know
+/// nothing, and throw them out of poll().
 /// </summary>
 public sealed class BusyCoordinatorTests : IAsyncLifetime
 {
@@ -37,10 +37,20 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
                 dispatcher,
                 ApiKey.SyncGroup,
                 5,
-                new SyncGroupRequest { GroupId = "g", MemberId = "m", GenerationId = 1, ProtocolType = "consumer", ProtocolName = "range" });
+                new SyncGroupRequest
+                {
+                    GroupId = "g",
+                    MemberId = "m",
+                    GenerationId = 1,
+                    ProtocolType = "consumer",
+                    ProtocolName = "range",
+                });
             Assert.Equal(ErrorCode.RebalanceInProgress, synced.ErrorCode);
             var beat = await RequestAsync<HeartbeatResponse>(
-                dispatcher, ApiKey.Heartbeat, 4, new HeartbeatRequest { GroupId = "g", MemberId = "m", GenerationId = 1 });
+                dispatcher,
+                ApiKey.Heartbeat,
+                4,
+                new HeartbeatRequest { GroupId = "g", MemberId = "m", GenerationId = 1 });
             Assert.Equal(ErrorCode.None, beat.ErrorCode);
         }
         finally
@@ -59,20 +69,25 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
         var committed = RequestAsync<OffsetCommitResponse>(dispatcher, ApiKey.OffsetCommit, 9, new OffsetCommitRequest
         {
             GroupId = "g",
-            Topics = [new() { Name = TestCluster.Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }] }],
+            Topics =
+            [
+                new() { Name = TestCluster.Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }] },
+            ],
         });
         var fetched =
-            RequestAsync<OffsetFetchResponse>(dispatcher, ApiKey.OffsetFetch, 9, new OffsetFetchRequest { Groups = [new() { GroupId = "g" }] });
+            RequestAsync<OffsetFetchResponse>(
+                dispatcher, ApiKey.OffsetFetch, 9, new OffsetFetchRequest { Groups = [new() { GroupId = "g" }] });
         await cluster.WhenAsync("the commit is in the log", () => cluster.Nodes[1].Find(Offsets)!.Log.LogEndOffset > 0);
         cluster.Controller.Fence(2);
         cluster.Controller.Fence(3);
-        Assert.Equal(ErrorCode.CoordinatorNotAvailable, (await committed).Topics.Single().Partitions.Single().ErrorCode);
+        Assert.Equal(
+            ErrorCode.CoordinatorNotAvailable, (await committed).Topics.Single().Partitions.Single().ErrorCode);
         Assert.Equal(ErrorCode.NotCoordinator, (await fetched).Groups.Single().ErrorCode);
     }
 
     /// <remarks>
-    /// The producer's transactions have one epoch. Without a marker to come, the offsets would stay pending, and members that ask for stable ones
-    /// wait for ever.
+    /// The producer's transactions have one epoch. Without a marker to come, the offsets would stay pending, and
+    /// members that ask for stable ones wait for ever.
     /// </remarks>
     [Fact]
     public async Task Offsets_that_come_after_the_end_of_their_transaction_are_refused()
@@ -85,7 +100,13 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
         Assert.Equal(ErrorCode.None, await CommitAsync(first));
         var ending = _directory.RequestAsync(
             Offsets,
-            new WriteTxnMarkersRequest { Markers = [new() { ProducerId = producer.Id, ProducerEpoch = producer.Epoch, TransactionResult = true }] },
+            new WriteTxnMarkersRequest
+            {
+                Markers =
+                [
+                    new() { ProducerId = producer.Id, ProducerEpoch = producer.Epoch, TransactionResult = true },
+                ],
+            },
             1,
             "",
             "");
@@ -103,11 +124,21 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
             {
                 GroupId = "g",
                 GenerationIdOrMemberEpoch = -1,
-                Topics = [new() { Name = TestCluster.Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }] }],
+                Topics =
+                [
+                    new()
+                    {
+                        Name = TestCluster.Topic,
+                        Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }],
+                    },
+                ],
             };
             var result = await _directory.RequestAsync(
-                Offsets, new CoordinatorRequest(request, 3, "", "", ReplyTo: null!) { Producer = producer, Entry = entry });
-            return result.Response is OffsetCommitResponse committed ? committed.Topics.Single().Partitions.Single().ErrorCode : result.Error;
+                Offsets,
+                new CoordinatorRequest(request, 3, "", "", ReplyTo: null!) { Producer = producer, Entry = entry });
+            return result.Response is OffsetCommitResponse committed
+                ? committed.Topics.Single().Partitions.Single().ErrorCode
+                : result.Error;
         }
     }
 
@@ -126,14 +157,20 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
         Assert.All(await Task.WhenAll(responses).InTime(), result => Assert.Equal(ErrorCode.None, result.Error));
         var log = cluster.Nodes[1].Find(Offsets)!.Log;
         Assert.Equal(log.LogEndOffset, log.HighWatermark);
-        var counts = Storage.LogFixture.Headers(Storage.LogFixture.ReadAll(log)).ConvertAll(header => header.RecordCount);
-        // The segments are so small that the first 200 commits need several batches. The deletion and the last commit follow.
+        var counts = Storage.LogFixture.Headers(Storage.LogFixture.ReadAll(log))
+            .ConvertAll(header => header.RecordCount);
+        // The segments are so small that the first 200 commits need several batches. The deletion and the last commit
+        // follow.
         Assert.InRange(counts.Count, 4, 20);
         Assert.Equal((200, 1), (counts[..^2].Sum(), counts[^1]));
 
         Task<CoordinatorResult> CommitAsync(int group)
         {
-            var request = new OffsetCommitRequest { GroupId = $"g{group}", Topics = [new() { Name = "t", Partitions = [new()] }] };
+            var request = new OffsetCommitRequest
+            {
+                GroupId = $"g{group}",
+                Topics = [new() { Name = "t", Partitions = [new()] }],
+            };
             return _directory.RequestAsync(Offsets, request, 8, "", "");
         }
     }
@@ -144,26 +181,35 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
 
     private static GroupCoordinator NewCoordinator() => new(new GroupSettings(), Guid.NewGuid);
 
-    private static async Task<TResponse> RequestAsync<TResponse>(RequestDispatcher dispatcher, ApiKey key, short version, IRequestMessage request)
+    private static async Task<TResponse> RequestAsync<TResponse>(
+        RequestDispatcher dispatcher, ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage =>
         (TResponse)(await dispatcher.DispatchAsync(TestNode.RequestOf(key, version), request).AsTask().InTime())!;
 
     private Task WhenLoadedAsync() => Wait.WhenAsync(
-        _directory.NextChange, async () => (await _directory.RequestAsync(Offsets, new ListGroupsRequest(), 5, "", "")).Error == ErrorCode.None);
+        _directory.NextChange,
+        async () =>
+            (await _directory.RequestAsync(Offsets, new ListGroupsRequest(), 5, "", "")).Error == ErrorCode.None);
 
     /// <summary>Runs the only group coordinator, on broker 1.</summary>
     private async Task<RequestDispatcher> RunAsync(TestCluster cluster, Func<ICoordinator> create)
     {
         cluster.Controller.CreateTopic(Offsets.Topic, 1, TestCluster.Ids);
         var node = cluster.Nodes[1];
-        await cluster.WhenAsync("broker 1 leads the offsets topic", () => node.Find(Offsets)?.Leadership.IsLeader is true);
+        await cluster.WhenAsync(
+            "broker 1 leads the offsets topic", () => node.Find(Offsets)?.Leadership.IsLeader is true);
         var replica = node.Find(Offsets)!;
-        var kind = new CoordinatorActor.Kind(Offsets.Topic, create, CompressionCodec.None, node.Host.Contact, TimeProvider.System);
+        var kind = new CoordinatorActor.Kind(
+            Offsets.Topic, create, CompressionCodec.None, node.Host.Contact, TimeProvider.System);
         _actor = _system.ActorOf(CoordinatorActor.Props(kind, replica, replica.Leadership.Epoch, _directory));
         await Wait.WhenAsync(_directory.NextChange, () => _directory.All.Count > 0);
         var routing = new GroupRouting(node.Context, _directory);
         return new RequestDispatcher(
-            [.. MembershipHandlers.All(routing), new OffsetCommitHandler(node.Context, routing), new OffsetFetchHandler(node.Context, routing)],
+            [
+                .. MembershipHandlers.All(routing),
+                new OffsetCommitHandler(node.Context, routing),
+                new OffsetFetchHandler(node.Context, routing),
+            ],
             AllowAllAuthorizer.Instance);
     }
 }

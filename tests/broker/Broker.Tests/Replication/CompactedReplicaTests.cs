@@ -5,7 +5,10 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>A compacted partition whose brokers run their cleaners without a pause, and keep tombstones no longer than they must.</summary>
+/// <summary>
+/// A compacted partition whose brokers run their cleaners without a pause, and keep tombstones no longer than they
+/// must.
+/// </summary>
 public sealed class CompactedReplicaTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -13,7 +16,8 @@ public sealed class CompactedReplicaTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_deleted_key_stays_deleted_on_a_broker_that_was_away_until_its_tombstone_had_gone(bool leaderRestarts)
+    public async Task A_deleted_key_stays_deleted_on_a_broker_that_was_away_until_its_tombstone_had_gone(
+        bool leaderRestarts)
     {
         // A last fetch of broker 3 that is handled late keeps the tombstone for this long.
         await using var cluster = Start(maxLagMs: 1000);
@@ -68,16 +72,23 @@ public sealed class CompactedReplicaTests
         });
         cluster.Controller.Unfence(3);
         cluster.Controller.Elect(Orders, 3, unclean: true);
-        await cluster.WhenAsync("broker 3 leads, and fetches no more", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsLeader);
+        await cluster.WhenAsync(
+            "broker 3 leads, and fetches no more", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsLeader);
         cluster.Network.HealAll();
         await cluster.SyncedAsync(Orders);
-        Assert.All(cluster.Nodes.Values, node => Assert.Equal([("alice", "old"), ("bob", "here")], Read(node.Find(Orders)!.Log)));
+        Assert.All(
+            cluster.Nodes.Values,
+            node => Assert.Equal([("alice", "old"), ("bob", "here")], Read(node.Find(Orders)!.Log)));
     }
 
     internal static TestCluster Start(int seed = 1, int maxLagMs = 600_000) => TestCluster.Start(seed: seed, settings:
     [
-        ("log.cleanup.policy", "compact"), ("log.cleaner.delete.retention.ms", "0"), ("log.cleaner.min.cleanable.ratio", "0"),
-        ("log.cleaner.backoff.ms", "5"), ("log.segment.delete.delay.ms", "0"), ("replica.lag.time.max.ms", $"{maxLagMs}"),
+        ("log.cleanup.policy", "compact"),
+        ("log.cleaner.delete.retention.ms", "0"),
+        ("log.cleaner.min.cleanable.ratio", "0"),
+        ("log.cleaner.backoff.ms", "5"),
+        ("log.segment.delete.delay.ms", "0"),
+        ("replica.lag.time.max.ms", $"{maxLagMs}"),
     ]);
 
     /// <summary>Five of them fill a segment.</summary>
@@ -118,14 +129,18 @@ public sealed class CompactedReplicaTests
     {
         var records = new List<(string, string?)>();
         LogReplay.Run(log, log.LogStartOffset, log.LogEndOffset, (in RecordBatchHeader _, in RecordView record) =>
-            records.Add((Encoding.ASCII.GetString(record.Key), record.HasValue ? Encoding.ASCII.GetString(record.Value).TrimEnd() : null)));
+            records.Add(
+                (Encoding.ASCII.GetString(record.Key),
+                    record.HasValue ? Encoding.ASCII.GetString(record.Value).TrimEnd() : null)));
         return records;
     }
 
-    private static Task WriteUntilForgottenAsync(TestCluster cluster, string key, int[] brokers, TopicPartition? partition = null) =>
+    private static Task WriteUntilForgottenAsync(
+        TestCluster cluster, string key, int[] brokers, TopicPartition? partition = null) =>
         Wait.UntilAsync(async () =>
         {
             await cluster.AppendAsync(partition ?? Orders, Batch("filler", "any"));
-            return brokers.All(id => Read(cluster.Nodes[id].Find(partition ?? Orders)!.Log).TrueForAll(record => record.Key != key));
+            return brokers.All(
+                id => Read(cluster.Nodes[id].Find(partition ?? Orders)!.Log).TrueForAll(record => record.Key != key));
         });
 }

@@ -16,7 +16,8 @@ public sealed class CompactionSettingsTests
     public void Any_value_that_a_setting_may_have_is_one_that_a_cleaner_can_work_with(string name, string value)
     {
         Assert.Null(SettingTable.Broker.Find(name)!.Check(value));
-        var settings = LogCompaction.ParseCleanerSettings(asked => asked == name ? value : SettingTable.Broker.Find(asked)!.Default!);
+        var settings = LogCompaction.ParseCleanerSettings(
+            asked => asked == name ? value : SettingTable.Broker.Find(asked)!.Default!);
         Assert.InRange(settings.Backoff.TotalMilliseconds, 0, int.MaxValue);
         Assert.InRange(settings.Threads, 1, 64);
         Assert.InRange(settings.DedupeBufferSize / settings.Threads, 1 << 20, long.MaxValue);

@@ -21,7 +21,8 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     public async Task A_transaction_that_has_begun_since_goes_on()
     {
         await using var cluster = TestCluster.Start();
-        await RunAsync(cluster, () => new TransactionCoordinator(new TransactionSettings()), new ListTransactionsRequest(), 0);
+        await RunAsync(
+            cluster, () => new TransactionCoordinator(new TransactionSettings()), new ListTransactionsRequest(), 0);
         _clock.StepWallClock(-TimeSpan.FromHours(1));
         await BeginTransactionAsync();
         Assert.True(await IsOngoingAfterAsync(TimeSpan.Zero));
@@ -33,7 +34,8 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     public async Task An_open_transaction_keeps_its_timeout(int hours)
     {
         await using var cluster = TestCluster.Start();
-        await RunAsync(cluster, () => new TransactionCoordinator(new TransactionSettings()), new ListTransactionsRequest(), 0);
+        await RunAsync(
+            cluster, () => new TransactionCoordinator(new TransactionSettings()), new ListTransactionsRequest(), 0);
         await BeginTransactionAsync();
         _clock.StepWallClock(TimeSpan.FromHours(hours));
 
@@ -47,7 +49,8 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     public async Task A_member_keeps_its_session_timeout(int hours)
     {
         await using var cluster = TestCluster.Start();
-        await RunAsync(cluster, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), new ListGroupsRequest(), 5);
+        await RunAsync(
+            cluster, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), new ListGroupsRequest(), 5);
         var join = new ConsumerGroupHeartbeatRequest
         {
             GroupId = "g",
@@ -72,18 +75,26 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     public async Task An_offset_that_was_committed_since_stays()
     {
         await using var cluster = TestCluster.Start();
-        await RunAsync(cluster, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), new ListGroupsRequest(), 5);
+        await RunAsync(
+            cluster, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), new ListGroupsRequest(), 5);
         _clock.StepWallClock(-TimeSpan.FromDays(8));
         await RequestAsync<OffsetCommitResponse>(
             new OffsetCommitRequest
             {
                 GroupId = "g",
-                Topics = [new() { Name = Orders.Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 5 }] }]
+                Topics =
+                [
+                    new() { Name = Orders.Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 5 }] },
+                ]
             },
             9);
         _clock.Ring();
         var fetched = await RequestAsync<OffsetFetchResponse>(
-            new OffsetFetchRequest { Groups = [new() { GroupId = "g", Topics = [new() { Name = Orders.Topic, PartitionIndexes = [0] }] }] }, 9);
+            new OffsetFetchRequest
+            {
+                Groups = [new() { GroupId = "g", Topics = [new() { Name = Orders.Topic, PartitionIndexes = [0] }] }],
+            },
+            9);
         Assert.Equal(5, fetched.Groups.Single().Topics.Single().Partitions.Single().CommittedOffset);
     }
 
@@ -93,7 +104,8 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
 
     private async Task BeginTransactionAsync()
     {
-        var begun = await RequestAsync<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = "t", TransactionTimeoutMs = 60_000 }, 4);
+        var begun = await RequestAsync<InitProducerIdResponse>(
+            new InitProducerIdRequest { TransactionalId = "t", TransactionTimeoutMs = 60_000 }, 4);
         await RequestAsync<AddPartitionsToTxnResponse>(
             new AddPartitionsToTxnRequest
             {
@@ -115,7 +127,8 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     {
         _clock.Advance(time);
         _clock.Ring();
-        var described = await RequestAsync<DescribeTransactionsResponse>(new DescribeTransactionsRequest { TransactionalIds = ["t"] }, 0);
+        var described = await RequestAsync<DescribeTransactionsResponse>(
+            new DescribeTransactionsRequest { TransactionalIds = ["t"] }, 0);
         return described.TransactionStates.Single().TransactionState == "Ongoing";
     }
 
@@ -123,7 +136,8 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
     {
         _clock.Advance(time);
         _clock.Ring();
-        var described = await RequestAsync<ConsumerGroupDescribeResponse>(new ConsumerGroupDescribeRequest { GroupIds = ["g"] }, 0);
+        var described =
+            await RequestAsync<ConsumerGroupDescribeResponse>(new ConsumerGroupDescribeRequest { GroupIds = ["g"] }, 0);
         return described.Groups.Single().Members.Count;
     }
 
@@ -133,10 +147,14 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
         var node = cluster.Nodes[1];
         await cluster.WhenAsync("broker 1 leads", () => node.Find(Orders)?.Leadership.IsLeader is true);
         var replica = node.Find(Orders)!;
-        var kind = new CoordinatorActor.Kind(Orders.Topic, create, CompressionCodec.None, node.Host.Contact, _clock) { Calls = new NoMarkers() };
+        var kind = new CoordinatorActor.Kind(Orders.Topic, create, CompressionCodec.None, node.Host.Contact, _clock)
+        {
+            Calls = new NoMarkers(),
+        };
         _system.ActorOf(CoordinatorActor.Props(kind, replica, replica.Leadership.Epoch, _directory));
         await Wait.WhenAsync(
-            _directory.NextChange, async () => (await _directory.RequestAsync(Orders, request, version, "", "")).Error == ErrorCode.None);
+            _directory.NextChange,
+            async () => (await _directory.RequestAsync(Orders, request, version, "", "")).Error == ErrorCode.None);
     }
 
     private async Task<TResponse> RequestAsync<TResponse>(IRequestMessage request, short version)

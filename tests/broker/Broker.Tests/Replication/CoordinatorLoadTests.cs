@@ -44,7 +44,8 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var replayedBefore = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        StartCoordinator(cluster.Nodes[1]).Tell(new CoordinatorActor.Apply((_, _, _) => replayedBefore.TrySetResult(Volatile.Read(ref _replayed))));
+        StartCoordinator(cluster.Nodes[1])
+            .Tell(new CoordinatorActor.Apply((_, _, _) => replayedBefore.TrySetResult(Volatile.Read(ref _replayed))));
         Assert.Equal(ErrorCode.CoordinatorLoadInProgress, (await RequestAsync()).Error);
         cluster.Network.HealAll();
         Assert.Equal(2, await replayedBefore.Task.InTime());
@@ -125,7 +126,8 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     public async Task DisposeAsync() => await _system.Terminate();
 
     private IActorRef StartCoordinator(TestNode node, int leaderEpoch = 1) => _system.ActorOf(CoordinatorActor.Props(
-        new CoordinatorActor.Kind(TestCluster.Topic, () => new Echo(this), CompressionCodec.None, node.Host.Contact, TimeProvider.System),
+        new CoordinatorActor.Kind(
+            TestCluster.Topic, () => new Echo(this), CompressionCodec.None, node.Host.Contact, TimeProvider.System),
         node.Find(Orders)!, leaderEpoch, _directory));
 
     private async Task<(ErrorCode Error, int Coordinator)> FindCoordinatorAsync(TestNode node)
@@ -134,11 +136,14 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
             node.Context, new GroupRouting(node.Context, _directory), new TransactionRouting(node.Context, _directory),
             new TopicAutoCreation(node.Context));
         var response = (FindCoordinatorResponse)(
-            await handler.HandleAsync(TestNode.RequestOf(ApiKey.FindCoordinator), new FindCoordinatorRequest { CoordinatorKeys = ["group"] }))!;
+            await handler.HandleAsync(
+                TestNode.RequestOf(ApiKey.FindCoordinator),
+                new FindCoordinatorRequest { CoordinatorKeys = ["group"] }))!;
         return (response.Coordinators[0].ErrorCode, response.Coordinators[0].NodeId);
     }
 
-    private Task WhenLoadedAsync() => Wait.WhenAsync(_directory.NextChange, async () => (await RequestAsync()).Error == ErrorCode.None);
+    private Task WhenLoadedAsync() =>
+        Wait.WhenAsync(_directory.NextChange, async () => (await RequestAsync()).Error == ErrorCode.None);
 
     private async Task<CoordinatorResult> RequestAsync()
     {
@@ -147,11 +152,13 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Responds heartbeats, at once unless the test holds it up; loses JoinGroup, throws on LeaveGroup, and counts what it is replayed.
+    /// Responds heartbeats, at once unless the test holds it up; loses JoinGroup, throws on LeaveGroup, and counts what
+    /// it is replayed.
     /// </summary>
     private sealed class Echo(CoordinatorLoadTests test) : ICoordinator
     {
-        public void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime) => Interlocked.Increment(ref test._replayed);
+        public void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime) =>
+            Interlocked.Increment(ref test._replayed);
 
         public void Loaded(DateTimeOffset now, CoordinatorEffects effects)
         {

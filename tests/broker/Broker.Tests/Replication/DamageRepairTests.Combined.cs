@@ -18,7 +18,10 @@ public sealed partial class DamageRepairTests
         cluster.DiskOf(3).DeleteFile(LogFiles.Path(folder, 0, LogFiles.LogSuffix));
         cluster.DiskOf(3).DeleteFile(Path.Combine(folder, LogFiles.LeaderEpochs));
         cluster.StartNode(3);
-        Assert.Equal(bytes, await ConsumeAsync(cluster, Orders, preferred: 3, endOffset: 30, aborted: [], () => cluster.Describe(Orders)));
+        Assert.Equal(
+            bytes,
+            await ConsumeAsync(
+                cluster, Orders, preferred: 3, endOffset: 30, aborted: [], () => cluster.Describe(Orders)));
     }
 
     [Theory]
@@ -33,14 +36,16 @@ public sealed partial class DamageRepairTests
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
         var disk = cluster.DiskOf(3);
         ForgetCleanShutdown(disk);
-        disk.DeleteFile(ListDamageableFiles(cluster, 3).Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
+        disk.DeleteFile(
+            ListDamageableFiles(cluster, 3).Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
         if (losesFolder)
         {
             disk.DeleteFolder(folder);
         }
 
         var last = cluster.StartNode(3);
-        await cluster.WhenAsync("broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
+        await cluster.WhenAsync(
+            "broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
         cluster.StartNode(1);
         cluster.StartNode(2);
         await cluster.SyncedAsync(Orders);
@@ -70,7 +75,8 @@ public sealed partial class DamageRepairTests
 
         var node = cluster.StartNode(1);
         Assert.Equal(30, (await cluster.AppendAsync(Single, Batches.Plain(valueBytes: 300))).BaseOffset);
-        Assert.Equal((next - 1L, (long)next), node.Find(Single)!.Log.Damage.Select(range => (range.From, range.To)).Single());
+        Assert.Equal(
+            (next - 1L, (long)next), node.Find(Single)!.Log.Damage.Select(range => (range.From, range.To)).Single());
         Assert.Equal(bytes[(next * BatchBytes)..], TestCluster.Bytes(node.Find(Single)!, from: next)[..^BatchBytes]);
     }
 
@@ -94,7 +100,8 @@ public sealed partial class DamageRepairTests
     [InlineData(true, false)]
     [InlineData(true, true)]
     [Trait("Set", "Full")]
-    public async Task A_replay_across_a_lost_commit_marker_does_not_abort_its_transaction(bool losesSnapshot, bool isSealed)
+    public async Task A_replay_across_a_lost_commit_marker_does_not_abort_its_transaction(
+        bool losesSnapshot, bool isSealed)
     {
         await using var cluster = Start(NoScrubbing);
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, transactional: true));
@@ -120,7 +127,10 @@ public sealed partial class DamageRepairTests
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
         var disk = cluster.DiskOf(3);
         var file = LogFiles.Path(log.Folder, 0, LogFiles.LogSuffix);
-        disk.Replace(file, disk.Content(file).AsSpan(0, Batches.Idempotent(7, 0, 0, transactional: true).Length + 5), sync: true);
+        disk.Replace(
+            file,
+            disk.Content(file).AsSpan(0, Batches.Idempotent(7, 0, 0, transactional: true).Length + 5),
+            sync: true);
         ForgetCleanShutdown(disk);
         if (losesSnapshot)
         {
@@ -155,8 +165,12 @@ public sealed partial class DamageRepairTests
         cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
         byte[][] batches =
         [
-            Batches.Idempotent(8, 0, 0, transactional: true), Batches.Idempotent(7, 0, 0, transactional: true), Batches.Marker(7, 0, commits),
-            Batches.Idempotent(7, 0, 1, transactional: true), Batches.Marker(7, 0, !commits), Batches.Marker(8, 0, commit: true),
+            Batches.Idempotent(8, 0, 0, transactional: true),
+            Batches.Idempotent(7, 0, 0, transactional: true),
+            Batches.Marker(7, 0, commits),
+            Batches.Idempotent(7, 0, 1, transactional: true),
+            Batches.Marker(7, 0, !commits),
+            Batches.Marker(8, 0, commit: true),
         ];
         foreach (var batch in batches)
         {
@@ -167,14 +181,17 @@ public sealed partial class DamageRepairTests
         var aborted = GetAbortedTransactions(replica);
         await cluster.StopAsync(1);
         var position = batches[0].Length + batches[1].Length;
-        cluster.DiskOf(1).CorruptByte(LogFiles.Path(replica.Log.Folder, 0, LogFiles.LogSuffix), position + batches[2].Length - 2);
+        cluster.DiskOf(1)
+            .CorruptByte(LogFiles.Path(replica.Log.Folder, 0, LogFiles.LogSuffix), position + batches[2].Length - 2);
 
         var node = cluster.StartNode(1);
         await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         var written = TestCluster.Bytes(node.Find(Single)!)[position..];
         Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(written, out var header));
         Assert.True(EndTransactionMarker.TryRead(written.AsSpan(0, header.SizeInBytes), out var marker));
-        Assert.Equal((2L, 7L, commits ? ControlRecordType.Commit : ControlRecordType.Abort), (header.BaseOffset, header.ProducerId, marker.Type));
+        Assert.Equal(
+            (2L, 7L, commits ? ControlRecordType.Commit : ControlRecordType.Abort),
+            (header.BaseOffset, header.ProducerId, marker.Type));
         Assert.Equal(aborted, GetAbortedTransactions(node.Find(Single)!));
     }
 
@@ -192,7 +209,8 @@ public sealed partial class DamageRepairTests
         }
 
         Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
-        Assert.Contains(cluster.LeaderOf(Orders)!.Host.Repairs.Damage, damage => damage is { IsLost: true, Range.To: 30 });
+        Assert.Contains(
+            cluster.LeaderOf(Orders)!.Host.Repairs.Damage, damage => damage is { IsLost: true, Range.To: 30 });
     }
 
     /// <param name="victim">Broker 3 leads next.</param>
@@ -235,7 +253,8 @@ public sealed partial class DamageRepairTests
         Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
         Assert.Equal(30, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
         await WaitForRepairAsync(cluster, Orders, () => cluster.Describe(Orders));
-        Assert.All(cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]));
+        Assert.All(
+            cluster.Nodes.Values, node => Assert.Equal(bytes, TestCluster.Bytes(node.Find(Orders)!)[..bytes.Length]));
     }
 
     /// <param name="raised">The broker whose last batch has a raised epoch. Broker 3 leads next.</param>
@@ -313,7 +332,8 @@ public sealed partial class DamageRepairTests
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
         var node = cluster.StartNode(1);
         await cluster.WhenAsync("the log is open", () => node.Find(Single) is not null);
-        var kept = Assert.Single(disk.AllFiles, path => path.EndsWith(LogFiles.DamagedSuffix, StringComparison.Ordinal));
+        var kept = Assert.Single(
+            disk.AllFiles, path => path.EndsWith(LogFiles.DamagedSuffix, StringComparison.Ordinal));
         Assert.Equal(bytes[^BatchBytes..], disk.Content(kept)[^BatchBytes..]);
     }
 
@@ -324,6 +344,10 @@ public sealed partial class DamageRepairTests
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.RecoveryPoints));
     }
 
-    private static string GetLastSegmentPath(TestCluster cluster, int broker, TopicPartition partition) => cluster.DiskOf(broker)
-        .Files(Path.Combine(TestNode.PathOf(1), partition.ToString())).Where(path => Path.GetExtension(path) == LogFiles.LogSuffix).Order().Last();
+    private static string GetLastSegmentPath(TestCluster cluster, int broker, TopicPartition partition) =>
+        cluster.DiskOf(broker)
+            .Files(Path.Combine(TestNode.PathOf(1), partition.ToString()))
+            .Where(path => Path.GetExtension(path) == LogFiles.LogSuffix)
+            .Order()
+            .Last();
 }

@@ -11,7 +11,8 @@ public sealed partial class DamageRepairTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
     private static readonly TopicPartition Single = new("single", 0);
-    private static readonly RepairSettings Scrubbing = RepairSettings.Default with { Scrub = new(1 << 30, TimeSpan.FromMilliseconds(25)) };
+    private static readonly RepairSettings Scrubbing =
+        RepairSettings.Default with { Scrub = new(1 << 30, TimeSpan.FromMilliseconds(25)) };
     private static readonly RepairSettings NoScrubbing = RepairSettings.Default with { Scrub = new(0, TimeSpan.Zero) };
 
     private enum Moment
@@ -60,7 +61,10 @@ public sealed partial class DamageRepairTests
             await WaitForRepairAsync(cluster, Orders, Describe);
             foreach (var replica in cluster.Nodes.Values.Select(node => node.Find(Orders)!))
             {
-                Assert.True(bytes.SequenceEqual(TestCluster.Bytes(replica)) && aborted.SequenceEqual(GetAbortedTransactions(replica)), Describe());
+                Assert.True(
+                    bytes.SequenceEqual(TestCluster.Bytes(replica))
+                        && aborted.SequenceEqual(GetAbortedTransactions(replica)),
+                    Describe());
                 Assert.True(log.Log.FirstUnstableOffset == replica.Log.FirstUnstableOffset, Describe());
             }
 
@@ -101,14 +105,18 @@ public sealed partial class DamageRepairTests
             await cluster.SyncedAsync(Orders);
             var victim = TestCluster.Ids[random.Next(3)];
             await cluster.StopAsync(victim);
-            var segments = ListDamageableFiles(cluster, victim).Where(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)).ToList();
+            var segments = ListDamageableFiles(cluster, victim)
+                .Where(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
+                .ToList();
             var path = segments[random.Next(segments.Count)];
             // Only cuts: a changed base offset that fits into a gap of compaction cannot be noticed.
             var content = cluster.DiskOf(victim).Content(path);
             cluster.DiskOf(victim).SetContent(path, content[..random.Next(content.Length)]);
             cluster.StartNode(victim);
             await WaitForRepairAsync(cluster, Orders, () => $"{path}. {cluster.Describe(Orders)}");
-            Assert.All(cluster.Nodes.Values, node => Assert.Equal(state, CompactedReplicaTests.StateOf(node.Find(Orders)!.Log)));
+            Assert.All(
+                cluster.Nodes.Values,
+                node => Assert.Equal(state, CompactedReplicaTests.StateOf(node.Find(Orders)!.Log)));
         }
     }
 
@@ -126,8 +134,10 @@ public sealed partial class DamageRepairTests
             }
         };
         CorruptBatch(cluster, 1, Orders, batch: 1);
-        Assert.Equal(bytes, await ConsumeAsync(cluster, Orders, preferred: null, 30, [], () => cluster.Describe(Orders)));
-        await cluster.WhenAsync("broker 1 is out of sync", () => cluster.Controller.Find(Orders) is { Leader: 2, Isr: [2, 3] });
+        Assert.Equal(
+            bytes, await ConsumeAsync(cluster, Orders, preferred: null, 30, [], () => cluster.Describe(Orders)));
+        await cluster.WhenAsync(
+            "broker 1 is out of sync", () => cluster.Controller.Find(Orders) is { Leader: 2, Isr: [2, 3] });
         repairMayEnd.Set();
         await cluster.SyncedAsync(Orders);
         Assert.Equal(bytes, TestCluster.Bytes(cluster.Nodes[1].Find(Orders)!));
@@ -150,9 +160,13 @@ public sealed partial class DamageRepairTests
         await using var cluster = Start(NoScrubbing);
         var bytes = await FillAsync(cluster, Orders);
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
-        cluster.DiskOf(3).DeleteFile(ListDamageableFiles(cluster, 3).Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
+        cluster.DiskOf(3)
+            .DeleteFile(
+                ListDamageableFiles(cluster, 3)
+                    .Last(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)));
         var last = cluster.StartNode(3);
-        await cluster.WhenAsync("broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
+        await cluster.WhenAsync(
+            "broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
         Assert.NotEqual(ErrorCode.None, (await last.AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
         cluster.StartNode(1);
         cluster.StartNode(2);
@@ -163,7 +177,8 @@ public sealed partial class DamageRepairTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_only_replica_keeps_what_follows_the_damage_and_skips_the_range_only_on_request(bool losesIndexes)
+    public async Task The_only_replica_keeps_what_follows_the_damage_and_skips_the_range_only_on_request(
+        bool losesIndexes)
     {
         await using var cluster = Start(Scrubbing);
         cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
@@ -177,14 +192,18 @@ public sealed partial class DamageRepairTests
         }
 
         var node = cluster.StartNode(1);
-        await cluster.WhenAsync("the damage is reported", () => node.Host.Repairs.Damage.Any() && node.Find(Single)!.Leadership.IsLeader);
+        await cluster.WhenAsync(
+            "the damage is reported", () => node.Host.Repairs.Damage.Any() && node.Find(Single)!.Leadership.IsLeader);
         var report = Assert.Single(node.Host.Repairs.Damage);
-        Assert.Equal((Single, 2L, 3L, false, false), (report.Partition, report.Range.From, report.Range.To, report.IsLost, report.HasOtherReplicas));
+        Assert.Equal(
+            (Single, 2L, 3L, false, false),
+            (report.Partition, report.Range.From, report.Range.To, report.IsLost, report.HasOtherReplicas));
         for (short version = 4; version <= 18; version++)
         {
             var (data, _) = await FetchAsync(node, Single, 2, version: version);
             // Earlier versions cannot carry the end of the damage.
-            Assert.Equal((ErrorCode.CorruptMessage, version >= 12 ? 3 : -1), (data.ErrorCode, data.SnapshotId.EndOffset));
+            Assert.Equal(
+                (ErrorCode.CorruptMessage, version >= 12 ? 3 : -1), (data.ErrorCode, data.SnapshotId.EndOffset));
         }
 
         Assert.Equal(bytes[..(2 * BatchBytes)], TestCluster.Bytes(node.Find(Single)!));
@@ -194,7 +213,8 @@ public sealed partial class DamageRepairTests
         cluster.Repair = Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Single } };
         node = cluster.StartNode(1);
         await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
-        Assert.Equal([.. bytes[..(2 * BatchBytes)], .. bytes[(3 * BatchBytes)..]], TestCluster.Bytes(node.Find(Single)!));
+        Assert.Equal(
+            [.. bytes[..(2 * BatchBytes)], .. bytes[(3 * BatchBytes)..]], TestCluster.Bytes(node.Find(Single)!));
         Assert.Equal(damaged, cluster.DiskOf(1).Content(file + LogFiles.DamagedSuffix));
     }
 
@@ -209,7 +229,11 @@ public sealed partial class DamageRepairTests
         await FillAsync(cluster, Single);
         var log = cluster.Nodes[1].Find(Single)!.Log;
         await cluster.StopAsync(1);
-        var segments = cluster.DiskOf(1).Files(log.Folder).Where(path => Path.GetExtension(path) == LogFiles.LogSuffix).Order().ToList();
+        var segments = cluster.DiskOf(1)
+            .Files(log.Folder)
+            .Where(path => Path.GetExtension(path) == LogFiles.LogSuffix)
+            .Order()
+            .ToList();
         cluster.DiskOf(1).DeleteFile(deleted == "first segment" ? segments[0] : segments[^1]);
         if (deleted == "folder")
         {
@@ -220,7 +244,8 @@ public sealed partial class DamageRepairTests
         Assert.Equal(30, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
         await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
         Assert.Equal(lostTo == 0 ? log.NextSegmentBase(0) : lostTo, Assert.Single(node.Host.Repairs.Damage).Range.To);
-        Assert.Equal(ErrorCode.None, (await FetchAsync(node, Single, node.Find(Single)!.Log.LogStartOffset)).Data.ErrorCode);
+        Assert.Equal(
+            ErrorCode.None, (await FetchAsync(node, Single, node.Find(Single)!.Log.LogStartOffset)).Data.ErrorCode);
     }
 
     [Theory]
@@ -249,7 +274,8 @@ public sealed partial class DamageRepairTests
         disk.Replace(file, copy, sync: true);
 
         node = cluster.StartNode(1);
-        await cluster.WhenAsync("the log is sound", () => node.Find(Single) is { Leadership.IsLeader: true, Log.NeedsRepair: false });
+        await cluster.WhenAsync(
+            "the log is sound", () => node.Find(Single) is { Leadership.IsLeader: true, Log.NeedsRepair: false });
         Assert.Equal([.. bytes, .. since], TestCluster.Bytes(node.Find(Single)!));
     }
 
@@ -257,7 +283,8 @@ public sealed partial class DamageRepairTests
 
     private static TestCluster Start(RepairSettings repair, int seed = 1, params (string, string)[] settings)
     {
-        var cluster = new TestCluster(seed, keepsEligibleLeaders: seed % 2 == 0, settings: [("log.retention.ms", "-1"), .. settings]);
+        var cluster = new TestCluster(
+            seed, keepsEligibleLeaders: seed % 2 == 0, settings: [("log.retention.ms", "-1"), .. settings]);
         cluster.Repair = repair;
         Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
         cluster.Controller.CreateTopic(Orders.Topic, 1, TestCluster.Ids);
@@ -288,7 +315,8 @@ public sealed partial class DamageRepairTests
         switch (moment)
         {
             case Moment.Stopped or Moment.AllStopped:
-                foreach (var id in TestCluster.Ids.Where(id => id == victim || moment == Moment.AllStopped).OrderBy(id => id == victim))
+                foreach (var id in TestCluster.Ids.Where(id => id == victim || moment == Moment.AllStopped)
+                    .OrderBy(id => id == victim))
                 {
                     await cluster.StopAsync(id);
                 }
@@ -307,7 +335,8 @@ public sealed partial class DamageRepairTests
     private static List<string> ListDamageableFiles(TestCluster cluster, int broker) =>
     [
         .. cluster.DiskOf(broker).AllFiles.Where(path => Path.GetFileName(path) != MetaProperties.FileName
-            && Path.GetExtension(path) is not (LogFiles.TemporarySuffix or LogFiles.DeletedSuffix or LogFiles.DamagedSuffix)),
+            && Path.GetExtension(path) is not (LogFiles.TemporarySuffix or LogFiles.DeletedSuffix
+                or LogFiles.DamagedSuffix)),
     ];
 
     private static List<string> DamageRandomFiles(TestCluster cluster, int broker, Moment moment, Random random)
@@ -319,8 +348,10 @@ public sealed partial class DamageRepairTests
             return ["deleted the folder"];
         }
 
-        // One or two kinds of file, each as likely as any other, and records more likely. A running broker replaces its checkpoints all the time.
-        var kinds = ListDamageableFiles(cluster, broker).Where(path => moment != Moment.Running || path.Contains(Orders.ToString(), StringComparison.Ordinal))
+        // One or two kinds of file, each as likely as any other, and records more likely. A running broker replaces its
+        // checkpoints all the time.
+        var kinds = ListDamageableFiles(cluster, broker)
+            .Where(path => moment != Moment.Running || path.Contains(Orders.ToString(), StringComparison.Ordinal))
             .GroupBy(path => Path.HasExtension(path) ? Path.GetExtension(path) : path).ToList();
         var records = kinds.Single(kind => kind.Key == LogFiles.LogSuffix);
         var chosen = Enumerable.Range(0, random.Next(1, 3)).Select(_ => PickFile()).Distinct().ToList();
@@ -340,11 +371,20 @@ public sealed partial class DamageRepairTests
         }
     }
 
-    private static List<AbortedTransaction> GetAbortedTransactions(Replica replica) => [.. replica.Log.AbortedTransactions(0, replica.Log.LogEndOffset)];
+    private static List<AbortedTransaction> GetAbortedTransactions(Replica replica) =>
+        [.. replica.Log.AbortedTransactions(0, replica.Log.LogEndOffset)];
 
-    /// <summary>Reads from the start as a consumer that checks nothing and retries every error, once the preferred broker has led.</summary>
+    /// <summary>
+    /// Reads from the start as a consumer that checks nothing and retries every error, once the preferred broker has
+    /// led.
+    /// </summary>
     private static async Task<byte[]> ConsumeAsync(
-        TestCluster cluster, TopicPartition partition, int? preferred, long endOffset, List<AbortedTransaction> aborted, Func<string> describe)
+        TestCluster cluster,
+        TopicPartition partition,
+        int? preferred,
+        long endOffset,
+        List<AbortedTransaction> aborted,
+        Func<string> describe)
     {
         var bytes = new List<byte>();
         var offset = 0L;
@@ -368,7 +408,8 @@ public sealed partial class DamageRepairTests
                 isElected = true;
             }
 
-            if (cluster.LeaderOf(partition) is not { } leader || leader.Find(partition) is not { Leadership.IsLeader: true }
+            if (cluster.LeaderOf(partition) is not { } leader
+                || leader.Find(partition) is not { Leadership.IsLeader: true }
                 || (preferred > 0 && !isElected))
             {
                 return;
@@ -378,7 +419,8 @@ public sealed partial class DamageRepairTests
             var (data, read) = await FetchAsync(leader, partition, offset);
             Assert.True(data.ErrorCode != ErrorCode.OffsetOutOfRange, describe());
             var rest = read.AsMemory();
-            while (RecordBatchHeader.TryRead(rest.Span, out var header) == ErrorCode.None && header.SizeInBytes <= rest.Length)
+            while (RecordBatchHeader.TryRead(rest.Span, out var header) == ErrorCode.None
+                && header.SizeInBytes <= rest.Length)
             {
                 bytes.AddRange(rest.Span[..header.SizeInBytes]);
                 offset = header.NextOffset;
@@ -388,10 +430,16 @@ public sealed partial class DamageRepairTests
             var (committed, _) = await FetchAsync(leader, partition, from, isolationLevel: 1);
             if (committed is { ErrorCode: ErrorCode.None, Records.IsEmpty: false })
             {
-                var served = committed.AbortedTransactions!.Select(transaction => (transaction.ProducerId, transaction.FirstOffset)).ToList();
-                var needed = aborted.Where(transaction => transaction.FirstOffset <= from && transaction.LastOffset >= from);
-                Assert.True(served.TrueForAll(found => aborted.Exists(known => (known.ProducerId, known.FirstOffset) == found)), describe());
-                Assert.True(needed.All(transaction => served.Contains((transaction.ProducerId, transaction.FirstOffset))), describe());
+                var served = committed.AbortedTransactions!.Select(
+                    transaction => (transaction.ProducerId, transaction.FirstOffset)).ToList();
+                var needed = aborted.Where(
+                    transaction => transaction.FirstOffset <= from && transaction.LastOffset >= from);
+                Assert.True(
+                    served.TrueForAll(found => aborted.Exists(known => (known.ProducerId, known.FirstOffset) == found)),
+                    describe());
+                Assert.True(
+                    needed.All(transaction => served.Contains((transaction.ProducerId, transaction.FirstOffset))),
+                    describe());
             }
         }
     }
@@ -399,12 +447,20 @@ public sealed partial class DamageRepairTests
     private static async Task<(FetchResponse.PartitionData Data, byte[] Bytes)> FetchAsync(
         TestNode node, TopicPartition partition, long offset, sbyte isolationLevel = 0, short? version = null)
     {
-        var wanted = new FetchRequest.FetchPartition { Partition = partition.Partition, FetchOffset = offset, PartitionMaxBytes = 1500 };
+        var wanted = new FetchRequest.FetchPartition
+        {
+            Partition = partition.Partition,
+            FetchOffset = offset,
+            PartitionMaxBytes = 1500,
+        };
         var request = new FetchRequest
         {
             MaxBytes = int.MaxValue,
             IsolationLevel = isolationLevel,
-            Topics = [new() { Topic = partition.Topic, TopicId = node.Find(partition)!.Id.TopicId, Partitions = [wanted] }],
+            Topics =
+            [
+                new() { Topic = partition.Topic, TopicId = node.Find(partition)!.Id.TopicId, Partitions = [wanted] },
+            ],
         };
         var data = ((FetchResponse)await node.RequestAsync(ApiKey.Fetch, request, version)).Responses[0].Partitions[0];
         using var records = data.Records;
@@ -412,7 +468,9 @@ public sealed partial class DamageRepairTests
         return (data, bytes[..(records.Source?.Read(0, bytes) ?? 0)]);
     }
 
-    /// <summary>Waits until every broker has checked its whole log without finding anything, and all are in sync.</summary>
+    /// <summary>
+    /// Waits until every broker has checked its whole log without finding anything, and all are in sync.
+    /// </summary>
     private static async Task WaitForRepairAsync(TestCluster cluster, TopicPartition partition, Func<string> describe)
     {
         await Task.WhenAll(cluster.Nodes.Values.Select(WhenCleanAsync));
@@ -446,7 +504,9 @@ public sealed partial class DamageRepairTests
         private readonly int[] _sequences = new int[3];
         private readonly bool[] _isOpen = new bool[3];
 
-        /// <summary>Recent, or a restarted broker would expire the producers, and hold their next batches back for seconds.</summary>
+        /// <summary>
+        /// Recent, or a restarted broker would expire the producers, and hold their next batches back for seconds.
+        /// </summary>
         private long _timestamp = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
 
         public async Task WriteAsync(int batches)

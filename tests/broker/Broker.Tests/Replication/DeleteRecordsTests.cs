@@ -6,7 +6,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>DeleteRecords in a cluster: a record that is said to be gone must not come back when another replica leads.</summary>
+/// <summary>
+/// DeleteRecords in a cluster: a record that is said to be gone must not come back when another replica leads.
+/// </summary>
 public sealed class DeleteRecordsTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -72,7 +74,8 @@ public sealed class DeleteRecordsTests
         var replica = cluster.Nodes[1].Find(Orders)!;
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
-            if (operation == DiskOperation.Open && path.Contains(OffsetCheckpoint.LogStartOffsets, StringComparison.Ordinal))
+            if (operation == DiskOperation.Open
+                && path.Contains(OffsetCheckpoint.LogStartOffsets, StringComparison.Ordinal))
             {
                 throw new LogIOException("No file descriptor is left.", new IOException("Too many open files."));
             }
@@ -126,14 +129,23 @@ public sealed class DeleteRecordsTests
         return cluster;
     }
 
-    private static async Task<(ErrorCode Error, long LowWatermark)> DeleteAsync(TestCluster cluster, long below, int timeoutMs = 600_000)
+    private static async Task<(ErrorCode Error, long LowWatermark)> DeleteAsync(
+        TestCluster cluster, long below, int timeoutMs = 600_000)
     {
         var request = new DeleteRecordsRequest
         {
             TimeoutMs = timeoutMs,
-            Topics = [new() { Name = Orders.Topic, Partitions = [new() { PartitionIndex = Orders.Partition, Offset = below }] }],
+            Topics =
+            [
+                new()
+                {
+                    Name = Orders.Topic,
+                    Partitions = [new() { PartitionIndex = Orders.Partition, Offset = below }],
+                },
+            ],
         };
-        var response = (DeleteRecordsResponse)await cluster.LeaderOf(Orders)!.RequestAsync(ApiKey.DeleteRecords, request);
+        var response =
+            (DeleteRecordsResponse)await cluster.LeaderOf(Orders)!.RequestAsync(ApiKey.DeleteRecords, request);
         var result = response.Topics[0].Partitions[0];
         return (result.ErrorCode, result.LowWatermark);
     }

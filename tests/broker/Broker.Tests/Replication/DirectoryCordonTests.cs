@@ -38,7 +38,9 @@ public sealed class DirectoryCordonTests
         cluster.Controller.ConfigureBroker(1, Setting, "*");
         await CreateTopicAsync(cluster, "later", 4);
         Assert.Equal(2, GetLogDirectoryPaths(cluster.Nodes[1], "later", 4).Distinct().Count());
-        Assert.Equal(cluster.Nodes[1].Host.LogDirectories.OnlineIds, cluster.Nodes[1].Host.CordonedIds(cluster.Controller.Image));
+        Assert.Equal(
+            cluster.Nodes[1].Host.LogDirectories.OnlineIds,
+            cluster.Nodes[1].Host.CordonedIds(cluster.Controller.Image));
     }
 
     [Fact]
@@ -66,7 +68,8 @@ public sealed class DirectoryCordonTests
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, from));
         await ConfigureAsync(cluster, from);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
-        await cluster.WhenAsync("it has moved out", () => GetLogDirectoryPaths(node, TestCluster.Topic, 1).Single() == to);
+        await cluster.WhenAsync(
+            "it has moved out", () => GetLogDirectoryPaths(node, TestCluster.Topic, 1).Single() == to);
     }
 
     [Fact]
@@ -87,16 +90,21 @@ public sealed class DirectoryCordonTests
     private static async Task ConfigureAsync(TestCluster cluster, string cordoned)
     {
         cluster.Controller.ConfigureBroker(1, Setting, cordoned);
-        await cluster.WhenAsync("broker 1 knows", () => cluster.Nodes[1].Host.CordonedDirectories.SetEquals([cordoned]));
+        await cluster.WhenAsync(
+            "broker 1 knows", () => cluster.Nodes[1].Host.CordonedDirectories.SetEquals([cordoned]));
     }
 
     private static async Task CreateTopicAsync(TestCluster cluster, string topic, int partitions)
     {
         cluster.Controller.CreateTopic(topic, partitions, TestCluster.Ids);
         await cluster.WhenAsync("broker 1 has its replicas", () =>
-            Enumerable.Range(0, partitions).All(index => cluster.Nodes[1].Find(new TopicPartition(topic, index))?.Leadership.Epoch >= 0));
+            Enumerable.Range(0, partitions)
+                .All(index => cluster.Nodes[1].Find(new TopicPartition(topic, index))?.Leadership.Epoch >= 0));
     }
 
     private static List<string> GetLogDirectoryPaths(TestNode node, string topic, int partitions) =>
-        [.. Enumerable.Range(0, partitions).Select(index => Path.GetDirectoryName(node.Find(new TopicPartition(topic, index))!.Log.Folder)!)];
+        [
+            .. Enumerable.Range(0, partitions)
+                .Select(index => Path.GetDirectoryName(node.Find(new TopicPartition(topic, index))!.Log.Folder)!),
+        ];
 }

@@ -21,7 +21,9 @@ public sealed class DirectoryFailureTests
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
         await WaitForDirectoryAssignmentsAsync(cluster);
         Assert.All(
-            TestCluster.Ids, id => Assert.Equal(2, All.Select(partition => cluster.Controller.Find(partition).DirectoryOf(id)).Distinct().Count()));
+            TestCluster.Ids,
+            id => Assert.Equal(
+                2, All.Select(partition => cluster.Controller.Find(partition).DirectoryOf(id)).Distinct().Count()));
         await Task.WhenAll(All.Select(cluster.SyncedAsync));
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Controller.Fence(1);
@@ -43,7 +45,9 @@ public sealed class DirectoryFailureTests
         await Task.WhenAll(All.Select(cluster.SyncedAsync));
         var failing = cluster.Nodes[1].Find(All[0])!.Log.Folder;
         cluster.DiskOf(1).FailIn(Path.GetDirectoryName(failing)!);
-        var stays = All.Where(partition => Path.GetDirectoryName(cluster.Nodes[1].Find(partition)!.Log.Folder) != Path.GetDirectoryName(failing))
+        var stays = All.Where(
+            partition =>
+                Path.GetDirectoryName(cluster.Nodes[1].Find(partition)!.Log.Folder) != Path.GetDirectoryName(failing))
             .ToList();
         Assert.NotEmpty(stays);
         foreach (var partition in All)
@@ -57,7 +61,8 @@ public sealed class DirectoryFailureTests
             () => All.Except(stays).All(partition => cluster.Controller.Find(partition).Isr is [2, 3]));
         await cluster.WhenAsync(
             "broker 1 serves none of them",
-            () => All.Except(stays).All(partition => cluster.Nodes[1].Find(partition)!.CheckLeader(-1) == ErrorCode.KafkaStorageError));
+            () => All.Except(stays)
+                .All(partition => cluster.Nodes[1].Find(partition)!.CheckLeader(-1) == ErrorCode.KafkaStorageError));
         Assert.All(stays, partition => Assert.Contains(1, cluster.Controller.Find(partition).Isr));
     }
 
@@ -67,15 +72,19 @@ public sealed class DirectoryFailureTests
     {
         const int partitions = 30;
         await using var cluster = TestCluster.Start(partitions);
-        var all = Enumerable.Range(0, partitions).Select(index => new TopicPartition(TestCluster.Topic, index)).ToList();
+        var all = Enumerable.Range(0, partitions)
+            .Select(index => new TopicPartition(TestCluster.Topic, index))
+            .ToList();
         await Task.WhenAll(all.Select(cluster.SyncedAsync));
         var node = cluster.Nodes[1];
         var healthy = all[^1];
         var healthyFolder = node.Find(healthy)!.Log.Folder;
-        // Without a descriptor the operation fails and the directory stays online, so that each replica meets the error by itself.
+        // Without a descriptor the operation fails and the directory stays online, so that each replica meets the error
+        // by itself.
         cluster.DiskOf(1).Fault = (_, path) =>
         {
-            if (path.Contains(LogFiles.LeaderEpochs, StringComparison.Ordinal) && Path.GetDirectoryName(path) != healthyFolder)
+            if (path.Contains(LogFiles.LeaderEpochs, StringComparison.Ordinal)
+                && Path.GetDirectoryName(path) != healthyFolder)
             {
                 throw new LogIOException("Too many open files.", new IOException());
             }
@@ -86,7 +95,8 @@ public sealed class DirectoryFailureTests
             () => failing.TrueForAll(failed => failed.Leadership.IsOffline || failed.Ended.IsCompleted));
         var replica = node.Find(healthy)!;
         cluster.Controller.Elect(healthy, 1);
-        await cluster.WhenAsync("it leads or has ended", () => replica.Leadership.IsLeader || replica.Ended.IsCompleted);
+        await cluster.WhenAsync(
+            "it leads or has ended", () => replica.Leadership.IsLeader || replica.Ended.IsCompleted);
         Assert.True(replica.Leadership.IsLeader);
     }
 
@@ -103,7 +113,9 @@ public sealed class DirectoryFailureTests
         await cluster.Nodes[1].AppendAsync(late, Batches.Plain());
         cluster.Network.HealAll();
         await cluster.WhenAsync("another one leads", () => cluster.Controller.Find(late).Leader is not 1);
-        Assert.Equal(cluster.Nodes[1].Host.LogDirectories.Offline.Single().Identity.DirectoryId, cluster.Controller.Find(late).DirectoryOf(1));
+        Assert.Equal(
+            cluster.Nodes[1].Host.LogDirectories.Offline.Single().Identity.DirectoryId,
+            cluster.Controller.Find(late).DirectoryOf(1));
     }
 
     [Fact]
@@ -134,12 +146,17 @@ public sealed class DirectoryFailureTests
         cluster.Controller.Fence(1);
         cluster.DiskOf(1).FailIn(TestNode.PathOf(2));
         var node = cluster.StartNode(1);
-        var lost = All.Where(partition => cluster.DiskOf(1).FolderExists(Path.Combine(TestNode.PathOf(2), partition.ToString()))).ToList();
+        var lost = All.Where(
+            partition =>
+                cluster.DiskOf(1).FolderExists(Path.Combine(TestNode.PathOf(2), partition.ToString()))).ToList();
         Assert.NotEmpty(lost);
         await Task.WhenAll(All.Except(lost).Select(cluster.SyncedAsync));
         Assert.All(lost, partition => Assert.Null(node.Find(partition)));
-        Assert.Contains(node.NodeOutput.Lines, line => line.Contains($"Fix {TestNode.PathOf(2)}, or free space there", StringComparison.Ordinal));
-        Assert.DoesNotContain(node.NodeOutput.Lines, line => line.Contains("accept the loss", StringComparison.Ordinal));
+        Assert.Contains(
+            node.NodeOutput.Lines,
+            line => line.Contains($"Fix {TestNode.PathOf(2)}, or free space there", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            node.NodeOutput.Lines, line => line.Contains("accept the loss", StringComparison.Ordinal));
         Assert.All(lost, partition => Assert.DoesNotContain(1, cluster.Controller.Find(partition).Isr));
         await cluster.CrashAsync(1, losesPower: false);
         cluster.DiskOf(1).Fault = null;
@@ -152,7 +169,8 @@ public sealed class DirectoryFailureTests
     {
         await using var cluster = TestCluster.Start(Partitions, directories: 2);
         await WaitForDirectoryAssignmentsAsync(cluster);
-        var partition = All.First(candidate => Path.GetDirectoryName(cluster.Nodes[1].Find(candidate)!.Log.Folder) == TestNode.PathOf(2));
+        var partition = All.First(
+            candidate => Path.GetDirectoryName(cluster.Nodes[1].Find(candidate)!.Log.Folder) == TestNode.PathOf(2));
         await cluster.AppendAsync(partition, Batches.Plain());
         await cluster.SyncedAsync(partition);
         await cluster.CrashAsync(2, losesPower: false);
@@ -164,7 +182,8 @@ public sealed class DirectoryFailureTests
         cluster.Controller.Fence(1);
         cluster.DiskOf(1).DeleteFolder(TestNode.PathOf(2));
         var node = cluster.StartNode(1);
-        var other = All.First(candidate => cluster.DiskOf(1).FolderExists(Path.Combine(TestNode.PathOf(1), candidate.ToString())));
+        var other = All.First(
+            candidate => cluster.DiskOf(1).FolderExists(Path.Combine(TestNode.PathOf(1), candidate.ToString())));
         await cluster.WhenAsync("the other directory's replicas have begun", () => node.Find(other) is not null);
         Assert.Null(node.Find(partition));
         Assert.Null(node.Host.LogDirectories.Holding(partition));
@@ -185,7 +204,8 @@ public sealed class DirectoryFailureTests
         cluster.DiskOf(1).DeleteFolder(TestNode.PathOf(2));
         var node = cluster.StartNode(1);
         Assert.Contains(
-            node.NodeOutput.Lines, line => line.Contains($"{TestNode.PathOf(2)}: the log directory began empty", StringComparison.Ordinal));
+            node.NodeOutput.Lines,
+            line => line.Contains($"{TestNode.PathOf(2)}: the log directory began empty", StringComparison.Ordinal));
         await Task.WhenAll(All.Select(cluster.SyncedAsync));
     }
 

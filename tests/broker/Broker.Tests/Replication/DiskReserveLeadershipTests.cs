@@ -6,20 +6,27 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Who leads, and with which records, while some disks have less free space than <c>milena.disk.reserve.bytes</c> keeps.</summary>
+/// <summary>
+/// Who leads, and with which records, while some disks have less free space than <c>milena.disk.reserve.bytes</c>
+/// keeps.
+/// </summary>
 public sealed class DiskReserveLeadershipTests
 {
     private const int Reserve = 1 << 20;
 
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
-    /// <summary>Broker 1 alone has the last record when its directory is gone. The others have all before it, and only lack disk space.</summary>
+    /// <summary>
+    /// Broker 1 alone has the last record when its directory is gone. The others have all before it, and only lack disk
+    /// space.
+    /// </summary>
     [Fact]
     public async Task An_accepted_loss_leaves_what_replicas_without_space_hold()
     {
         await using var cluster = await StartAsync(directories: 2, settings: ("min.insync.replicas", "1"));
         await cluster.WhenAsync(
-            "the controller knows where it lies", () => cluster.Controller.Find(Orders).DirectoryOf(1) == GetDirectoryId(cluster, 1));
+            "the controller knows where it lies",
+            () => cluster.Controller.Find(Orders).DirectoryOf(1) == GetDirectoryId(cluster, 1));
         SetFreeSpace(cluster, 2, (Reserve / 2) - 1);
         SetFreeSpace(cluster, 3, (Reserve / 2) - 1);
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
@@ -30,7 +37,8 @@ public sealed class DiskReserveLeadershipTests
         cluster.DiskOf(1).DeleteFolder(directory);
         cluster.StartNode(1);
         // An operator takes longer than a replica that says that it can lead.
-        await cluster.WhenAsync("broker 2 can lead", () => cluster.Controller.Image.HasOnlineReplica(cluster.Controller.Find(Orders), 2));
+        await cluster.WhenAsync(
+            "broker 2 can lead", () => cluster.Controller.Image.HasOnlineReplica(cluster.Controller.Find(Orders), 2));
         cluster.Controller.ElectUncleanly(Orders);
         SetFreeSpace(cluster, 2, 2 * Reserve);
         SetFreeSpace(cluster, 3, 2 * Reserve);
@@ -49,7 +57,9 @@ public sealed class DiskReserveLeadershipTests
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Controller.Fence(1);
         await cluster.WhenAsync(
-            "another one leads", () => cluster.LeaderOf(Orders)?.Find(Orders) is { Leadership.IsLeader: true }, () => cluster.Describe(Orders));
+            "another one leads",
+            () => cluster.LeaderOf(Orders)?.Find(Orders) is { Leadership.IsLeader: true },
+            () => cluster.Describe(Orders));
     }
 
     [Fact]
@@ -63,7 +73,10 @@ public sealed class DiskReserveLeadershipTests
         Assert.Equal(3, cluster.Controller.Find(Orders).Leader);
     }
 
-    /// <summary>A follower without space is in sync until the controller has removed it, and lacks what its leader has taken meanwhile.</summary>
+    /// <summary>
+    /// A follower without space is in sync until the controller has removed it, and lacks what its leader has taken
+    /// meanwhile.
+    /// </summary>
     [Fact]
     public async Task The_lead_does_not_go_to_a_replica_that_lacks_acknowledged_records()
     {
@@ -77,7 +90,8 @@ public sealed class DiskReserveLeadershipTests
             await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1);
             return cluster.Controller.Find(Orders).Leader == 3;
         });
-        await cluster.WhenAsync("it has both records", () => cluster.LeaderOf(Orders)?.Find(Orders) is { Log.LogEndOffset: >= 2 });
+        await cluster.WhenAsync(
+            "it has both records", () => cluster.LeaderOf(Orders)?.Find(Orders) is { Log.LogEndOffset: >= 2 });
     }
 
     [Fact]
@@ -89,7 +103,9 @@ public sealed class DiskReserveLeadershipTests
         Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, (Reserve / 2) - 1));
         var completion = new AppendCompletion();
         cluster.LeaderOf(Orders)!.Find(Orders)!.Actor.Tell(
-            new ReplicaActor.Append(Batches.Marker(7, 0, commit: true), -1, completion, Origin: AppendOrigin.Coordinator), ActorRefs.NoSender);
+            new ReplicaActor.Append(
+                Batches.Marker(7, 0, commit: true), -1, completion, Origin: AppendOrigin.Coordinator),
+            ActorRefs.NoSender);
         Assert.Equal(ErrorCode.None, (await completion.Task).Error);
         Assert.Equal(3, cluster.Controller.Find(Orders).Isr.Length);
     }

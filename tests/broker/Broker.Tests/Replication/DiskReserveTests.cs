@@ -74,7 +74,8 @@ public sealed class DiskReserveTests
         await using var cluster = await StartAsync();
         cluster.Controller.Configure(Orders.Topic, "segment.bytes", $"{64 * Reserve}");
         await cluster.WhenAsync(
-            "large batches fit", () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.Settings.SegmentBytes > Reserve));
+            "large batches fit",
+            () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.Settings.SegmentBytes > Reserve));
         SetFreeSpace(cluster, broker, 2 * Reserve);
         for (var batch = 0; batch < 16; batch++)
         {
@@ -114,7 +115,9 @@ public sealed class DiskReserveTests
     private static async Task<ErrorCode> AppendAsCoordinatorAsync(Replica leader)
     {
         var completion = new AppendCompletion();
-        leader.Actor.Tell(new ReplicaActor.Append(Batches.Plain(), 1, completion, Origin: AppendOrigin.Coordinator), ActorRefs.NoSender);
+        leader.Actor.Tell(
+            new ReplicaActor.Append(Batches.Plain(), 1, completion, Origin: AppendOrigin.Coordinator),
+            ActorRefs.NoSender);
         return (await completion.Task).Error;
     }
 
@@ -127,7 +130,14 @@ public sealed class DiskReserveTests
             SessionEpoch = -1,
             Topics =
             [
-                new() { TopicId = GetTopicId(node), Partitions = [new() { CurrentLeaderEpoch = -1, LastFetchedEpoch = -1, PartitionMaxBytes = 1 << 20 }] }
+                new()
+                {
+                    TopicId = GetTopicId(node),
+                    Partitions =
+                    [
+                        new() { CurrentLeaderEpoch = -1, LastFetchedEpoch = -1, PartitionMaxBytes = 1 << 20 },
+                    ],
+                }
             ],
         };
         return ((FetchResponse)await node.RequestAsync(ApiKey.Fetch, request)).Responses[0].Partitions[0];
@@ -141,7 +151,14 @@ public sealed class DiskReserveTests
         {
             Acks = -1,
             TimeoutMs = 10_000,
-            TopicData = [new() { TopicId = GetTopicId(node), PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain()) }] }],
+            TopicData =
+            [
+                new()
+                {
+                    TopicId = GetTopicId(node),
+                    PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain()) }],
+                },
+            ],
         };
         return ((ProduceResponse)await node.RequestAsync(ApiKey.Produce, request)).Responses[0].PartitionResponses[0];
     }

@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>A crash just when a replica has moved leaves its log in two directories, of which the next start keeps one.</summary>
+/// <summary>
+/// A crash just when a replica has moved leaves its log in two directories, of which the next start keeps one.
+/// </summary>
 public sealed class DuplicateLogTests
 {
     private static readonly TopicPartition Orders = new("orders", 0);
@@ -44,7 +46,10 @@ public sealed class DuplicateLogTests
         var environment = new LogEnvironment(_disk, TimeProvider.System, new Random(1), directories);
         foreach (var path in new[] { TestNode.PathOf(1), TestNode.PathOf(2) })
         {
-            Assert.True(LogDirectory.TryOpen(path, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem), problem);
+            Assert.True(
+                LogDirectory.TryOpen(
+                    path, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem),
+                problem);
             directory!.LoadLogs(_ => new LogSettings(), 1);
             directories.Add(directory);
         }

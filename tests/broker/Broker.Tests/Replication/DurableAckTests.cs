@@ -17,7 +17,8 @@ public sealed class DurableAckTests
     [InlineData(1, 1)]
     [InlineData(-1, 1)]
     [InlineData(-1, 2)]
-    public async Task A_response_waits_for_the_sync_while_appends_go_on_and_one_more_sync_covers_them(short acks, int slowBroker)
+    public async Task A_response_waits_for_the_sync_while_appends_go_on_and_one_more_sync_covers_them(
+        short acks, int slowBroker)
     {
         await using var cluster = await StartAsync(flushMessages: 1);
         var leader = cluster.Nodes[1];
@@ -56,7 +57,9 @@ public sealed class DurableAckTests
         await using var cluster = await StartAsync(flushMessages: 1);
         var leader = cluster.Nodes[1];
         using var sync = new HeldSync(cluster.DiskOf(1));
-        var appends = Enumerable.Range(0, 2).Select(_ => leader.AppendAsync(Orders, Batches.Idempotent(7, 0, 0), acks: 1)).ToList();
+        var appends = Enumerable.Range(0, 2)
+            .Select(_ => leader.AppendAsync(Orders, Batches.Idempotent(7, 0, 0), acks: 1))
+            .ToList();
         await sync.Began;
         Assert.Equal(2, await leader.BarrierAsync(Orders));
         Assert.DoesNotContain(appends, append => append.IsCompleted);
@@ -109,7 +112,10 @@ public sealed class DurableAckTests
     {
         var seen = new Observations();
         await using var cluster = TestCluster.Start(
-            partitions: 3, seed, keepsEligibleLeaders: seed % 2 == 0, settings: [(FlushMessages, "1"), ("log.segment.bytes", $"{seed * 1000}")]);
+            partitions: 3,
+            seed,
+            keepsEligibleLeaders: seed % 2 == 0,
+            settings: [(FlushMessages, "1"), ("log.segment.bytes", $"{seed * 1000}")]);
         var partitions = Enumerable.Range(0, 3).Select(index => new TopicPartition(TestCluster.Topic, index)).ToList();
         var random = new Random(seed);
         var id = 0L;
@@ -139,7 +145,8 @@ public sealed class DurableAckTests
         foreach (var partition in partitions)
         {
             await cluster.SyncedAsync(partition);
-            cluster.Nodes.Values.ToList().ForEach(node => seen.CheckAcknowledged(node.Find(partition)!, $"broker {node.Id}"));
+            cluster.Nodes.Values.ToList()
+                .ForEach(node => seen.CheckAcknowledged(node.Find(partition)!, $"broker {node.Id}"));
         }
 
         Assert.Empty(seen.Violations);

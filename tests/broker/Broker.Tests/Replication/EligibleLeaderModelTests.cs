@@ -5,8 +5,9 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// The controller's decisions and the leaders' arithmetic together, by seed: four brokers that hear of the metadata late, crash with and
-/// without loss, close their logs in order, and are moved to, while the number that has to be in sync changes.
+/// The controller's decisions and the leaders' arithmetic together, by seed: four brokers that hear of the metadata
+/// late, crash with and without loss, close their logs in order, and are moved to, while the number that has to be in
+/// sync changes.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class EligibleLeaderModelTests

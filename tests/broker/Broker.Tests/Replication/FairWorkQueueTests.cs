@@ -13,7 +13,11 @@ public sealed class FairWorkQueueTests
     public void Other_work_of_the_pool_overtakes_a_burst_which_stays_in_order()
     {
         var queue = new FairWorkQueue(_pool.Enqueue);
-        foreach (var index in Enumerable.Range(0, Burst)) queue.Queue(new Work(() => _done.Add(index)));
+        foreach (var index in Enumerable.Range(0, Burst))
+        {
+            queue.Queue(new Work(() => _done.Add(index)));
+        }
+
         var doneAtHeartbeat = -1;
         _pool.Enqueue(new Work(() => doneAtHeartbeat = _done.Count));
 
@@ -44,7 +48,10 @@ public sealed class FairWorkQueueTests
 
     private void RunPool()
     {
-        while (_pool.TryDequeue(out var work)) work.Execute();
+        while (_pool.TryDequeue(out var work))
+        {
+            work.Execute();
+        }
     }
 
     private sealed class Work(Action action) : IThreadPoolWorkItem

@@ -53,7 +53,9 @@ public sealed class FetchLingerTests
     {
         var none = new FetchLinger(TimeSpan.Zero, _time);
         none.OnResponse(Batch);
-        Assert.Equal((TimeSpan.Zero, TimeSpan.Zero), (none.Left(CreateReadResult(Batch), out _), none.Left(CreateReadResult(0), out _)));
+        Assert.Equal(
+            (TimeSpan.Zero, TimeSpan.Zero),
+            (none.Left(CreateReadResult(Batch), out _), none.Left(CreateReadResult(0), out _)));
     }
 
     [Fact]
@@ -68,7 +70,8 @@ public sealed class FetchLingerTests
     public void Pauses_go_on_where_batches_come_from_all_sides()
     {
         // One pause in four brings nothing, by chance.
-        Assert.All(Enumerable.Range(0, 10_000), round => Assert.True(IsLate(comesMeanwhile: round % 4 == 0 ? 0 : Batch)));
+        Assert.All(
+            Enumerable.Range(0, 10_000), round => Assert.True(IsLate(comesMeanwhile: round % 4 == 0 ? 0 : Batch)));
     }
 
     [Fact]

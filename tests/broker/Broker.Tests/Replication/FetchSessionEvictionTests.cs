@@ -10,7 +10,8 @@ public sealed class FetchSessionEvictionTests
     private readonly FakeTimeProvider _clock = new();
     private readonly FetchSessions _sessions;
 
-    public FetchSessionEvictionTests() => _sessions = new(slots: 2, TimeSpan.FromHours(1), TimeSpan.Zero, _clock, new Random(1));
+    public FetchSessionEvictionTests() =>
+        _sessions = new(slots: 2, TimeSpan.FromHours(1), TimeSpan.Zero, _clock, new Random(1));
 
     [Fact]
     public void A_follower_takes_the_place_of_the_consumer_that_has_not_fetched_for_the_longest_time()
@@ -57,12 +58,15 @@ public sealed class FetchSessionEvictionTests
     }
 
     /// <summary>Fetches in the session.</summary>
-    private bool TryFetchInSession(int session) => _sessions.Plan(CreateRequest(session, ++_epochs[session]), usesTopicIds: true).Error == Model.ErrorCode.None;
+    private bool TryFetchInSession(int session) =>
+        _sessions.Plan(CreateRequest(session, ++_epochs[session]), usesTopicIds: true).Error == Model.ErrorCode.None;
 
     private static FetchRequest CreateRequest(int session, int epoch) => new()
     {
         SessionId = session,
         SessionEpoch = epoch,
-        Topics = epoch > 0 ? [] : [new() { TopicId = new Guid(1, 0, 0, new byte[8]), Partitions = [new() { Partition = 0 }] }],
+        Topics = epoch > 0
+            ? []
+            : [new() { TopicId = new Guid(1, 0, 0, new byte[8]), Partitions = [new() { Partition = 0 }] }],
     };
 }

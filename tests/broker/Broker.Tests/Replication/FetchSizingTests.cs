@@ -8,7 +8,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What consumers get under a quota, and what their waiting fetches read. The clock moves only when a test moves it.</summary>
+/// <summary>
+/// What consumers get under a quota, and what their waiting fetches read. The clock moves only when a test moves it.
+/// </summary>
 public sealed class FetchSizingTests
 {
     private const short Version = 12;
@@ -63,13 +65,15 @@ public sealed class FetchSizingTests
         await using var cluster = await StartAsync();
         for (var partition = 0; partition < Partitions; partition++)
         {
-            await cluster.AppendAsync(new TopicPartition(TestCluster.Topic, partition), Batches.Plain(valueBytes: 45_000));
+            await cluster.AppendAsync(
+                new TopicPartition(TestCluster.Topic, partition), Batches.Plain(valueBytes: 45_000));
         }
 
         cluster.Controller.SetQuota(QuotaKeys.ConsumerByteRate, BytesPerSecond);
         var fetch = MessageBuffer.Encode(CreateFetch(minBytes: 1_000_000, isolationLevel: 0), Version);
         var request = new FetchCompressedRequest { FetchVersion = Version, Fetch = fetch };
-        var response = await FetchAsync<FetchCompressedResponse>(CreateDispatcher(cluster), ApiKey.FetchCompressed, request);
+        var response =
+            await FetchAsync<FetchCompressedResponse>(CreateDispatcher(cluster), ApiKey.FetchCompressed, request);
         Assert.InRange(response.RecordBytes, 9 * BytesPerSecond, 10 * BytesPerSecond);
     }
 
@@ -90,14 +94,16 @@ public sealed class FetchSizingTests
             }
         };
 
-        var fetch = FetchAsync<FetchResponse>(CreateDispatcher(cluster), ApiKey.Fetch, CreateFetch(Appends * batch.Length, isolationLevel));
+        var fetch = FetchAsync<FetchResponse>(
+            CreateDispatcher(cluster), ApiKey.Fetch, CreateFetch(Appends * batch.Length, isolationLevel));
         for (var index = 0; index < Appends; index++)
         {
             await cluster.AppendAsync(new TopicPartition(TestCluster.Topic, index % Partitions), [.. batch]);
         }
 
         using var response = await fetch;
-        Assert.Equal(Appends * batch.Length, response.Responses[0].Partitions.Sum(partition => partition.Records.Length));
+        Assert.Equal(
+            Appends * batch.Length, response.Responses[0].Partitions.Sum(partition => partition.Records.Length));
         // A measurement that meets an uncommitted batch reads the new headers, but none twice.
         Assert.InRange(reads, 1, Appends + (10 * Partitions));
     }
@@ -138,13 +144,18 @@ public sealed class FetchSizingTests
 
     /// <summary>Uses a new connection each time.</summary>
     private static async Task<T> FetchAsync<T>(RequestDispatcher dispatcher, ApiKey key, IRequestMessage request) =>
-        (T)(await dispatcher.DispatchAsync(TestNode.RequestOf(key, key == ApiKey.Fetch ? Version : null), request).AsTask().InTime())!;
+        (T)(await dispatcher.DispatchAsync(TestNode.RequestOf(key, key == ApiKey.Fetch ? Version : null), request)
+            .AsTask()
+            .InTime())!;
 
     private static RequestDispatcher CreateDispatcher(TestCluster cluster)
     {
         var broker = cluster.Nodes[1].Context;
         var fetches = new FetchHandler(broker, FetchSessions.Of(broker, TimeSpan.Zero));
-        return new RequestDispatcher([fetches, new FetchCompressedHandler(fetches)], AllowAllAuthorizer.Instance, new RequestQuotas(broker.Quotas));
+        return new RequestDispatcher(
+            [fetches, new FetchCompressedHandler(fetches)],
+            AllowAllAuthorizer.Instance,
+            new RequestQuotas(broker.Quotas));
     }
 
     private async Task<TestCluster> StartAsync()
@@ -155,7 +166,8 @@ public sealed class FetchSizingTests
         cluster.Controller.CreateTopic(TestCluster.Topic, Partitions, [1]);
         await cluster.WhenAsync(
             "the broker leads all partitions",
-            () => Enumerable.Range(0, Partitions).All(index => node.Find(new(TestCluster.Topic, index)) is { Leadership.IsLeader: true }));
+            () => Enumerable.Range(0, Partitions)
+                .All(index => node.Find(new(TestCluster.Topic, index)) is { Leadership.IsLeader: true }));
         return cluster;
     }
 }

@@ -11,7 +11,10 @@ public sealed class FileSystemRuleTests
     private static readonly string Data = TestNode.PathOf(1);
 
     private static readonly string[] Names =
-        ["orders", "ORDERS", "Orders", "con", "nul.events", "NUL.events", "com1.x", "end.", "1", new('a', 249), new('A', 249)];
+        [
+            "orders", "ORDERS", "Orders", "con", "nul.events", "NUL.events", "com1.x", "end.", "1", new('a', 249),
+            new('A', 249),
+        ];
 
     public static TheoryData<string> Systems() => [.. DiskRules.Systems];
 
@@ -37,11 +40,15 @@ public sealed class FileSystemRuleTests
         await cluster.CrashAsync(1, losesPower: false);
         cluster.Controller.Fence(1);
         var node = cluster.StartNode(1);
-        await cluster.WhenAsync("all replicas run", () => written.Keys.All(partition => node.Find(partition) is not null));
+        await cluster.WhenAsync(
+            "all replicas run", () => written.Keys.All(partition => node.Find(partition) is not null));
         Assert.All(written, topic => Assert.Equal(topic.Value, TestCluster.Bytes(node.Find(topic.Key)!)));
         var folders = cluster.DiskOf(1).Folders(Data).Select(Path.GetFileName).ToList();
         Assert.Equal(Names.Length, folders.Count);
-        if (system == "linux") Assert.All(Names, name => Assert.Contains($"{name}-0", folders));
+        if (system == "linux")
+        {
+            Assert.All(Names, name => Assert.Contains($"{name}-0", folders));
+        }
     }
 
     [Theory]
@@ -56,7 +63,8 @@ public sealed class FileSystemRuleTests
             var partition = new TopicPartition(name, 0);
             var bytes = await CreateWithRecordsAsync(cluster, partition, records: index + 1);
             Assert.Equal(ErrorCode.None, node.Host.MoveReplica(partition, target));
-            await cluster.WhenAsync("it has moved", () => Path.GetDirectoryName(node.Find(partition)!.Log.Folder) == target);
+            await cluster.WhenAsync(
+                "it has moved", () => Path.GetDirectoryName(node.Find(partition)!.Log.Folder) == target);
             Assert.Equal(bytes, TestCluster.Bytes(node.Find(partition)!));
         }
     }
@@ -86,7 +94,8 @@ public sealed class FileSystemRuleTests
         {
             await node.Host.Logs.WriteCheckpointsAsync();
             cluster.Controller.DeleteTopic(Orders.Topic);
-            await cluster.WhenAsync("the deletion is postponed", () => node.Host.LogDirectories.All[0].HasPostponedRemovals);
+            await cluster.WhenAsync(
+                "the deletion is postponed", () => node.Host.LogDirectories.All[0].HasPostponedRemovals);
             cluster.Controller.CreateTopic(Orders.Topic, 1, [1]);
         }
 

@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What makes space on a follower's disk that has less than half of <c>milena.disk.reserve.bytes</c>.</summary>
+/// <summary>
+/// What makes space on a follower's disk that has less than half of <c>milena.disk.reserve.bytes</c>.
+/// </summary>
 public sealed class FollowerDiskSpaceTests
 {
     private const int Reserve = 1 << 20;
@@ -19,7 +21,10 @@ public sealed class FollowerDiskSpaceTests
     {
         await using var cluster = await StartWithoutSpaceAsync();
         var follower = await DeleteAsync(cluster, 1);
-        await cluster.WhenAsync("the follower has deleted the record", () => follower.Log.LogStartOffset == 1, () => cluster.Describe(Orders));
+        await cluster.WhenAsync(
+            "the follower has deleted the record",
+            () => follower.Log.LogStartOffset == 1,
+            () => cluster.Describe(Orders));
         Assert.Equal(1, follower.Log.LogEndOffset);
     }
 
@@ -52,7 +57,8 @@ public sealed class FollowerDiskSpaceTests
     private static async Task<Replica> DeleteAsync(TestCluster cluster, long count)
     {
         var moved = new TaskCompletionSource<(ErrorCode, long)>(TaskCreationOptions.RunContinuationsAsynchronously);
-        cluster.LeaderOf(Orders)!.Find(Orders)!.Actor.Tell(new ReplicaActor.MoveLogStart(count, moved), ActorRefs.NoSender);
+        cluster.LeaderOf(Orders)!.Find(Orders)!.Actor.Tell(
+            new ReplicaActor.MoveLogStart(count, moved), ActorRefs.NoSender);
         Assert.Equal((ErrorCode.None, count), await moved.Task);
         var follower = cluster.Nodes[3].Find(Orders)!;
         follower.Actor.Tell(ReplicaActor.ApplyRetention.Instance, ActorRefs.NoSender);

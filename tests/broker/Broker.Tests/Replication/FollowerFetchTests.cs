@@ -27,11 +27,16 @@ public sealed class FollowerFetchTests
         Assert.Equal((ErrorCode.None, 2), await FetchAsync(node, replicaId: 2, epoch, fetchOffset: 0));
         Assert.Equal((ErrorCode.None, 1), await FetchAsync(node, replicaId: -1, -1, fetchOffset: 0));
         Assert.Equal((ErrorCode.None, 1), await FetchAsync(node, replicaId: -2, -1, fetchOffset: 0));
-        Assert.Equal((ErrorCode.NotLeaderOrFollower, 0), await FetchAsync(node, replicaId: 2, epoch - 1, fetchOffset: 0));
+        Assert.Equal(
+            (ErrorCode.NotLeaderOrFollower, 0), await FetchAsync(node, replicaId: 2, epoch - 1, fetchOffset: 0));
         Assert.Equal((ErrorCode.NotLeaderOrFollower, 0), await FetchAsync(node, replicaId: 2, -1, fetchOffset: 0));
         Assert.Equal((ErrorCode.UnknownLeaderEpoch, 0), await FetchAsync(node, replicaId: 7, epoch, fetchOffset: 0));
-        Assert.Equal((ErrorCode.FencedLeaderEpoch, 0), await FetchAsync(node, replicaId: 2, epoch, fetchOffset: 0, leaderEpoch: 0));
-        Assert.Equal((ErrorCode.UnknownLeaderEpoch, 0), await FetchAsync(node, replicaId: 2, epoch, fetchOffset: 0, leaderEpoch: 9));
+        Assert.Equal(
+            (ErrorCode.FencedLeaderEpoch, 0),
+            await FetchAsync(node, replicaId: 2, epoch, fetchOffset: 0, leaderEpoch: 0));
+        Assert.Equal(
+            (ErrorCode.UnknownLeaderEpoch, 0),
+            await FetchAsync(node, replicaId: 2, epoch, fetchOffset: 0, leaderEpoch: 9));
     }
 
     [Fact]
@@ -39,8 +44,15 @@ public sealed class FollowerFetchTests
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
-        await FetchPartitionAsync(node, 3, node.Metadata.Current.Brokers[3].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1);
-        var data = (await FetchPartitionAsync(node, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 0)).Responses[0].Partitions[0];
+        await FetchPartitionAsync(
+            node, 3, node.Metadata.Current.Brokers[3].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1);
+        var data = (await FetchPartitionAsync(
+            node,
+            2,
+            node.Metadata.Current.Brokers[2].Epoch,
+            fetchOffset: 2,
+            leaderEpoch: 1,
+            lastEpoch: 0)).Responses[0].Partitions[0];
         Assert.Equal((0, 1), (data.DivergingEpoch.Epoch, data.DivergingEpoch.EndOffset));
         var end = await node.BarrierAsync(Orders);
         Assert.Equal((2, 1), (end, node.Find(Orders)!.HighWatermark));
@@ -51,8 +63,10 @@ public sealed class FollowerFetchTests
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
-        await FetchPartitionAsync(node, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1);
-        await FetchPartitionAsync(node, 3, node.Metadata.Current.Brokers[3].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1);
+        await FetchPartitionAsync(
+            node, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1);
+        await FetchPartitionAsync(
+            node, 3, node.Metadata.Current.Brokers[3].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1);
         await node.BarrierAsync(Orders);
         Assert.Equal(2, node.Find(Orders)!.HighWatermark);
     }
@@ -63,15 +77,18 @@ public sealed class FollowerFetchTests
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
         var follower = FetchPartitionAsync(
-            node, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1, maxWaitMs: 60_000);
+            node, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1,
+            maxWaitMs: 60_000);
         var consumer = FetchPartitionAsync(node, -1, -1, fetchOffset: 1, leaderEpoch: 1, maxWaitMs: 60_000);
         await node.BarrierAsync(Orders);
         Assert.False(follower.IsCompleted);
         await node.AppendAsync(Orders, Batches.Plain(), acks: 1);
         Assert.False((await follower.InTime()).Responses[0].Partitions[0].Records.IsEmpty);
         Assert.False(consumer.IsCompleted);
-        await FetchPartitionAsync(node, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 3, leaderEpoch: 1, lastEpoch: 1);
-        await FetchPartitionAsync(node, 3, node.Metadata.Current.Brokers[3].Epoch, fetchOffset: 3, leaderEpoch: 1, lastEpoch: 1);
+        await FetchPartitionAsync(
+            node, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 3, leaderEpoch: 1, lastEpoch: 1);
+        await FetchPartitionAsync(
+            node, 3, node.Metadata.Current.Brokers[3].Epoch, fetchOffset: 3, leaderEpoch: 1, lastEpoch: 1);
         Assert.False((await consumer.InTime()).Responses[0].Partitions[0].Records.IsEmpty);
     }
 
@@ -83,7 +100,8 @@ public sealed class FollowerFetchTests
         var context = TestNode.RequestOf(ApiKey.Fetch, 18);
         context.Connection.WakeUp();
         var fetch = node.RequestAsync(context,
-            CreateFetchRequest(node, 18, replicaId: -1, -1, fetchOffset: 1, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 60_000));
+            CreateFetchRequest(
+                node, 18, replicaId: -1, -1, fetchOffset: 1, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 60_000));
         await node.BarrierAsync(Orders);
         Assert.False(fetch.IsCompleted);
         context.Connection.WakeUp();
@@ -95,10 +113,12 @@ public sealed class FollowerFetchTests
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
-        var request = CreateFetchRequest(node, 18, replicaId: -1, -1, fetchOffset: 0, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 60_000);
+        var request = CreateFetchRequest(
+            node, 18, replicaId: -1, -1, fetchOffset: 0, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 60_000);
         request.MinBytes = 1 << 20;
         request.MaxBytes = 10;
-        Assert.False(((FetchResponse)await node.RequestAsync(ApiKey.Fetch, request)).Responses[0].Partitions[0].Records.IsEmpty);
+        Assert.False(
+            ((FetchResponse)await node.RequestAsync(ApiKey.Fetch, request)).Responses[0].Partitions[0].Records.IsEmpty);
     }
 
     [Fact]
@@ -107,7 +127,8 @@ public sealed class FollowerFetchTests
         await using var cluster = await TestCluster.WithUncommittedAsync();
         var node = cluster.Nodes[1];
         cluster.Controller.Elect(Orders, 1);
-        await cluster.WhenAsync("broker 1 leads in epoch 2", () => node.Find(Orders)!.Leadership is { IsLeader: true, Epoch: 2 });
+        await cluster.WhenAsync(
+            "broker 1 leads in epoch 2", () => node.Find(Orders)!.Leadership is { IsLeader: true, Epoch: 2 });
         Assert.Equal((ErrorCode.OffsetNotAvailable, -1), await GetLatestOffsetAsync(node, -1));
         Assert.Equal((ErrorCode.None, 2), await GetLatestOffsetAsync(node, 2));
         cluster.Network.HealAll();
@@ -167,12 +188,19 @@ public sealed class FollowerFetchTests
         dispatcher = new RequestDispatcher(
             [
                 new ApiVersionsHandler(context, () => dispatcher!.Served),
-                new Broker.Fetching.FetchHandler(context, new(1, TimeSpan.FromSeconds(1), TimeSpan.Zero, TimeProvider.System, new Random(1)))
+                new Broker.Fetching.FetchHandler(
+                    context, new(1, TimeSpan.FromSeconds(1), TimeSpan.Zero, TimeProvider.System, new Random(1)))
             ],
             AllowAllAuthorizer.Instance);
         var listener = await KafkaListener.BindAsync(
-            "PLAINTEXT", new IPEndPoint(IPAddress.Loopback, FreePorts.One()), dispatcher, new NetworkSettings(),
-            new ConnectionQuota(TimeProvider.System), new ByteBudget(1 << 20), new DiskThreads("test", max: 2).RunAsync, TimeProvider.System,
+            "PLAINTEXT",
+            new IPEndPoint(IPAddress.Loopback, FreePorts.One()),
+            dispatcher,
+            new NetworkSettings(),
+            new ConnectionQuota(TimeProvider.System),
+            new ByteBudget(1 << 20),
+            new DiskThreads("test", max: 2).RunAsync,
+            TimeProvider.System,
             NullLoggerFactory.Instance);
         listener.Open();
         var endPoint = new BrokerEndPoint("PLAINTEXT", "127.0.0.1", listener.EndPoint.Port, 0);
@@ -181,7 +209,9 @@ public sealed class FollowerFetchTests
         Assert.Throws<InvalidDataException>(() => connection.VersionOf(ApiKey.ListOffsets));
         for (var i = 0; i < 2; i++)
         {
-            var request = CreateFetchRequest(node, 18, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 0, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 0);
+            var request = CreateFetchRequest(
+                node, 18, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 0, leaderEpoch: 1, lastEpoch: -1,
+                maxWaitMs: 0);
             var response = await connection.RequestAsync<FetchResponse>(ApiKey.Fetch, request, Wait.Timeout, default);
             Assert.Equal(2, CountRecords(response.Responses[0].Partitions[0].Records.Memory.Span));
         }
@@ -189,14 +219,19 @@ public sealed class FollowerFetchTests
         // Responses that arrive together keep their order and their bytes.
         var offsets = Enumerable.Range(0, 60).Select(index => index % 2 * 2).ToList();
         var requests = offsets.ConvertAll(
-            offset => CreateFetchRequest(node, 18, 2, node.Metadata.Current.Brokers[2].Epoch, offset, leaderEpoch: 1, lastEpoch: -1, maxWaitMs: 0));
+            offset => CreateFetchRequest(
+                node, 18, 2, node.Metadata.Current.Brokers[2].Epoch, offset, leaderEpoch: 1, lastEpoch: -1,
+                maxWaitMs: 0));
         var responses = await connection.RequestAllAsync<FetchResponse>(ApiKey.Fetch, requests, Wait.Timeout, default);
-        Assert.Equal(offsets, responses.Select(response => 2 - CountRecords(response.Responses[0].Partitions[0].Records.Memory.Span)));
+        Assert.Equal(
+            offsets,
+            responses.Select(response => 2 - CountRecords(response.Responses[0].Partitions[0].Records.Memory.Span)));
 
         await listener.DisposeAsync();
         await Assert.ThrowsAnyAsync<IOException>(() =>
             connection.RequestAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), Wait.Timeout, default));
-        await Assert.ThrowsAnyAsync<IOException>(() => new TcpLeaderConnector(2).ConnectAsync(1, endPoint, Wait.Timeout, default));
+        await Assert.ThrowsAnyAsync<IOException>(
+            () => new TcpLeaderConnector(2).ConnectAsync(1, endPoint, Wait.Timeout, default));
     }
 
     private static async Task<(ErrorCode Error, int Records)> FetchAsync(
@@ -212,27 +247,45 @@ public sealed class FollowerFetchTests
 
     /// <summary>A fetch from far behind the log's end.</summary>
     /// <returns>The error, whether the connection ends, and who is named as the leader.</returns>
-    private static async Task<(ErrorCode Error, bool Closes, int Leader)> FetchBeyondLogEndAsync(TestNode node, int replicaId)
+    private static async Task<(ErrorCode Error, bool Closes, int Leader)> FetchBeyondLogEndAsync(
+        TestNode node, int replicaId)
     {
         var context = TestNode.RequestOf(ApiKey.Fetch, 18);
         var brokerEpoch = replicaId < 0 ? -1 : node.Metadata.Current.Brokers[replicaId].Epoch;
         var response = (FetchResponse)await node.RequestAsync(
-            context, CreateFetchRequest(node, 18, replicaId, brokerEpoch, fetchOffset: 100, leaderEpoch: 0, lastEpoch: -1, maxWaitMs: 0));
+            context,
+            CreateFetchRequest(
+                node, 18, replicaId, brokerEpoch, fetchOffset: 100, leaderEpoch: 0, lastEpoch: -1, maxWaitMs: 0));
         var data = response.Responses[0].Partitions[0];
         return (data.ErrorCode, context.CloseReason is not null, data.CurrentLeader.LeaderId);
     }
 
     private static async Task<FetchResponse> FetchPartitionAsync(
-        TestNode node, int replicaId, long brokerEpoch, long fetchOffset, int leaderEpoch, int lastEpoch = -1, int maxWaitMs = 0)
+        TestNode node,
+        int replicaId,
+        long brokerEpoch,
+        long fetchOffset,
+        int leaderEpoch,
+        int lastEpoch = -1,
+        int maxWaitMs = 0)
     {
         // A debugging consumer has no place in the versions that carry the broker epoch.
         short version = replicaId == -2 || (replicaId >= 0 && brokerEpoch == -1) ? (short)14 : (short)18;
         return (FetchResponse)await node.RequestAsync(
-            ApiKey.Fetch, CreateFetchRequest(node, version, replicaId, brokerEpoch, fetchOffset, leaderEpoch, lastEpoch, maxWaitMs), version);
+            ApiKey.Fetch,
+            CreateFetchRequest(node, version, replicaId, brokerEpoch, fetchOffset, leaderEpoch, lastEpoch, maxWaitMs),
+            version);
     }
 
     private static FetchRequest CreateFetchRequest(
-        TestNode node, short version, int replicaId, long brokerEpoch, long fetchOffset, int leaderEpoch, int lastEpoch, int maxWaitMs)
+        TestNode node,
+        short version,
+        int replicaId,
+        long brokerEpoch,
+        long fetchOffset,
+        int leaderEpoch,
+        int lastEpoch,
+        int maxWaitMs)
     {
         var request = new FetchRequest
         {
@@ -249,7 +302,10 @@ public sealed class FollowerFetchTests
                     [
                         new()
                         {
-                            FetchOffset = fetchOffset, CurrentLeaderEpoch = leaderEpoch, LastFetchedEpoch = lastEpoch, PartitionMaxBytes = 1 << 20
+                            FetchOffset = fetchOffset,
+                            CurrentLeaderEpoch = leaderEpoch,
+                            LastFetchedEpoch = lastEpoch,
+                            PartitionMaxBytes = 1 << 20
                         }
                     ],
                 },
@@ -274,7 +330,8 @@ public sealed class FollowerFetchTests
             ReplicaId = replicaId,
             Topics = [new() { Name = Orders.Topic, Partitions = [new() { Timestamp = -1 }] }]
         };
-        var response = ((ListOffsetsResponse)await node.RequestAsync(ApiKey.ListOffsets, request)).Topics[0].Partitions[0];
+        var response =
+            ((ListOffsetsResponse)await node.RequestAsync(ApiKey.ListOffsets, request)).Topics[0].Partitions[0];
         return (response.ErrorCode, response.Offset);
     }
 

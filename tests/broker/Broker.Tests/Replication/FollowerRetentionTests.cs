@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Each broker deletes expired records when its own time comes, and a follower often before its leader.</summary>
+/// <summary>
+/// Each broker deletes expired records when its own time comes, and a follower often before its leader.
+/// </summary>
 public sealed class FollowerRetentionTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -19,7 +21,9 @@ public sealed class FollowerRetentionTests
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
     }
 
-    /// <summary>Its leader takes it into the in-sync replicas at its first fetch, so that from then on it may be elected.</summary>
+    /// <summary>
+    /// Its leader takes it into the in-sync replicas at its first fetch, so that from then on it may be elected.
+    /// </summary>
     [Fact]
     public async Task The_end_of_a_follower_that_comes_back_with_nothing_left_does_not_move_back()
     {

@@ -9,7 +9,10 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>A follower's fetch session at the leader: what is looked at, and what is served, when a request names next to nothing.</summary>
+/// <summary>
+/// A follower's fetch session at the leader: what is looked at, and what is served, when a request names next to
+/// nothing.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class FollowerSessionTests
 {
@@ -25,7 +28,8 @@ public sealed class FollowerSessionTests
         Assert.Empty((await leader.FetchAsync()).Responses);
         await leader.AppendAsync(Second);
         var response = await leader.FetchAsync();
-        Assert.Equal((1, false), (GetSinglePartition(response).PartitionIndex, GetSinglePartition(response).Records.IsEmpty));
+        Assert.Equal(
+            (1, false), (GetSinglePartition(response).PartitionIndex, GetSinglePartition(response).Records.IsEmpty));
     }
 
     [Fact]
@@ -75,7 +79,9 @@ public sealed class FollowerSessionTests
         // It claims a record that this leader has none of.
         Assert.Contains((await leader.FetchAsync(At(0, offset: 2), At(1))).Responses[0].Partitions,
             partition => partition.DivergingEpoch.EndOffset == 1);
-        Assert.Empty((await leader.FetchAsync(new FetchRequest.ForgottenTopic { TopicId = leader.TopicId, Partitions = [0] })).Responses);
+        Assert.Empty(
+            (await leader.FetchAsync(new FetchRequest.ForgottenTopic { TopicId = leader.TopicId, Partitions = [0] }))
+                .Responses);
         var response = GetSinglePartition(await leader.FetchAsync(At(0)));
         Assert.Equal((-1, false), (response.DivergingEpoch.Epoch, response.Records.IsEmpty));
     }
@@ -88,7 +94,8 @@ public sealed class FollowerSessionTests
         await leader.FetchAsync(At(0, offset: 1), At(1));
         var diverging = GetSinglePartition(await leader.FetchAsync(At(0, offset: 2)));
         Assert.Equal(1, diverging.DivergingEpoch.EndOffset);
-        Assert.Equal(diverging.HighWatermark, GetSinglePartition(await leader.FetchAsync(At(0, offset: 1))).HighWatermark);
+        Assert.Equal(
+            diverging.HighWatermark, GetSinglePartition(await leader.FetchAsync(At(0, offset: 1))).HighWatermark);
     }
 
     [Fact]
@@ -132,7 +139,8 @@ public sealed class FollowerSessionTests
         await leader.AppendAsync(Second);
         Assert.False(waiting.IsCompleted);
         clock.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.Equal([0, 1], (await waiting).Responses[0].Partitions.Select(partition => partition.PartitionIndex).Order());
+        Assert.Equal(
+            [0, 1], (await waiting).Responses[0].Partitions.Select(partition => partition.PartitionIndex).Order());
     }
 
     [Fact]
@@ -161,7 +169,8 @@ public sealed class FollowerSessionTests
         await leader.FetchAsync(At(0));
         await leader.AppendAsync(First);
         await leader.FetchAsync(At(0, offset: 1));
-        await leader.Cluster.WhenAsync("the leader knows how far its follower is", () => leader.Replica(First).FollowerEnd(Follower) == 1);
+        await leader.Cluster.WhenAsync(
+            "the leader knows how far its follower is", () => leader.Replica(First).FollowerEnd(Follower) == 1);
     }
 
     [Fact]
@@ -218,7 +227,8 @@ public sealed class FollowerSessionTests
         await leader.AppendAsync(First, valueBytes: 500);
         await leader.Cluster.WhenAsync(
             "all is committed, or waits for the follower",
-            () => leader.Replica(First).Log.LogEndOffset == 2 && leader.Replica(First).HighWatermark == (leader.IsFollowerInSync ? 0 : 2));
+            () => leader.Replica(First).Log.LogEndOffset == 2
+                && leader.Replica(First).HighWatermark == (leader.IsFollowerInSync ? 0 : 2));
         var fetched = GetSinglePartition(await leader.FetchAsync(maxBytes: 1, At(0)));
         Assert.True(leader.IsLimitExceeded);
         return TimeSpan.FromMilliseconds(Math.Ceiling(fetched.Records.Length * 1000 / 100.0));
@@ -230,7 +240,8 @@ public sealed class FollowerSessionTests
     private static int GetServedPartitionIndex(FetchResponse response) =>
         Assert.Single(response.Responses[0].Partitions, partition => !partition.Records.IsEmpty).PartitionIndex;
 
-    private static FetchResponse.PartitionData GetSinglePartition(FetchResponse response) => Assert.Single(Assert.Single(response.Responses).Partitions);
+    private static FetchResponse.PartitionData GetSinglePartition(FetchResponse response) =>
+        Assert.Single(Assert.Single(response.Responses).Partitions);
 
     /// <param name="clock">What the leader measures time by; the system's where nothing is said.</param>
     private static async Task<Leader> StartAsync(TimeProvider? clock = null, bool isFollowerInSync = true)
@@ -244,7 +255,8 @@ public sealed class FollowerSessionTests
         cluster.Controller.Elect(Second, 1);
         foreach (var partition in new[] { First, Second })
         {
-            await cluster.WhenAsync("broker 1 leads", () => cluster.Nodes[1].Find(partition)?.Leadership.IsLeader is true);
+            await cluster.WhenAsync(
+                "broker 1 leads", () => cluster.Nodes[1].Find(partition)?.Leadership.IsLeader is true);
         }
 
         if (!isFollowerInSync)
@@ -254,7 +266,8 @@ public sealed class FollowerSessionTests
                 cluster.Controller.Elect(partition, 1, unclean: true);
                 await cluster.WhenAsync(
                     "broker 1 leads alone",
-                    () => cluster.Nodes[1].Find(partition)!.Leadership.Epoch == cluster.Controller.Find(partition).LeaderEpoch);
+                    () => cluster.Nodes[1].Find(partition)!.Leadership.Epoch
+                        == cluster.Controller.Find(partition).LeaderEpoch);
             }
         }
 
@@ -295,7 +308,10 @@ public sealed class FollowerSessionTests
         /// <summary>Sets the minimum interval between small responses.</summary>
         public void GatherFor(TimeSpan pause, TimeProvider clock) =>
             _gathering = new(
-                [new FetchHandler(_node.Context, new FetchSessions(slots: 1, TimeSpan.FromHours(1), pause, clock, new Random(1)))],
+                [
+                    new FetchHandler(
+                        _node.Context, new FetchSessions(slots: 1, TimeSpan.FromHours(1), pause, clock, new Random(1))),
+                ],
                 AllowAllAuthorizer.Instance);
 
         /// <summary>Something comes behind the fetch that waits.</summary>
@@ -303,36 +319,50 @@ public sealed class FollowerSessionTests
 
         public Task LimitAsync(TopicPartition partition, int bytesPerSecond)
         {
-            cluster.Controller.Configure(TestCluster.Topic, "leader.replication.throttled.replicas", $"{partition.Partition}:1");
+            cluster.Controller.Configure(
+                TestCluster.Topic, "leader.replication.throttled.replicas", $"{partition.Partition}:1");
             cluster.Controller.ConfigureBroker(1, "leader.replication.throttled.rate", $"{bytesPerSecond}");
-            return cluster.WhenAsync("the limit is known", () => _node.Host.LeaderThrottle.Quota.BytesPerSecond == bytesPerSecond);
+            return cluster.WhenAsync(
+                "the limit is known", () => _node.Host.LeaderThrottle.Quota.BytesPerSecond == bytesPerSecond);
         }
 
-        public Task<FetchResponse> FetchAsync(params FetchRequest.FetchPartition[] named) => FetchAsync(1 << 20, 0, null, named);
+        public Task<FetchResponse> FetchAsync(params FetchRequest.FetchPartition[] named) =>
+            FetchAsync(1 << 20, 0, null, named);
 
-        public Task<FetchResponse> FetchAsync(int maxBytes, params FetchRequest.FetchPartition[] named) => FetchAsync(maxBytes, 0, null, named);
+        public Task<FetchResponse> FetchAsync(int maxBytes, params FetchRequest.FetchPartition[] named) =>
+            FetchAsync(maxBytes, 0, null, named);
 
         public Task<FetchResponse> FetchAsync(int maxWaitMs) => FetchAsync(1 << 20, maxWaitMs, null);
 
-        public Task<FetchResponse> FetchAsync(FetchRequest.FetchPartition named, int maxWaitMs) => FetchAsync(1 << 20, maxWaitMs, null, named);
+        public Task<FetchResponse> FetchAsync(FetchRequest.FetchPartition named, int maxWaitMs) =>
+            FetchAsync(1 << 20, maxWaitMs, null, named);
 
-        public Task<FetchResponse> FetchAsync(FetchRequest.ForgottenTopic forgotten) => FetchAsync(1 << 20, 0, forgotten);
+        public Task<FetchResponse> FetchAsync(FetchRequest.ForgottenTopic forgotten) =>
+            FetchAsync(1 << 20, 0, forgotten);
 
         public ValueTask DisposeAsync() => cluster.DisposeAsync();
 
         private async Task<FetchResponse> FetchAsync(
-            int maxBytes, int maxWaitMs, FetchRequest.ForgottenTopic? forgotten, params FetchRequest.FetchPartition[] named)
+            int maxBytes,
+            int maxWaitMs,
+            FetchRequest.ForgottenTopic? forgotten,
+            params FetchRequest.FetchPartition[] named)
         {
             foreach (var partition in named)
             {
-                partition.CurrentLeaderEpoch = Replica(new TopicPartition(TestCluster.Topic, partition.Partition)).Leadership.Epoch;
+                partition.CurrentLeaderEpoch = Replica(new TopicPartition(TestCluster.Topic, partition.Partition))
+                    .Leadership.Epoch;
                 partition.LastFetchedEpoch = partition.FetchOffset > 0 ? partition.CurrentLeaderEpoch : -1;
             }
 
             List<FetchRequest.ForgottenTopic> forgottenTopics = forgotten is null ? [] : [forgotten];
             var request = new FetchRequest
             {
-                ReplicaState = new() { ReplicaId = Follower, ReplicaEpoch = ClaimedEpoch ?? _node.Metadata.Current.Brokers[Follower].Epoch },
+                ReplicaState = new()
+                {
+                    ReplicaId = Follower,
+                    ReplicaEpoch = ClaimedEpoch ?? _node.Metadata.Current.Brokers[Follower].Epoch,
+                },
                 MinBytes = 1,
                 MaxBytes = maxBytes,
                 MaxWaitMs = maxWaitMs,

@@ -47,7 +47,8 @@ public sealed class FollowerTests
     public async Task Records_leave_the_memory_of_followers_but_not_that_of_their_leader()
     {
         await using var cluster = TestCluster.Start(settings: ("log.segment.bytes", "100000000"));
-        var evicting = TestCluster.Ids.ToDictionary(id => id, _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        var evicting = TestCluster.Ids.ToDictionary(
+            id => id, _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         foreach (var id in TestCluster.Ids)
         {
             cluster.DiskOf(id).Evicted = (_, _, _) => evicting[id].TrySetResult();
@@ -72,7 +73,8 @@ public sealed class FollowerTests
         var epoch = replica.Leadership.Epoch;
         cluster.Controller.Elect(Orders, 2);
         cluster.Controller.Elect(Orders, 1);
-        await cluster.WhenAsync("broker 1 leads again", () => replica.Leadership is { IsLeader: true } now && now.Epoch > epoch);
+        await cluster.WhenAsync(
+            "broker 1 leads again", () => replica.Leadership is { IsLeader: true } now && now.Epoch > epoch);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await AppendIn(epoch)).Error);
         Assert.Equal(ErrorCode.None, (await AppendIn(replica.Leadership.Epoch)).Error);
 
@@ -80,7 +82,8 @@ public sealed class FollowerTests
         {
             var reply = new AppendCompletion();
             var outcome = reply.Task;
-            replica.Actor.Tell(new ReplicaActor.Append(Batches.Plain(), 1, reply, LeaderEpoch: leaderEpoch), ActorRefs.NoSender);
+            replica.Actor.Tell(
+                new ReplicaActor.Append(Batches.Plain(), 1, reply, LeaderEpoch: leaderEpoch), ActorRefs.NoSender);
             return await outcome;
         }
     }
@@ -123,7 +126,8 @@ public sealed class FollowerTests
         cluster.Controller.Hold(1, true);
         var lost = await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(records: 5), timeoutMs: 50);
         Assert.Equal(ErrorCode.RequestTimedOut, lost.Error);
-        Assert.Equal((6, 1), (cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset, cluster.Nodes[1].Find(Orders)!.HighWatermark));
+        Assert.Equal(
+            (6, 1), (cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset, cluster.Nodes[1].Find(Orders)!.HighWatermark));
 
         cluster.Controller.Fence(1);
         var kept = await cluster.AppendAsync(Orders, Batches.Plain(records: 2));
@@ -237,7 +241,14 @@ public sealed class FollowerTests
         var response = (ProduceResponse)await leader.RequestAsync(context, new ProduceRequest
         {
             Acks = -1,
-            TopicData = [new() { Name = Orders.Topic, PartitionData = [new() { Index = Orders.Partition, Records = new Records(Batches.Plain()) }] }],
+            TopicData =
+            [
+                new()
+                {
+                    Name = Orders.Topic,
+                    PartitionData = [new() { Index = Orders.Partition, Records = new Records(Batches.Plain()) }],
+                },
+            ],
         });
         Assert.Equal(ErrorCode.NotLeaderOrFollower, response.Responses[0].PartitionResponses[0].ErrorCode);
         Assert.Empty(response.NodeEndpoints);
@@ -264,11 +275,14 @@ public sealed class FollowerTests
 
         // Within a batch, which the follower then gets as a whole.
         var moved = new TaskCompletionSource<(ErrorCode, long)>();
-        cluster.Nodes[1].Find(Orders)!.Actor.Tell(new ReplicaActor.MoveLogStart(256, moved), Akka.Actor.ActorRefs.NoSender);
+        cluster.Nodes[1].Find(Orders)!.Actor.Tell(
+            new ReplicaActor.MoveLogStart(256, moved), Akka.Actor.ActorRefs.NoSender);
         Assert.Equal((ErrorCode.None, 256L), await moved.Task);
         cluster.StartNode(3);
         await cluster.SyncedAsync(Orders);
-        await cluster.WhenAsync("all logs start at 256", () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.LogStartOffset == 256));
+        await cluster.WhenAsync(
+            "all logs start at 256",
+            () => cluster.Nodes.Values.All(node => node.Find(Orders)!.Log.LogStartOffset == 256));
         AssertEqualBytes(cluster, from: 256);
     }
 
@@ -303,8 +317,10 @@ public sealed class FollowerTests
             }
         };
         await cluster.AppendAsync(Orders, Batches.Plain());
-        await cluster.WhenAsync("broker 3 has given its disk up", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsOffline);
-        await cluster.WhenAsync("it has left the in-sync replicas", () => cluster.Controller.Find(Orders).Isr is [1, 2]);
+        await cluster.WhenAsync(
+            "broker 3 has given its disk up", () => cluster.Nodes[3].Find(Orders)!.Leadership.IsOffline);
+        await cluster.WhenAsync(
+            "it has left the in-sync replicas", () => cluster.Controller.Find(Orders).Isr is [1, 2]);
         await cluster.AppendAsync(Orders, Batches.Plain());
     }
 
@@ -319,14 +335,16 @@ public sealed class FollowerTests
         // A record that rots in the files of both other replicas: broker 3 can get it from nowhere.
         foreach (var id in (int[])[1, 2])
         {
-            cluster.DiskOf(id).CorruptByte(Path.Combine(cluster.Nodes[id].Find(Orders)!.Log.Folder, "00000000000000000000.log"), 75);
+            cluster.DiskOf(id)
+                .CorruptByte(Path.Combine(cluster.Nodes[id].Find(Orders)!.Log.Folder, "00000000000000000000.log"), 75);
         }
 
         await cluster.CrashAsync(3, losesPower: false);
         cluster.DiskOf(3).DeleteFolder(Path.GetFullPath("/data"));
         cluster.Controller.Fence(3);
         cluster.StartNode(3);
-        await cluster.WhenAsync("the other partition is copied", () => cluster.Nodes[3].Find(other)?.Log.LogEndOffset == 1);
+        await cluster.WhenAsync(
+            "the other partition is copied", () => cluster.Nodes[3].Find(other)?.Log.LogEndOffset == 1);
         await cluster.AppendAsync(other, Batches.Plain());
         await cluster.SyncedAsync(other);
         Assert.Equal(0, cluster.Nodes[3].Find(Orders)?.Log.LogEndOffset ?? 0);
@@ -345,7 +363,8 @@ public sealed class FollowerTests
         var outcome = late.Task;
         replica.Actor.Tell(new ReplicaActor.Append(Batches.Plain(), -1, late), ActorRefs.NoSender);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await outcome).Error);
-        await cluster.WhenAsync("its folder is gone", () => cluster.Nodes[3].Host.LogDirectories.Holding(Orders) is null);
+        await cluster.WhenAsync(
+            "its folder is gone", () => cluster.Nodes[3].Host.LogDirectories.Holding(Orders) is null);
         Assert.Null(cluster.Nodes[3].Find(Orders));
         await cluster.AppendAsync(Orders, Batches.Plain());
         cluster.Controller.Reassign(Orders, [1, 2, 3]);
@@ -391,11 +410,14 @@ public sealed class FollowerTests
         cluster.Network.Isolate(3, [1, 2]);
         var replica = cluster.Nodes[3].Find(Orders)!;
         cluster.Controller.Elect(Orders, 2);
-        await cluster.WhenAsync("broker 3 follows in epoch 1", () => replica.Leadership is { IsLeader: false, Epoch: 1 });
+        await cluster.WhenAsync(
+            "broker 3 follows in epoch 1", () => replica.Leadership is { IsLeader: false, Epoch: 1 });
         var batch = Batches.Plain();
         RecordBatchHeader.SetBaseOffset(batch, 1);
         RecordBatchHeader.SetLeaderEpoch(batch, 0);
-        Assert.Equal(new FollowResult(ErrorCode.None, null), await DeliverBatchAsync(replica, new FetchPosition(0, 1, 0), batch));
+        Assert.Equal(
+            new FollowResult(ErrorCode.None, null),
+            await DeliverBatchAsync(replica, new FetchPosition(0, 1, 0), batch));
         Assert.Equal(1, (await DeliverBatchAsync(replica, new FetchPosition(1, 0, 0), batch)).Next!.Offset);
         Assert.Equal(1, replica.Log.LogEndOffset);
         Assert.Equal(2, (await DeliverBatchAsync(replica, new FetchPosition(1, 1, 0), batch)).Next!.Offset);
@@ -404,7 +426,9 @@ public sealed class FollowerTests
         cluster.Controller.Elect(Orders, 3);
         await cluster.WhenAsync("broker 3 leads in epoch 2", () => replica.Leadership is { IsLeader: true, Epoch: 2 });
         RecordBatchHeader.SetBaseOffset(batch, 2);
-        Assert.Equal(new FollowResult(ErrorCode.None, null), await DeliverBatchAsync(replica, new FetchPosition(2, 2, 0), batch));
+        Assert.Equal(
+            new FollowResult(ErrorCode.None, null),
+            await DeliverBatchAsync(replica, new FetchPosition(2, 2, 0), batch));
         Assert.Equal(2, replica.Log.LogEndOffset);
     }
 

@@ -22,21 +22,30 @@ public sealed class GatheredAppendTests
         var writes = 0;
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
-            if (operation != DiskOperation.Write || !path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)) return;
+            if (operation != DiskOperation.Write || !path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
+            {
+                return;
+            }
+
             began.TrySetResult();
             released.Task.Wait();
-            if (Interlocked.Increment(ref writes) > 1 && fails) throw new IOException("Input/output error.");
+            if (Interlocked.Increment(ref writes) > 1 && fails)
+            {
+                throw new IOException("Input/output error.");
+            }
         };
         var first = leader.AppendAsync(Orders, Batches.Plain(), acks: 1);
         await began.Task.InTime();
-        List<Task<AppendOutcome>> appends = [.. Enumerable.Range(0, 50).Select(i => leader.AppendAsync(Orders, Batches.Idempotent(7, 0, i), 1))];
+        List<Task<AppendOutcome>> appends =
+            [.. Enumerable.Range(0, 50).Select(i => leader.AppendAsync(Orders, Batches.Idempotent(7, 0, i), 1))];
         var barrier = leader.BarrierAsync(Orders);
         released.SetResult();
 
         Assert.Equal(1, (await first).BaseOffset);
         Assert.Equal(fails ? 2 : 52, await barrier);
         Assert.Equal(
-            Enumerable.Range(2, 50).Select(offset => fails ? (ErrorCode.KafkaStorageError, -1L) : (ErrorCode.None, offset)),
+            Enumerable.Range(2, 50)
+                .Select(offset => fails ? (ErrorCode.KafkaStorageError, -1L) : (ErrorCode.None, offset)),
             (await Task.WhenAll(appends)).Select(outcome => (outcome.Error, outcome.BaseOffset)));
         // A follower's report may lie between two appends, and ends a run.
         Assert.InRange(writes, 2, 20);

@@ -19,14 +19,23 @@ public sealed class GroupFailoverTests
         await groups.CommitAsync("kept", Topic, 0, 8);
         await groups.CommitAsync("kept", Topic, 1, 9);
         await groups.RequestAsync<DeleteGroupsResponse>(
-            ApiKey.DeleteGroups, new DeleteGroupsRequest { GroupsNames = ["gone"] }, 2, response => response.Results.Single().ErrorCode);
-        var deleteOne = new OffsetDeleteRequest { GroupId = "kept", Topics = [new() { Name = Topic, Partitions = [new() { PartitionIndex = 0 }] }] };
-        await groups.RequestAsync<OffsetDeleteResponse>(ApiKey.OffsetDelete, deleteOne, 0, response => response.ErrorCode);
+            ApiKey.DeleteGroups,
+            new DeleteGroupsRequest { GroupsNames = ["gone"] },
+            2,
+            response => response.Results.Single().ErrorCode);
+        var deleteOne = new OffsetDeleteRequest
+        {
+            GroupId = "kept",
+            Topics = [new() { Name = Topic, Partitions = [new() { PartitionIndex = 0 }] }],
+        };
+        await groups.RequestAsync<OffsetDeleteResponse>(
+            ApiKey.OffsetDelete, deleteOne, 0, response => response.ErrorCode);
 
         cluster.Controller.Elect(TestGroups.Offsets, 2);
 
         Assert.Equal((-1, 9), (await groups.FetchAsync("kept", Topic, 0), await groups.FetchAsync("kept", Topic, 1)));
-        var listed = await groups.RequestAsync<ListGroupsResponse>(ApiKey.ListGroups, new ListGroupsRequest(), 5, response => response.ErrorCode);
+        var listed = await groups.RequestAsync<ListGroupsResponse>(
+            ApiKey.ListGroups, new ListGroupsRequest(), 5, response => response.ErrorCode);
         Assert.Equal(["kept"], listed.Groups.Select(group => group.GroupId));
     }
 
@@ -73,14 +82,18 @@ public sealed class GroupFailoverTests
         using var hasMoved = new ManualResetEventSlim();
         cluster.DiskOf(2).Fault = (operation, path) =>
         {
-            if (operation == DiskOperation.Read && path.Contains(TestGroups.Offsets.ToString(), StringComparison.Ordinal) && isRead.TrySetResult())
+            if (operation == DiskOperation.Read
+                && path.Contains(TestGroups.Offsets.ToString(), StringComparison.Ordinal)
+                && isRead.TrySetResult())
             {
                 hasMoved.Wait();
             }
         };
         cluster.Controller.Elect(TestGroups.Offsets, 2);
         await isRead.Task.InTime();
-        Assert.Equal(ErrorCode.None, node.Host.MoveReplica(TestGroups.Offsets, TestNode.PathOf(from == TestNode.PathOf(1) ? 2 : 1)));
+        Assert.Equal(
+            ErrorCode.None,
+            node.Host.MoveReplica(TestGroups.Offsets, TestNode.PathOf(from == TestNode.PathOf(1) ? 2 : 1)));
         await cluster.WhenAsync("the log has moved", () => Path.GetDirectoryName(replica.Log.Folder) != from);
         hasMoved.Set();
 

@@ -20,7 +20,10 @@ public sealed class IsrProposalTests
         proposals.Submit(new ReplicaId(Guid.NewGuid(), 0, 1), new IsrProposal(0, 0, []), ActorRefs.Nobody);
         await controller.Back.InTime();
         Assert.Equal(2, logs.Messages.Count);
-        Assert.All(logs.Messages, message => Assert.StartsWith("Changes of the in-sync replicas of 1 partitions wait for the controller", message));
+        Assert.All(
+            logs.Messages,
+            message =>
+                Assert.StartsWith("Changes of the in-sync replicas of 1 partitions wait for the controller", message));
     }
 
     /// <summary>A clock that jumps to the end of each wait.</summary>

@@ -9,7 +9,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Metadata requests at broker 1, whose clock stands still, after it has lost its connection to the leader, broker 2.</summary>
+/// <summary>
+/// Metadata requests at broker 1, whose clock stands still, after it has lost its connection to the leader, broker 2.
+/// </summary>
 public sealed class LeaderOutageTests
 {
     private static readonly TopicPartition Followed = new("followed", 0);
@@ -26,7 +28,8 @@ public sealed class LeaderOutageTests
         var response = await waiting.InTime();
         Assert.Equal(3, response.Topics[0].Partitions[0].LeaderId);
         Assert.Contains(response.Brokers, broker => broker.NodeId == 2);
-        await cluster.WhenAsync("broker 1 follows broker 3", () => cluster.Nodes[1].Find(Followed) is { Leadership.Leader: 3 });
+        await cluster.WhenAsync(
+            "broker 1 follows broker 3", () => cluster.Nodes[1].Find(Followed) is { Leadership.Leader: 3 });
         Assert.Contains((await RequestAsync(cluster, Followed.Topic)).Brokers, broker => broker.NodeId == 2);
         _clock.Advance(TimeSpan.FromMilliseconds(500));
         Assert.DoesNotContain((await RequestAsync(cluster, Followed.Topic)).Brokers, broker => broker.NodeId == 2);
@@ -66,7 +69,8 @@ public sealed class LeaderOutageTests
         // The follower must not fetch too early: its pause after an error would never end.
         cluster.Controller.Hold(1, isHeld: true);
         cluster.Controller.CreateTopic(Followed.Topic, partitions: 1, replicas: [2, 3, 1]);
-        await cluster.WhenAsync("broker 2 leads", () => cluster.Nodes[2].Find(Followed) is { Leadership.IsLeader: true });
+        await cluster.WhenAsync(
+            "broker 2 leads", () => cluster.Nodes[2].Find(Followed) is { Leadership.IsLeader: true });
         cluster.Controller.Hold(1, isHeld: false);
         await cluster.AppendAsync(Followed, Batches.Plain());
         Assert.True(RequestAsync(cluster, Followed.Topic).IsCompletedSuccessfully);

@@ -17,18 +17,22 @@ public sealed class MarkerRetryTests
     [InlineData(ErrorCode.NotEnoughReplicas, 2)]
     [InlineData(ErrorCode.RequestTimedOut, 2)]
     [InlineData(ErrorCode.InvalidProducerEpoch, 1)]
-    public async Task A_rejected_marker_is_sent_again_unless_the_producer_has_a_later_epoch(ErrorCode error, int attempts)
+    public async Task A_rejected_marker_is_sent_again_unless_the_producer_has_a_later_epoch(
+        ErrorCode error, int attempts)
     {
         await using var cluster = TestCluster.Start();
         var node = cluster.Nodes[1];
         cluster.Controller.CreateTopic("remote", 2, [2]);
-        await cluster.WhenAsync("broker 1 knows the topic", () => node.Metadata.Current.FindTopic("remote") is not null);
+        await cluster.WhenAsync(
+            "broker 1 knows the topic", () => node.Metadata.Current.FindTopic("remote") is not null);
         await using var leader = new RejectingLeader(error);
         await using var requests = new BrokerRequests(node.Host, leader);
         var writer = new MarkerWriter(node.Host, new CoordinatorDirectory());
-        var delivery = new MarkerDelivery(node.Id, node.Metadata, writer, requests, TimeProvider.System, node.NodeOutput);
+        var delivery =
+            new MarkerDelivery(node.Id, node.Metadata, writer, requests, TimeProvider.System, node.NodeOutput);
 
-        var markers = new WriteMarkers("payer", ProducerId: 7, Epoch: 0, Commit: true, Version: 0, [new("remote", 0), new("remote", 1)]);
+        var markers = new WriteMarkers(
+            "payer", ProducerId: 7, Epoch: 0, Commit: true, Version: 0, [new("remote", 0), new("remote", 1)]);
         await delivery.RunAsync(markers, leaderEpoch: 0, Wait.Token()).InTime();
 
         Assert.Equal(attempts, leader.AttemptsByPartition[0]);
@@ -40,12 +44,14 @@ public sealed class MarkerRetryTests
     {
         public ConcurrentDictionary<int, int> AttemptsByPartition { get; } = new();
 
-        public Task<ILeaderConnection> ConnectAsync(int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation) =>
+        public Task<ILeaderConnection> ConnectAsync(
+            int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation) =>
             Task.FromResult<ILeaderConnection>(this);
 
         public short VersionOf(ApiKey key) => ApiCatalog.Find((short)key)!.MaxVersion;
 
-        public Task<TResponse> RequestAsync<TResponse>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public Task<TResponse> RequestAsync<TResponse>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where TResponse : IResponseMessage
         {
             var marker = ((WriteTxnMarkersRequest)request).Markers.Single();
@@ -53,7 +59,14 @@ public sealed class MarkerRetryTests
             var results = topic.PartitionIndexes.ConvertAll(WriteMarker);
             IResponseMessage response = new WriteTxnMarkersResponse
             {
-                Markers = [new() { ProducerId = marker.ProducerId, Topics = [new() { Name = topic.Name, Partitions = results }] }],
+                Markers =
+                [
+                    new()
+                    {
+                        ProducerId = marker.ProducerId,
+                        Topics = [new() { Name = topic.Name, Partitions = results }],
+                    },
+                ],
             };
             return Task.FromResult((TResponse)response);
         }

@@ -14,8 +14,10 @@ public sealed class MissingControllerTests
         var broker = cluster.Nodes[1].Context;
         var created = (await RequestAsync<CreateTopicsResponse>(new CreateTopicsHandler(broker),
             new CreateTopicsRequest { Topics = [new() { Name = "new" }] })).Topics[0];
-        var updated = await RequestAsync<UpdateFeaturesResponse>(new UpdateFeaturesHandler(broker), new UpdateFeaturesRequest());
-        var unregistered = await RequestAsync<UnregisterBrokerResponse>(new UnregisterBrokerHandler(broker), new UnregisterBrokerRequest());
+        var updated =
+            await RequestAsync<UpdateFeaturesResponse>(new UpdateFeaturesHandler(broker), new UpdateFeaturesRequest());
+        var unregistered = await RequestAsync<UnregisterBrokerResponse>(
+            new UnregisterBrokerHandler(broker), new UnregisterBrokerRequest());
         var reassigned = await RequestAsync<AlterPartitionReassignmentsResponse>(
             new AlterPartitionReassignmentsHandler(broker), new AlterPartitionReassignmentsRequest());
         Assert.Equal((ErrorCode.NotController, null), (created.ErrorCode, created.ErrorMessage));

@@ -25,14 +25,17 @@ public sealed class NewReplicaTests
 
         cluster.Nodes[1].Find(Single)!.Log.Flush();
         cluster.Controller.BeginReassignment(Single, [2]);
-        await cluster.WhenAsync("the old replica is deleted", () => cluster.Nodes[1].Host.LogDirectories.Holding(Single) is null);
+        await cluster.WhenAsync(
+            "the old replica is deleted", () => cluster.Nodes[1].Host.LogDirectories.Holding(Single) is null);
         await cluster.CrashAsync(2, losesPower: true);
         cluster.Controller.Fence(2);
         cluster.StartNode(2);
         Assert.Equal(batches, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
     }
 
-    /// <summary>Else the replica would start empty, as a new one, where its disk is not mounted at the next start.</summary>
+    /// <summary>
+    /// Else the replica would start empty, as a new one, where its disk is not mounted at the next start.
+    /// </summary>
     [Fact]
     public async Task A_leader_takes_no_record_before_the_controller_knows_its_directory()
     {
@@ -40,7 +43,8 @@ public sealed class NewReplicaTests
         cluster.Network.Cut(1, TestNetwork.Controller);
         cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
         await cluster.WhenAsync("the replica has begun", () => cluster.Nodes[1].Find(Single) is not null);
-        Assert.Equal(ErrorCode.NotLeaderOrFollower, (await cluster.Nodes[1].AppendAsync(Single, Batches.Plain())).Error);
+        Assert.Equal(
+            ErrorCode.NotLeaderOrFollower, (await cluster.Nodes[1].AppendAsync(Single, Batches.Plain())).Error);
         Assert.True(cluster.Nodes[1].Context.IsAboutToLead(cluster.Controller.Image.FindTopic(Single.Topic)!.Id, 0));
         cluster.Network.HealAll();
         await cluster.AppendAsync(Single, Batches.Plain());

@@ -5,7 +5,10 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>A leader, its followers and a controller that responds late, wrongly or not at all, against what a high watermark promises.</summary>
+/// <summary>
+/// A leader, its followers and a controller that responds late, wrongly or not at all, against what a high watermark
+/// promises.
+/// </summary>
 public sealed class PartitionLeaderModelTests
 {
     private const int Steps = 400;
@@ -15,7 +18,8 @@ public sealed class PartitionLeaderModelTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void What_is_below_the_high_watermark_is_on_every_member_of_every_set_that_the_controller_may_have_committed(int seed)
+    public void What_is_below_the_high_watermark_is_on_every_member_of_every_set_that_the_controller_may_have_committed(
+        int seed)
     {
         var run = new Run(new Random(seed));
         for (var step = 0; step < Steps; step++)
@@ -52,7 +56,8 @@ public sealed class PartitionLeaderModelTests
             _nowMs += _random.Next(10);
             if (_random.Next(40) == 0)
             {
-                // Its actor was ended, and another one takes its place. What was proposed may be at the controller still.
+                // Its actor was ended, and another one takes its place. What was proposed may be at the controller
+                // still.
                 _leader = CreateLeader(_random.Next(2) == 0 ? _committed : _adopted, _leader.Interrupt());
                 return;
             }
@@ -60,9 +65,11 @@ public sealed class PartitionLeaderModelTests
             RunRandomStep();
         }
 
-        private PartitionLeader CreateLeader(PartitionRegistration registration, InterruptedLeadership? interrupted) => new(
-            1, registration, _minInSync, _logEndOffsets[1], _highWatermark, _nowMs, MaxLagMs, new FollowerBrokers(id => _brokers[id], _silent.Contains),
-            interrupted);
+        private PartitionLeader CreateLeader(PartitionRegistration registration, InterruptedLeadership? interrupted) =>
+            new(
+                1, registration, _minInSync, _logEndOffsets[1], _highWatermark, _nowMs, MaxLagMs,
+                new FollowerBrokers(id => _brokers[id], _silent.Contains),
+                interrupted);
 
         private void RunRandomStep()
         {
@@ -99,17 +106,22 @@ public sealed class PartitionLeaderModelTests
 
         public void Check()
         {
-            Assert.True(_leader.HighWatermark >= _highWatermark, $"The high watermark moved back from {_highWatermark} to {_leader.HighWatermark}.");
+            Assert.True(
+                _leader.HighWatermark >= _highWatermark,
+                $"The high watermark moved back from {_highWatermark} to {_leader.HighWatermark}.");
             if (_leader.HighWatermark > _highWatermark)
             {
-                Assert.True(_leader.Isr.Length >= _minInSync, "The high watermark moved while too few replicas were in sync.");
+                Assert.True(
+                    _leader.Isr.Length >= _minInSync, "The high watermark moved while too few replicas were in sync.");
             }
 
             _highWatermark = _leader.HighWatermark;
             // Any ISR member may be elected next, so each must hold all records below the high watermark.
             Assert.All(
                 _committed.Isr,
-                member => Assert.True(_logEndOffsets[member] >= _highWatermark, $"{member} is in sync and holds {_logEndOffsets[member]} of {_highWatermark}."));
+                member => Assert.True(
+                    _logEndOffsets[member] >= _highWatermark,
+                    $"{member} is in sync and holds {_logEndOffsets[member]} of {_highWatermark}."));
         }
 
         private void Fetch(int follower)
@@ -119,7 +131,9 @@ public sealed class PartitionLeaderModelTests
             _logEndOffsets[follower] = Math.Min(_logEndOffsets[1], _logEndOffsets[follower] + _random.Next(5));
         }
 
-        /// <summary>What was committed is learned from the response, from the metadata later on, or from both.</summary>
+        /// <summary>
+        /// What was committed is learned from the response, from the metadata later on, or from both.
+        /// </summary>
         private void DecideProposal()
         {
             if (_atController is not { } proposal)

@@ -101,7 +101,8 @@ public sealed class PartitionLeaderTests
     [Theory]
     [InlineData(1, 20)]
     [InlineData(2, 10)]
-    public void A_follower_that_the_controller_takes_out_of_sync_is_not_waited_for_until_it_asks_again(int minInSync, long expected)
+    public void A_follower_that_the_controller_takes_out_of_sync_is_not_waited_for_until_it_asks_again(
+        int minInSync, long expected)
     {
         var leader = CreateLeader([1, 2], minInSync: minInSync);
         leader.Appended(10);
@@ -161,7 +162,8 @@ public sealed class PartitionLeaderTests
     [InlineData(true, false, 30)]
     [InlineData(false, true, 30)]
     [InlineData(false, false, 29)]
-    public void A_follower_does_not_join_fenced_or_shutting_down_or_as_an_earlier_incarnation(bool fenced, bool shuttingDown, long epochOfFetch)
+    public void A_follower_does_not_join_fenced_or_shutting_down_or_as_an_earlier_incarnation(
+        bool fenced, bool shuttingDown, long epochOfFetch)
     {
         _brokers[3] = _brokers[3] with { Fenced = fenced, InControlledShutdown = shuttingDown };
         var leader = CreateLeader([1, 2]);
@@ -393,7 +395,8 @@ public sealed class PartitionLeaderTests
     }
 
     /// <summary>
-    /// It gets all that is there each time, and one more append is always handled between the reading of the log and the news of the fetch.
+    /// It gets all that is there each time, and one more append is always handled between the reading of the log and
+    /// the news of the fetch.
     /// </summary>
     [Fact]
     public void A_follower_that_got_all_there_was_stays_in_sync_though_appends_wait_in_the_mailbox()
@@ -421,7 +424,11 @@ public sealed class PartitionLeaderTests
 
     private static void Respond(PartitionLeader leader, IsrProposal proposal, ErrorCode error) => leader.OnResponse(
         proposal,
-        new IsrResponse(error, proposal.LeaderEpoch, proposal.PartitionEpoch + 1, [.. proposal.Isr.Select(member => member.BrokerId)]),
+        new IsrResponse(
+            error,
+            proposal.LeaderEpoch,
+            proposal.PartitionEpoch + 1,
+            [.. proposal.Isr.Select(member => member.BrokerId)]),
         proposal.LeaderEpoch);
 }
 
@@ -429,8 +436,11 @@ public sealed class PartitionLeaderTests
 internal static class Registrations
 {
     public static BrokerRegistration Broker(int id, long epoch) => new(
-        id, epoch, Guid.Empty, [new BrokerEndPoint("PLAINTEXT", "broker", id, 0)], [], null, Fenced: false, InControlledShutdown: false);
+        id, epoch, Guid.Empty, [new BrokerEndPoint("PLAINTEXT", "broker", id, 0)], [], null, Fenced: false,
+        InControlledShutdown: false);
 
-    public static PartitionRegistration Partition(int[] replicas, int[] isr, int leader, int leaderEpoch = 0, int partitionEpoch = 0) => new(
-        [.. replicas], [.. replicas.Select(_ => Guid.Empty)], [.. isr], [], [], [], [], leader, leaderEpoch, partitionEpoch);
+    public static PartitionRegistration Partition(
+        int[] replicas, int[] isr, int leader, int leaderEpoch = 0, int partitionEpoch = 0) => new(
+        [.. replicas], [.. replicas.Select(_ => Guid.Empty)], [.. isr], [], [], [], [], leader, leaderEpoch,
+        partitionEpoch);
 }

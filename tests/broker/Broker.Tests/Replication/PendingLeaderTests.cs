@@ -7,7 +7,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>A broker between the moment in which the metadata names it as a leader and the one in which its replica leads.</summary>
+/// <summary>
+/// A broker between the moment in which the metadata names it as a leader and the one in which its replica leads.
+/// </summary>
 public sealed class PendingLeaderTests
 {
     [Fact]
@@ -30,8 +32,9 @@ public sealed class PendingLeaderTests
     public async Task The_leader_that_others_name_names_itself_before_its_replica_is_there()
     {
         Task<IResponseMessage?>? response = null;
-        await using var cluster = Start(node => response = new MetadataHandler(node.Context, new TopicAutoCreation(node.Context))
-            .HandleAsync(TestNode.RequestOf(ApiKey.Metadata), new MetadataRequest { Topics = null }).AsTask());
+        await using var cluster = Start(
+            node => response = new MetadataHandler(node.Context, new TopicAutoCreation(node.Context))
+                .HandleAsync(TestNode.RequestOf(ApiKey.Metadata), new MetadataRequest { Topics = null }).AsTask());
         var partition = ((MetadataResponse)(await response!)!).Topics[0].Partitions[0];
         Assert.Equal((ErrorCode.None, 1), (partition.ErrorCode, partition.LeaderId));
     }
@@ -44,29 +47,36 @@ public sealed class PendingLeaderTests
         cluster.Controller.CreateTopic("elsewhere", partitions: 1, replicas: [2]);
         // To this broker 2 its replicas are those of broker 1, which has none of that topic.
         var handler = new ProduceHandler(cluster.Nodes[1].Context with { BrokerId = 2, Time = clock });
-        var response = handler.HandleAsync(TestNode.RequestOf(ApiKey.Produce, version: 12), CreateProduceRequest("elsewhere")).AsTask();
+        var response = handler.HandleAsync(
+            TestNode.RequestOf(ApiKey.Produce, version: 12), CreateProduceRequest("elsewhere")).AsTask();
         clock.Advance(TimeSpan.FromMilliseconds(999));
         Assert.False(response.IsCompleted);
         clock.Advance(TimeSpan.FromMilliseconds(1));
         Assert.Equal((ErrorCode.NotLeaderOrFollower, -1), GetProduceOutcome((await response)!));
     }
 
-    /// <param name="beforeItLeads">Done when broker 1 hears that it leads the topic, and before its replicas do.</param>
-    /// <remarks>By a clock that stands still: what waits for the replica does so for a second, and a busy machine may need longer for it.</remarks>
-    private static TestCluster Start(Action<TestNode> beforeItLeads) => TestCluster.Start(clockOfFirst: new FakeTimeProvider(DateTimeOffset.UtcNow), prepare: node =>
-    {
-        if (node.Id == 1)
+    /// <param name="beforeItLeads">
+    /// Done when broker 1 hears that it leads the topic, and before its replicas do.
+    /// </param>
+    /// <remarks>
+    /// By a clock that stands still: what waits for the replica does so for a second, and a busy machine may need
+    /// longer for it.
+    /// </remarks>
+    private static TestCluster Start(Action<TestNode> beforeItLeads) =>
+        TestCluster.Start(clockOfFirst: new FakeTimeProvider(DateTimeOffset.UtcNow), prepare: node =>
         {
-            node.Metadata.Observe(change =>
+            if (node.Id == 1)
             {
-                if (change.ChangedTopics.Count > 0 && node.Find(new TopicPartition(TestCluster.Topic, 0)) is null
-                    && change.Image.TopicsByName.Count == 1)
+                node.Metadata.Observe(change =>
                 {
-                    beforeItLeads(node);
-                }
-            });
-        }
-    });
+                    if (change.ChangedTopics.Count > 0 && node.Find(new TopicPartition(TestCluster.Topic, 0)) is null
+                        && change.Image.TopicsByName.Count == 1)
+                    {
+                        beforeItLeads(node);
+                    }
+                });
+            }
+        });
 
     private static ProduceRequest CreateProduceRequest(string topic) => new()
     {

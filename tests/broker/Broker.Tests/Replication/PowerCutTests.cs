@@ -8,7 +8,10 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Brokers lose power, and with it a part of what they had not flushed, while cleaners and coordinators shorten their logs.</summary>
+/// <summary>
+/// Brokers lose power, and with it a part of what they had not flushed, while cleaners and coordinators shorten their
+/// logs.
+/// </summary>
 /// <remarks>The steps follow from the seed; how the threads interleave does not.</remarks>
 [Trait("Set", "Full")]
 public sealed class PowerCutTests
@@ -49,7 +52,9 @@ public sealed class PowerCutTests
             await WriteAsync();
             cluster.StartNode(broker);
             await cluster.SyncedAsync(Orders);
-            Assert.All(cluster.Nodes.Values, node => Assert.Equal(state, CompactedReplicaTests.StateOf(node.Find(Orders)!.Log)));
+            Assert.All(
+                cluster.Nodes.Values,
+                node => Assert.Equal(state, CompactedReplicaTests.StateOf(node.Find(Orders)!.Log)));
         }
     }
 
@@ -64,16 +69,23 @@ public sealed class PowerCutTests
         var offset = 0L;
         for (var cut = 0; cut < 5; cut++)
         {
-            await using (var groups = new Coordinator(cluster.Nodes[1], Offsets, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid)))
+            await using (var groups = new Coordinator(
+                cluster.Nodes[1], Offsets, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid)))
             {
                 var fetch = new OffsetFetchRequest { Groups = [new() { GroupId = "billing", Topics = null }] };
                 var fetched = await groups.RequestAsync<OffsetFetchResponse>(fetch, version: 9);
-                Assert.Equal(cut == 0 ? 0 : partitions, fetched.Groups.Single().Topics.Sum(topic => topic.Partitions.Count));
+                Assert.Equal(
+                    cut == 0 ? 0 : partitions, fetched.Groups.Single().Topics.Sum(topic => topic.Partitions.Count));
                 var commits = partitions + random.Next(200);
                 for (var commit = 0; commit < commits; commit++)
                 {
-                    var request = new OffsetCommitRequest { GroupId = "billing", Topics = [new() { Name = Orders.Topic }] };
-                    request.Topics[0].Partitions.Add(new() { PartitionIndex = commit % partitions, CommittedOffset = ++offset });
+                    var request = new OffsetCommitRequest
+                    {
+                        GroupId = "billing",
+                        Topics = [new() { Name = Orders.Topic }],
+                    };
+                    request.Topics[0].Partitions.Add(
+                        new() { PartitionIndex = commit % partitions, CommittedOffset = ++offset });
                     await groups.RequestAsync<OffsetCommitResponse>(request, version: 9);
                     if (offset == partitions)
                     {
@@ -90,7 +102,8 @@ public sealed class PowerCutTests
     /// <summary>The segment is large, as on a node: no roll has it flushed.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task A_share_group_keeps_its_state_when_all_brokers_lose_power_just_after_its_log_was_shortened(int seed)
+    public async Task A_share_group_keeps_its_state_when_all_brokers_lose_power_just_after_its_log_was_shortened(
+        int seed)
     {
         await using var cluster = TestCluster.Start(seed: seed, settings: ("log.segment.bytes", "10000000"));
         cluster.Controller.CreateTopic(ShareStates.Topic, 1, TestCluster.Ids);
@@ -98,7 +111,11 @@ public sealed class PowerCutTests
         var start = 0L;
         await using (var shares = StartShareCoordinator(cluster.Nodes[1]))
         {
-            var initialize = new InitializeShareGroupStateRequest { GroupId = "jobs", Topics = [new() { TopicId = topicId, Partitions = [new()] }] };
+            var initialize = new InitializeShareGroupStateRequest
+            {
+                GroupId = "jobs",
+                Topics = [new() { TopicId = topicId, Partitions = [new()] }],
+            };
             await shares.RequestAsync<InitializeShareGroupStateResponse>(initialize, version: 0);
             // So many records make a log worth shortening.
             while (start <= 1010)
@@ -112,7 +129,8 @@ public sealed class PowerCutTests
             }
 
             await cluster.WhenAsync(
-                "all logs are shortened", () => cluster.Nodes.Values.All(node => node.Find(ShareStates)!.Log.PersistedStartOffset > 0));
+                "all logs are shortened",
+                () => cluster.Nodes.Values.All(node => node.Find(ShareStates)!.Log.PersistedStartOffset > 0));
         }
 
         foreach (var id in TestCluster.Ids)
@@ -134,7 +152,11 @@ public sealed class PowerCutTests
 
         await cluster.SyncedAsync(ShareStates);
         await using var restarted = StartShareCoordinator(cluster.LeaderOf(ShareStates)!);
-        var read = new ReadShareGroupStateSummaryRequest { GroupId = "jobs", Topics = [new() { TopicId = topicId, Partitions = [new()] }] };
+        var read = new ReadShareGroupStateSummaryRequest
+        {
+            GroupId = "jobs",
+            Topics = [new() { TopicId = topicId, Partitions = [new()] }],
+        };
         var summary = await restarted.RequestAsync<ReadShareGroupStateSummaryResponse>(read, version: 0);
         Assert.InRange(summary.Results[0].Partitions[0].StartOffset, 1000, start);
     }
@@ -152,10 +174,12 @@ public sealed class PowerCutTests
         private readonly CoordinatorDirectory _directory = new();
         private readonly TopicPartition _partition;
 
-        public Coordinator(TestNode node, TopicPartition partition, Func<ICoordinator> create, ICoordinatorCalls? calls = null)
+        public Coordinator(
+            TestNode node, TopicPartition partition, Func<ICoordinator> create, ICoordinatorCalls? calls = null)
         {
             _partition = partition;
-            var kind = new CoordinatorActor.Kind(partition.Topic, create, CompressionCodec.None, node.Host.Contact, TimeProvider.System)
+            var kind = new CoordinatorActor.Kind(
+                partition.Topic, create, CompressionCodec.None, node.Host.Contact, TimeProvider.System)
             {
                 Calls = calls,
             };
@@ -167,7 +191,8 @@ public sealed class PowerCutTests
         {
             TResponse? response = null;
             await Wait.WhenAsync(_directory.NextChange, async () =>
-                (response = (await _directory.RequestAsync(_partition, request, version, "test", "memory")).Response as TResponse) is not null);
+                (response = (await _directory.RequestAsync(_partition, request, version, "test", "memory")).Response
+                    as TResponse) is not null);
             return response!;
         }
 

@@ -58,14 +58,18 @@ public sealed class ProducerFailoverTests
         var replica = cluster.Nodes[1].Find(Orders)!;
         // One that is there already tells when that is known.
         await cluster.WhenAsync(
-            "broker 1 is alone", async () => await AppendAsync(cluster, sequence: 0) == ErrorCode.NotEnoughReplicas, () => cluster.Describe(Orders));
+            "broker 1 is alone",
+            async () => await AppendAsync(cluster, sequence: 0) == ErrorCode.NotEnoughReplicas,
+            () => cluster.Describe(Orders));
         Assert.Equal(ErrorCode.NotEnoughReplicas, await AppendAsync(cluster, sequence: 1));
         cluster.Controller.Unfence(2);
         cluster.Controller.Unfence(3);
         // The clock stands still, so the fetches that wait at the leader do not come again.
         replica.Actor.Tell(ReplicaActor.CheckIsr.Instance, ActorRefs.NoSender);
         await cluster.WhenAsync(
-            "others are in sync again", () => cluster.Controller.Find(Orders).Isr.Length > 1, () => cluster.Describe(Orders));
+            "others are in sync again",
+            () => cluster.Controller.Find(Orders).Isr.Length > 1,
+            () => cluster.Describe(Orders));
         await cluster.WhenAsync(
             "it takes batches again",
             async () => await AppendAsync(cluster, sequence: 2) == ErrorCode.NotLeaderOrFollower,
@@ -85,7 +89,8 @@ public sealed class ProducerFailoverTests
         await cluster.WhenAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
         await cluster.SyncedAsync(Orders);
         cluster.Controller.Elect(Orders, 1);
-        await cluster.WhenAsync("broker 1 leads again", () => cluster.Nodes[1].Find(Orders)!.Leadership is { IsLeader: true, Epoch: 2 });
+        await cluster.WhenAsync(
+            "broker 1 leads again", () => cluster.Nodes[1].Find(Orders)!.Leadership is { IsLeader: true, Epoch: 2 });
         await cluster.SyncedAsync(Orders);
         return cluster;
     }

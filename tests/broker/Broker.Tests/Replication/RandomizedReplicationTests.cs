@@ -5,8 +5,14 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Three brokers through appends, elections, cuts, late metadata, crashes and power losses of one node at a time, by seed.</summary>
-/// <remarks>The steps follow from the seed; how the threads interleave does not, so a seed that failed may have to be tried some times.</remarks>
+/// <summary>
+/// Three brokers through appends, elections, cuts, late metadata, crashes and power losses of one node at a time, by
+/// seed.
+/// </summary>
+/// <remarks>
+/// The steps follow from the seed; how the threads interleave does not, so a seed that failed may have to be tried some
+/// times.
+/// </remarks>
 [Trait("Set", "Full")]
 public sealed class RandomizedReplicationTests
 {
@@ -20,14 +26,16 @@ public sealed class RandomizedReplicationTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Whatever_single_node_fails_nothing_that_was_acknowledged_is_lost_and_all_replicas_end_equal(int seed) =>
+    public async Task Whatever_single_node_fails_nothing_that_was_acknowledged_is_lost_and_all_replicas_end_equal(
+        int seed) =>
         // A seed may be so hard that nothing is acknowledged before all faults have ended.
         Assert.True(await RunAsync(seed) >= AppendedLast);
 
     [Fact]
     public async Task Much_is_acknowledged_while_nodes_fail()
     {
-        // Batches are not waited for, and where the machine has too much to do few are acknowledged in time: then it takes more seeds.
+        // Batches are not waited for, and where the machine has too much to do few are acknowledged in time: then it
+        // takes more seeds.
         const int seeds = 30;
         const int much = 30;
         var acknowledged = 0;
@@ -143,7 +151,9 @@ public sealed class RandomizedReplicationTests
                 }
             }
 
-            Assert.True(_seen.Violations.Count == 0, $"{when}: {string.Join('\n', _seen.Violations)}\nafter {string.Join("; ", _done)}");
+            Assert.True(
+                _seen.Violations.Count == 0,
+                $"{when}: {string.Join('\n', _seen.Violations)}\nafter {string.Join("; ", _done)}");
         }
 
         public async Task HealAsync()
@@ -182,7 +192,8 @@ public sealed class RandomizedReplicationTests
         private void Append(TopicPartition partition, int batches)
         {
             // Append to the controller's leader, or to a broker that still considers itself the leader.
-            var leaders = Cluster.Nodes.Values.Where(node => node.Find(partition) is { Leadership.IsLeader: true }).ToList();
+            var leaders = Cluster.Nodes.Values.Where(node => node.Find(partition) is { Leadership.IsLeader: true })
+                .ToList();
             if (leaders.Count == 0)
             {
                 return;
@@ -243,7 +254,9 @@ public sealed class RandomizedReplicationTests
         }
 
         private bool IsRunningAndUnfenced(int node) =>
-            Cluster.Nodes.ContainsKey(node) && Cluster.Controller.Image.Brokers.TryGetValue(node, out BrokerRegistration? broker) && !broker.Fenced;
+            Cluster.Nodes.ContainsKey(node)
+            && Cluster.Controller.Image.Brokers.TryGetValue(node, out BrokerRegistration? broker)
+            && !broker.Fenced;
 
         private async Task CrashOrStartAsync(int node)
         {
@@ -251,7 +264,9 @@ public sealed class RandomizedReplicationTests
             {
                 Start();
             }
-            else if (All.All(partition => Cluster.Controller.Find(partition).Isr.Any(member => member != node && IsRunningAndUnfenced(member))))
+            else if (All.All(
+                partition => Cluster.Controller.Find(partition).Isr.Any(
+                    member => member != node && IsRunningAndUnfenced(member))))
             {
                 var losesPower = _random.Next(2) == 0;
                 _done.Add($"{(losesPower ? "power loss" : "kill")} of {node}");

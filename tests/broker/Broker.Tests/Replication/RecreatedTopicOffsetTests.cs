@@ -4,8 +4,8 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// A topic was deleted and another one made under its name. The coordinator has not heard of that yet, and still has what was committed for the
-/// first.
+/// A topic was deleted and another one made under its name. The coordinator has not heard of that yet, and still has
+/// what was committed for the first.
 /// </summary>
 public sealed class RecreatedTopicOffsetTests
 {
@@ -53,10 +53,12 @@ public sealed class RecreatedTopicOffsetTests
         return groups;
     }
 
-    private static Guid GetTopicId(TestCluster cluster, short version) => version >= FirstById ? cluster.Controller.Image.FindTopic(Topic)!.Id : Guid.Empty;
+    private static Guid GetTopicId(TestCluster cluster, short version) =>
+        version >= FirstById ? cluster.Controller.Image.FindTopic(Topic)!.Id : Guid.Empty;
 
     /// <param name="partitions">Null for all topics and partitions.</param>
-    private static async Task<(int Partition, long Offset)[]> FetchAsync(TestGroups groups, Guid topicId, short version, List<int>? partitions)
+    private static async Task<(int Partition, long Offset)[]> FetchAsync(
+        TestGroups groups, Guid topicId, short version, List<int>? partitions)
     {
         if (version < FirstOfManyGroups)
         {
@@ -65,10 +67,12 @@ public sealed class RecreatedTopicOffsetTests
                 GroupId = Group,
                 Topics = partitions is null ? null : [new() { Name = Topic, PartitionIndexes = partitions }]
             };
-            var offsets = await groups.RequestAsync<OffsetFetchResponse>(ApiKey.OffsetFetch, request, version, response => response.ErrorCode);
+            var offsets = await groups.RequestAsync<OffsetFetchResponse>(
+                ApiKey.OffsetFetch, request, version, response => response.ErrorCode);
             return
             [
-                .. offsets.Topics.SelectMany(topic => topic.Partitions).Select(partition => (partition.PartitionIndex, partition.CommittedOffset))
+                .. offsets.Topics.SelectMany(topic => topic.Partitions)
+                    .Select(partition => (partition.PartitionIndex, partition.CommittedOffset))
             ];
         }
 
@@ -78,12 +82,16 @@ public sealed class RecreatedTopicOffsetTests
             [
                 new()
                 {
-                    GroupId = Group, Topics = partitions is null ? null : [new() { Name = Topic, TopicId = topicId, PartitionIndexes = partitions }]
+                    GroupId = Group,
+                    Topics = partitions is null
+                        ? null
+                        : [new() { Name = Topic, TopicId = topicId, PartitionIndexes = partitions }]
                 }
             ],
         };
         var response =
-            await groups.RequestAsync<OffsetFetchResponse>(ApiKey.OffsetFetch, many, version, response => response.Groups.Single().ErrorCode);
+            await groups.RequestAsync<OffsetFetchResponse>(
+                ApiKey.OffsetFetch, many, version, response => response.Groups.Single().ErrorCode);
         return
         [
             .. response.Groups.Single().Topics.SelectMany(topic => topic.Partitions)

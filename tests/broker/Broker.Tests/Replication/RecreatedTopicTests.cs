@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Topics that are deleted and made again under their names, at moments when a broker is busy with something else.</summary>
+/// <summary>
+/// Topics that are deleted and made again under their names, at moments when a broker is busy with something else.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class RecreatedTopicTests
 {
@@ -53,7 +55,8 @@ public sealed class RecreatedTopicTests
         using var goesOn = new ManualResetEventSlim();
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
-            if (operation == DiskOperation.Write && path.Contains(OffsetCheckpoint.LogStartOffsets, StringComparison.Ordinal))
+            if (operation == DiskOperation.Write
+                && path.Contains(OffsetCheckpoint.LogStartOffsets, StringComparison.Ordinal))
             {
                 waiting.TrySetResult();
                 goesOn.Wait(Wait.Timeout);
@@ -89,7 +92,9 @@ public sealed class RecreatedTopicTests
         var folder = Path.Combine(TestNode.PathOf(1), Orders.ToString());
         cluster.DiskOf(3).DeleteFolder(folder);
         cluster.DiskOf(3).CreateFolder(folder);
-        cluster.DiskOf(3).SetContent(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.LogStartOffsets), "0\n1\norders 0 9\n"u8.ToArray());
+        cluster.DiskOf(3)
+            .SetContent(
+                Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.LogStartOffsets), "0\n1\norders 0 9\n"u8.ToArray());
         cluster.StartNode(3);
         await cluster.SyncedAsync(Orders);
         Assert.Equal(0, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);

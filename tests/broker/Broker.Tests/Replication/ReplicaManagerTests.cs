@@ -55,7 +55,9 @@ public sealed class ReplicaManagerTests
         var ended = leader.Find(Orders)!;
         ended.Actor.Tell(Kill.Instance, ActorRefs.NoSender);
         await cluster.WhenAsync(
-            "it leads again", () => leader.Find(Orders) is { Leadership.IsLeader: true } next && next != ended, () => cluster.Describe(Orders));
+            "it leads again",
+            () => leader.Find(Orders) is { Leadership.IsLeader: true } next && next != ended,
+            () => cluster.Describe(Orders));
         Assert.Equal((0, 1), (leader.Find(Orders)!.Leadership.Epoch, leader.Find(Orders)!.HighWatermark));
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
@@ -70,7 +72,10 @@ public sealed class ReplicaManagerTests
         var follower = cluster.Nodes[2];
         var ended = follower.Find(Orders)!;
         ended.Actor.Tell(Kill.Instance, ActorRefs.NoSender);
-        await cluster.WhenAsync("it has a role again", () => follower.Find(Orders) is { } next && next != ended, () => cluster.Describe(Orders));
+        await cluster.WhenAsync(
+            "it has a role again",
+            () => follower.Find(Orders) is { } next && next != ended,
+            () => cluster.Describe(Orders));
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
     }

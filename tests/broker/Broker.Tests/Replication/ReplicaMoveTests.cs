@@ -37,10 +37,13 @@ public sealed class ReplicaMoveTests
         await cluster.SyncedAsync(Orders);
         Assert.Equal(TestCluster.Bytes(cluster.Nodes[3].Find(Orders)!), TestCluster.Bytes(node.Find(Orders)!));
         Assert.Equal(to, node.Host.LogDirectories.Holding(Orders)!.FullPath);
-        Assert.Equal(node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId, cluster.Controller.Find(Orders).DirectoryOf(broker));
+        Assert.Equal(
+            node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId,
+            cluster.Controller.Find(Orders).DirectoryOf(broker));
         await cluster.WhenAsync(
             "the old folder is gone",
-            () => !cluster.DiskOf(broker).AllFiles.Any(file => file.StartsWith(Path.Combine(from, "orders"), StringComparison.Ordinal)));
+            () => !cluster.DiskOf(broker).AllFiles.Any(
+                file => file.StartsWith(Path.Combine(from, "orders"), StringComparison.Ordinal)));
         Assert.Equal(1, cluster.Controller.Find(Orders).Leader);
         Assert.Equal(0, cluster.Controller.Find(Orders).LeaderEpoch);
     }
@@ -56,19 +59,28 @@ public sealed class ReplicaMoveTests
         async Task<ErrorCode> AppendAsync(byte[] batch, AppendOrigin origin, long entry)
         {
             var reply = new AppendCompletion();
-            replica.Actor.Tell(new ReplicaActor.Append(batch, -1, reply, Origin: origin, Entry: entry), Akka.Actor.ActorRefs.NoSender);
+            replica.Actor.Tell(
+                new ReplicaActor.Append(batch, -1, reply, Origin: origin, Entry: entry), Akka.Actor.ActorRefs.NoSender);
             return (await reply.Task).Error;
         }
 
         var ofEnded = replica.Log.TransactionOf(7, 0).Entry;
-        Assert.Equal(ErrorCode.None, await AppendAsync(Batches.Idempotent(7, 0, 0, transactional: true), AppendOrigin.Client, ofEnded));
-        Assert.Equal(ErrorCode.None, await AppendAsync(Batches.Marker(7, 0, commit: true), AppendOrigin.Coordinator, Log.AnyTransaction));
+        Assert.Equal(
+            ErrorCode.None,
+            await AppendAsync(Batches.Idempotent(7, 0, 0, transactional: true), AppendOrigin.Client, ofEnded));
+        Assert.Equal(
+            ErrorCode.None,
+            await AppendAsync(Batches.Marker(7, 0, commit: true), AppendOrigin.Coordinator, Log.AnyTransaction));
         var ofNext = replica.Log.TransactionOf(7, 0).Entry;
         var (_, to) = GetMoveDirectories(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
         await cluster.WhenAsync("it has moved", () => Path.GetDirectoryName(replica.Log.Folder) == to);
-        Assert.Equal(ErrorCode.InvalidTxnState, await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofEnded));
-        Assert.Equal(ErrorCode.None, await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofNext));
+        Assert.Equal(
+            ErrorCode.InvalidTxnState,
+            await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofEnded));
+        Assert.Equal(
+            ErrorCode.None,
+            await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofNext));
     }
 
     [Fact]
@@ -77,16 +89,22 @@ public sealed class ReplicaMoveTests
         const int partitions = 60;
         await using var cluster = TestCluster.Start(partitions, directories: 2);
         var node = cluster.Nodes[1];
-        var all = Enumerable.Range(0, partitions).Select(index => new TopicPartition(TestCluster.Topic, index)).ToList();
-        await cluster.WhenAsync("broker 1 has its replicas", () => all.TrueForAll(partition => node.Find(partition)?.Leadership.Epoch >= 0));
+        var all = Enumerable.Range(0, partitions)
+            .Select(index => new TopicPartition(TestCluster.Topic, index))
+            .ToList();
+        await cluster.WhenAsync(
+            "broker 1 has its replicas",
+            () => all.TrueForAll(partition => node.Find(partition)?.Leadership.Epoch >= 0));
         var targets = all.ToDictionary(partition => partition, partition => GetMoveDirectories(node, partition).To);
-        Assert.All(all, partition => Assert.Equal(ErrorCode.None, node.Host.MoveReplica(partition, targets[partition])));
+        Assert.All(
+            all, partition => Assert.Equal(ErrorCode.None, node.Host.MoveReplica(partition, targets[partition])));
         var reported = 0;
         await Wait.UntilAsync(() =>
         {
             // Each change of the topic has all its replicas tell again where they lie.
             cluster.Controller.Configure(TestCluster.Topic, "retention.ms", $"{1_000_000 + reported++}");
-            return all.TrueForAll(partition => Path.GetDirectoryName(node.Find(partition)!.Log.Folder) == targets[partition]);
+            return all.TrueForAll(
+                partition => Path.GetDirectoryName(node.Find(partition)!.Log.Folder) == targets[partition]);
         });
     }
 
@@ -95,12 +113,17 @@ public sealed class ReplicaMoveTests
     [InlineData("1", 0)]
     [InlineData(null, 1)]
     [InlineData("3", 2)]
-    public async Task A_replica_moves_while_the_copies_of_others_stand_still_as_long_as_a_thread_is_left(string? threads, int standingStill)
+    public async Task A_replica_moves_while_the_copies_of_others_stand_still_as_long_as_a_thread_is_left(
+        string? threads, int standingStill)
     {
         await using var cluster = TestCluster.Start(
-            standingStill + 1, directories: 2, settings: threads is null ? [] : [("num.replica.alter.log.dirs.threads", threads)]);
+            standingStill + 1,
+            directories: 2,
+            settings: threads is null ? [] : [("num.replica.alter.log.dirs.threads", threads)]);
         var node = cluster.Nodes[1];
-        var all = Enumerable.Range(0, standingStill + 1).Select(index => new TopicPartition(TestCluster.Topic, index)).ToList();
+        var all = Enumerable.Range(0, standingStill + 1)
+            .Select(index => new TopicPartition(TestCluster.Topic, index))
+            .ToList();
         foreach (var partition in all)
         {
             await cluster.AppendAsync(partition, Batches.Plain());
@@ -108,7 +131,8 @@ public sealed class ReplicaMoveTests
         }
 
         var targets = all.ToDictionary(partition => partition, partition => GetMoveDirectories(node, partition).To);
-        bool IsThere(TopicPartition partition) => Path.GetDirectoryName(node.Find(partition)!.Log.Folder) == targets[partition];
+        bool IsThere(TopicPartition partition) =>
+            Path.GetDirectoryName(node.Find(partition)!.Log.Folder) == targets[partition];
         using var released = new ManualResetEventSlim();
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
@@ -120,7 +144,8 @@ public sealed class ReplicaMoveTests
         };
         try
         {
-            Assert.All(all, partition => Assert.Equal(ErrorCode.None, node.Host.MoveReplica(partition, targets[partition])));
+            Assert.All(
+                all, partition => Assert.Equal(ErrorCode.None, node.Host.MoveReplica(partition, targets[partition])));
             await cluster.WhenAsync("the last has moved", () => IsThere(all[^1]), () => cluster.Describe(all[^1]));
             Assert.DoesNotContain(all[..standingStill], IsThere);
         }
@@ -209,7 +234,8 @@ public sealed class ReplicaMoveTests
         Assert.Equal(ErrorCode.LogDirNotFound, host.MoveReplica(Orders, "/nowhere"));
         Assert.Equal(ErrorCode.LogDirNotFound, host.MoveReplica(Orders, ""));
         Assert.Equal(ErrorCode.ReplicaNotAvailable, host.MoveReplica(new TopicPartition("unknown", 0), to));
-        Assert.Equal(ErrorCode.InvalidTopicException, host.MoveReplica(new TopicPartition(new string('x', 220), 0), to));
+        Assert.Equal(
+            ErrorCode.InvalidTopicException, host.MoveReplica(new TopicPartition(new string('x', 220), 0), to));
         Assert.Equal(ErrorCode.None, host.MoveReplica(Orders, from));
         host.LogDirectories.DiskFailed(to, new IOException("Input/output error."));
         Assert.Equal(ErrorCode.KafkaStorageError, host.MoveReplica(Orders, to));
@@ -224,7 +250,8 @@ public sealed class ReplicaMoveTests
         await using var cluster = TestCluster.Start(0, directories: 2);
         cluster.Controller.CreateTopic("later", 1, [2, 3]);
         var later = new TopicPartition("later", 0);
-        await cluster.WhenAsync("broker 1 knows the topic", () => cluster.Nodes[1].Metadata.Current.FindTopic("later") is not null);
+        await cluster.WhenAsync(
+            "broker 1 knows the topic", () => cluster.Nodes[1].Metadata.Current.FindTopic("later") is not null);
         Assert.Equal(ErrorCode.ReplicaNotAvailable, cluster.Nodes[1].Host.MoveReplica(later, TestNode.PathOf(2)));
         cluster.Controller.Reassign(later, [2, 3, 1]);
         await cluster.WhenAsync("it is there", () => cluster.Nodes[1].Find(later) is not null);
@@ -254,7 +281,8 @@ public sealed class ReplicaMoveTests
         await cluster.SyncedAsync(Orders);
         await cluster.WhenAsync(
             "the controller knows",
-            () => cluster.Controller.Find(Orders).DirectoryOf(1) == node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId);
+            () => cluster.Controller.Find(Orders).DirectoryOf(1)
+                == node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId);
         Assert.Equal(from, Path.GetDirectoryName(node.Find(Orders)!.Log.Folder));
     }
 
@@ -268,7 +296,8 @@ public sealed class ReplicaMoveTests
         var (from, to) = GetMoveDirectories(node);
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
-            if (operation == DiskOperation.Move && path.StartsWith(to + Path.DirectorySeparatorChar, StringComparison.Ordinal)
+            if (operation == DiskOperation.Move
+                && path.StartsWith(to + Path.DirectorySeparatorChar, StringComparison.Ordinal)
                 && path.EndsWith("-future", StringComparison.Ordinal))
             {
                 throw new IOException("Input/output error.");
@@ -276,13 +305,15 @@ public sealed class ReplicaMoveTests
         };
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
         await cluster.WhenAsync(
-            "it has failed", () => node.Host.LogDirectories.IsOffline(to) && node.Host.LogDirectories.Receiving(Orders) is null);
+            "it has failed",
+            () => node.Host.LogDirectories.IsOffline(to) && node.Host.LogDirectories.Receiving(Orders) is null);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         Assert.Equal(from, Path.GetDirectoryName(node.Find(Orders)!.Log.Folder));
         await cluster.WhenAsync(
             "the controller knows",
-            () => cluster.Controller.Find(Orders).DirectoryOf(1) == node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId);
+            () => cluster.Controller.Find(Orders).DirectoryOf(1)
+                == node.Host.LogDirectories.Of(node.Find(Orders)!.Log).Identity.DirectoryId);
     }
 
     [Fact]
@@ -329,12 +360,16 @@ public sealed class ReplicaMoveTests
         cluster.Network.HealAll();
         cluster.Controller.DeleteTopic(TestCluster.Topic);
         await cluster.WhenAsync(
-            "all is gone", () => !cluster.DiskOf(1).AllFiles.Any(file => file.Contains("orders-0", StringComparison.Ordinal)));
+            "all is gone",
+            () => !cluster.DiskOf(1).AllFiles.Any(file => file.Contains("orders-0", StringComparison.Ordinal)));
         cluster.Controller.CreateTopic(TestCluster.Topic, 1, TestCluster.Ids);
         Assert.Equal(0, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
     }
 
-    /// <summary>Crashes at any moment, in moves to and fro, of leaders and followers: what was acknowledged is there, in one directory.</summary>
+    /// <summary>
+    /// Crashes at any moment, in moves to and fro, of leaders and followers: what was acknowledged is there, in one
+    /// directory.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
     public async Task Whatever_crashes_while_replicas_move_nothing_acknowledged_is_lost(int seed)
@@ -366,7 +401,8 @@ public sealed class ReplicaMoveTests
             await Task.WhenAll(partitions.Select(cluster.SyncedAsync));
         }
 
-        foreach (var (partition, node) in partitions.SelectMany(partition => cluster.Nodes.Values.Select(node => (partition, node))))
+        foreach (var (partition, node) in partitions.SelectMany(
+            partition => cluster.Nodes.Values.Select(node => (partition, node))))
         {
             // A move that ends closes the log that is read here.
             await cluster.WhenAsync(
@@ -388,13 +424,16 @@ public sealed class ReplicaMoveTests
         var (_, to) = GetMoveDirectories(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
         await cluster.WhenAsync(
-            "it has moved", () => Path.GetDirectoryName(node.Find(Orders)!.Log.Folder) == to, () => cluster.Describe(Orders));
+            "it has moved",
+            () => Path.GetDirectoryName(node.Find(Orders)!.Log.Folder) == to,
+            () => cluster.Describe(Orders));
     }
 
     private static Task WaitForCopyAsync(TestNode node) => Wait.WhenAsync(
         node.Host.NextChange,
         () => node.Host.LogDirectories.Receiving(Orders) is { } directory
-            && directory.Futures.TryGetValue(Orders, out var copy) && copy.LogEndOffset == node.Find(Orders)!.Log.LogEndOffset);
+            && directory.Futures.TryGetValue(Orders, out var copy)
+            && copy.LogEndOffset == node.Find(Orders)!.Log.LogEndOffset);
 
     /// <summary>The directory that holds the partition, and the other one.</summary>
     private static (string From, string To) GetMoveDirectories(TestNode node, TopicPartition? partition = null)

@@ -10,7 +10,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>A replica's actor rebuilds its epoch history and its log start from its journal, and decides by them.</summary>
+/// <summary>
+/// A replica's actor rebuilds its epoch history and its log start from its journal, and decides by them.
+/// </summary>
 public sealed class ReplicaRecoveryTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -57,7 +59,8 @@ public sealed class ReplicaRecoveryTests
         await cluster.SyncedAsync(Orders);
         var node = cluster.Nodes[2];
         var replica = node.Find(Orders)!;
-        var role = new ReplicaActor.Assign(cluster.Controller.Find(Orders) with { Leader = 2, LeaderEpoch = 1 }, replica.Log.Settings, 2);
+        var role = new ReplicaActor.Assign(
+            cluster.Controller.Find(Orders) with { Leader = 2, LeaderEpoch = 1 }, replica.Log.Settings, 2);
         await node.StopActorsAsync();
         var ended = new Recorded<ReplicaId>();
         node.Host.Directory.StartFailed += ended.Add;
@@ -97,7 +100,8 @@ public sealed class ReplicaRecoveryTests
         {
             Topics = [new() { Topic = Orders.Topic, Partitions = [new() { CurrentLeaderEpoch = 3, LeaderEpoch = 1 }] }],
         };
-        var end = ((OffsetForLeaderEpochResponse)await node.RequestAsync(ApiKey.OffsetForLeaderEpoch, request)).Topics[0].Partitions[0];
+        var end = ((OffsetForLeaderEpochResponse)await node.RequestAsync(ApiKey.OffsetForLeaderEpoch, request))
+            .Topics[0].Partitions[0];
         Assert.Equal((ErrorCode.None, 1, 8L), (end.ErrorCode, end.LeaderEpoch, end.EndOffset));
     }
 
@@ -155,7 +159,8 @@ public sealed class ReplicaRecoveryTests
                     Assert.Equal<EpochStart>(files.Epochs.Starts, state.Epochs.Starts);
                 }
 
-                Assert.DoesNotContain(node.NodeOutput.Lines, line => line.Contains("the files are used", StringComparison.Ordinal));
+                Assert.DoesNotContain(
+                    node.NodeOutput.Lines, line => line.Contains("the files are used", StringComparison.Ordinal));
             }
         }
     }
@@ -164,7 +169,8 @@ public sealed class ReplicaRecoveryTests
     {
         await cluster.SyncedAsync(Orders);
         cluster.Controller.Elect(Orders, id);
-        await WaitForRoleAsync(cluster.Nodes[id], replica => replica.Leadership.Epoch == cluster.Controller.Find(Orders).LeaderEpoch);
+        await WaitForRoleAsync(
+            cluster.Nodes[id], replica => replica.Leadership.Epoch == cluster.Controller.Find(Orders).LeaderEpoch);
     }
 
     private static async Task RestartNodeAsync(TestCluster cluster, int id)
@@ -211,13 +217,16 @@ public sealed class ReplicaRecoveryTests
             return Task.CompletedTask;
         }
 
-        public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
+        public override Task<long> ReadHighestSequenceNrAsync(
+            string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
             Task.FromResult<long>(Facts.Length);
 
         protected override Task<IImmutableList<Exception>> WriteMessagesAsync(
-            IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) => throw new NotSupportedException();
+            IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
+                throw new NotSupportedException();
 
-        protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
+        protected override Task DeleteMessagesToAsync(
+            string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
     }
 }

@@ -19,14 +19,17 @@ public sealed class ReplicaRestartTests
         var thrown = 0;
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
-            if (operation == DiskOperation.Write && path.EndsWith(".log", StringComparison.Ordinal) && Interlocked.Exchange(ref thrown, 1) == 0)
+            if (operation == DiskOperation.Write
+                && path.EndsWith(".log", StringComparison.Ordinal)
+                && Interlocked.Exchange(ref thrown, 1) == 0)
             {
                 throw new InvalidOperationException("Nobody thought of this.");
             }
         };
         var reply = new AppendCompletion();
         var outcome = reply.Task.AsTask();
-        cluster.Nodes[1].Find(Orders)!.Actor.Tell(new ReplicaActor.Append(Batches.Plain(), Acks: -1, reply), ActorRefs.NoSender);
+        cluster.Nodes[1].Find(Orders)!.Actor.Tell(
+            new ReplicaActor.Append(Batches.Plain(), Acks: -1, reply), ActorRefs.NoSender);
         Assert.Equal(ErrorCode.UnknownServerError, (await outcome.InTime()).Error);
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
     }
@@ -34,7 +37,8 @@ public sealed class ReplicaRestartTests
     [Fact]
     public async Task A_leader_that_restarts_during_a_proposal_does_not_wait_for_a_replica_that_is_away()
     {
-        await using var cluster = TestCluster.Start(settings: [("min.insync.replicas", "1"), ("replica.lag.time.max.ms", "300")]);
+        await using var cluster = TestCluster.Start(
+            settings: [("min.insync.replicas", "1"), ("replica.lag.time.max.ms", "300")]);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         await cluster.CrashAsync(3, losesPower: false);
@@ -58,10 +62,12 @@ public sealed class ReplicaRestartTests
     [Fact]
     public async Task A_request_to_delete_records_gets_a_response_when_the_disk_fails()
     {
-        await using var cluster = TestCluster.Start(settings: ("replica.high.watermark.checkpoint.interval.ms", "600000"));
+        await using var cluster = TestCluster.Start(
+            settings: ("replica.high.watermark.checkpoint.interval.ms", "600000"));
         await cluster.AppendAsync(Orders, Batches.Plain(2));
         cluster.DiskOf(1).FailIn(TestNode.PathOf(1));
-        var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
         cluster.Nodes[1].Find(Orders)!.Actor.Tell(new ReplicaActor.MoveLogStart(1, reply), ActorRefs.NoSender);
         Assert.Equal(ErrorCode.KafkaStorageError, (await reply.Task.InTime()).Error);
     }

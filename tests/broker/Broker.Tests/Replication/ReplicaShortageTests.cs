@@ -7,7 +7,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Three brokers whose disks meet shortages while topics are written, trimmed, moved, deleted and created.</summary>
+/// <summary>
+/// Three brokers whose disks meet shortages while topics are written, trimmed, moved, deleted and created.
+/// </summary>
 /// <remarks>The steps follow from the seed; how the threads interleave does not.</remarks>
 [Trait("Set", "Full")]
 public sealed class ReplicaShortageTests
@@ -33,7 +35,10 @@ public sealed class ReplicaShortageTests
         var shortages = TestCluster.Ids.ToDictionary(id => id, id => new DiskShortages(cluster.DiskOf(id)));
         cluster.Controller.CreateTopic(Orders.Topic, 1, TestCluster.Ids);
         cluster.Controller.CreateTopic(Scratch.Topic, 1, TestCluster.Ids);
-        if (seed % 2 == 0) cluster.Controller.Configure(Orders.Topic, "flush.messages", "1");
+        if (seed % 2 == 0)
+        {
+            cluster.Controller.Configure(Orders.Topic, "flush.messages", "1");
+        }
 
         for (long step = 1; step <= Steps; step++)
         {
@@ -44,10 +49,17 @@ public sealed class ReplicaShortageTests
             await cluster.AppendAsync(Scratch, Batches.Plain());
         }
 
-        foreach (var shortage in shortages.Values) shortage.End();
-        await cluster.WhenAsync("all moves have ended", () => cluster.Nodes.Values.All(node => node.Host.Moves.Find(Orders) is null));
+        foreach (var shortage in shortages.Values)
+        {
+            shortage.End();
+        }
+
+        await cluster.WhenAsync(
+            "all moves have ended", () => cluster.Nodes.Values.All(node => node.Host.Moves.Find(Orders) is null));
         await cluster.SyncedAsync(Scratch);
-        await cluster.WhenAsync("no log waits for its reopening", () => cluster.Nodes.Values.All(node => node.Find(Orders) is { Log.Failure: null }));
+        await cluster.WhenAsync(
+            "no log waits for its reopening",
+            () => cluster.Nodes.Values.All(node => node.Find(Orders) is { Log.Failure: null }));
         await cluster.SyncedAsync(Orders);
         FollowerTests.AssertEqualBytes(cluster);
         seen.CheckAcknowledged(cluster.Nodes[1].Find(Orders)!, "At the end every broker");
@@ -88,7 +100,8 @@ public sealed class ReplicaShortageTests
         {
             var completion = new AppendCompletion();
             var outcome = completion.Task;
-            var append = new ReplicaActor.Append(Batches.Plain(), 1, completion, LeaderEpoch: leaderEpoch, Origin: AppendOrigin.Coordinator);
+            var append = new ReplicaActor.Append(
+                Batches.Plain(), 1, completion, LeaderEpoch: leaderEpoch, Origin: AppendOrigin.Coordinator);
             leader.Actor.Tell(append with { Series = series }, ActorRefs.NoSender);
             return (await outcome).Error;
         }
@@ -109,7 +122,8 @@ public sealed class ReplicaShortageTests
                 node.Host.MoveReplica(Orders, TestNode.PathOf(random.Next(1, 3)));
                 break;
             case 3:
-                var deleteAll = new ReplicaActor.MoveLogStart(-1, new(TaskCreationOptions.RunContinuationsAsynchronously));
+                var deleteAll =
+                    new ReplicaActor.MoveLogStart(-1, new(TaskCreationOptions.RunContinuationsAsynchronously));
                 cluster.LeaderOf(Scratch)?.Find(Scratch)?.Actor.Tell(deleteAll, ActorRefs.NoSender);
                 break;
         }

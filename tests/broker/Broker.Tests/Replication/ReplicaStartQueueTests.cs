@@ -110,5 +110,6 @@ public sealed class ReplicaStartQueueTests
         }
     }
 
-    private List<int> TakeNextPartitions() => [.. _startQueue.DequeueStartable().Select(beginning => beginning.Id.Partition)];
+    private List<int> TakeNextPartitions() =>
+        [.. _startQueue.DequeueStartable().Select(beginning => beginning.Id.Partition)];
 }

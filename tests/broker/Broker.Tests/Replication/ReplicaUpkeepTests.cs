@@ -18,10 +18,16 @@ public sealed class ReplicaUpkeepTests
         var synced = new Recorded<int>();
         Array.ForEach(TestCluster.Ids, id => cluster.DiskOf(id).Fault = (operation, path) =>
         {
-            if (operation == DiskOperation.Sync && path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)) synced.Add(id);
+            if (operation == DiskOperation.Sync && path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
+            {
+                synced.Add(id);
+            }
         });
         cluster.Controller.Configure(Orders.Topic, "flush.ms", "1500");
-        foreach (var id in TestCluster.Ids) Assert.Equal(id, await synced.FirstAsync(broker => broker == id));
+        foreach (var id in TestCluster.Ids)
+        {
+            Assert.Equal(id, await synced.FirstAsync(broker => broker == id));
+        }
     }
 
     [Fact]
@@ -47,7 +53,8 @@ public sealed class ReplicaUpkeepTests
     [InlineData(long.MinValue)]
     public async Task Without_an_interval_for_checkpoints_they_are_written_at_the_start_alone(long intervalMs)
     {
-        await using var cluster = new TestCluster(settings: ("replica.high.watermark.checkpoint.interval.ms", $"{intervalMs}"));
+        await using var cluster =
+            new TestCluster(settings: ("replica.high.watermark.checkpoint.interval.ms", $"{intervalMs}"));
         var checkpoint = Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks);
         var operations = new Recorded<(DiskOperation Kind, string Path)>();
         cluster.DiskOf(1).Fault = (operation, path) => operations.Add((operation, path));
@@ -55,7 +62,8 @@ public sealed class ReplicaUpkeepTests
         cluster.Controller.CreateTopic(Orders.Topic, 1, TestCluster.Ids);
         // This file is written last.
         await operations.FirstAsync(operation =>
-            operation.Kind == DiskOperation.Write && operation.Path.Contains(OffsetCheckpoint.LogStartOffsets, StringComparison.Ordinal));
+            operation.Kind == DiskOperation.Write
+                && operation.Path.Contains(OffsetCheckpoint.LogStartOffsets, StringComparison.Ordinal));
         Assert.True(cluster.DiskOf(1).FileExists(checkpoint));
         var isWrittenAgain = false;
         cluster.DiskOf(1).Fault = (_, path) => isWrittenAgain |= path.StartsWith(checkpoint, StringComparison.Ordinal);

@@ -54,7 +54,10 @@ public sealed class ReplicationQuotaTests
         Assert.False(quota.IsExceeded);
     }
 
-    /// <summary>Whatever was sent when: a millisecond before the end of the pause the quota is exceeded, and at its end it is not.</summary>
+    /// <summary>
+    /// Whatever was sent when: a millisecond before the end of the pause the quota is exceeded, and at its end it is
+    /// not.
+    /// </summary>
     [Theory]
     [InlineData(100, new[] { 500 }, 5000)]
     [InlineData(100, new[] { 100, 0, 0, 700 }, 5000)]
@@ -125,7 +128,10 @@ public sealed class ReplicationQuotaTests
             });
         var throttle = ReplicationThrottle.Leading(1, new ReplicationQuota(_time, 11, Second));
         throttle.Follow(delta.Apply(1, 1), new ConfigResolver(StaticSettings.Defaults, 1));
-        Assert.Equal(expected, string.Join(',', Enumerable.Range(0, 3).Where(index => throttle.Counts(new TopicPartition("orders", index)))));
+        Assert.Equal(
+            expected,
+            string.Join(
+                ',', Enumerable.Range(0, 3).Where(index => throttle.Counts(new TopicPartition("orders", index)))));
         Assert.False(throttle.Counts(new TopicPartition("payments", 0)));
         Assert.Equal(ReplicationQuota.Unlimited, throttle.Quota.BytesPerSecond);
     }

@@ -57,7 +57,9 @@ public sealed class ReplicationThrottleTests
         await cluster.SyncedAsync(Throttled);
     }
 
-    /// <summary>A follower that is in sync is never held up, though another broker begins to lead while the quota is exceeded.</summary>
+    /// <summary>
+    /// A follower that is in sync is never held up, though another broker begins to lead while the quota is exceeded.
+    /// </summary>
     [Fact]
     public async Task A_new_leader_is_followed_at_once_by_who_is_in_sync()
     {
@@ -72,14 +74,17 @@ public sealed class ReplicationThrottleTests
         await cluster.SyncedAsync(Throttled);
     }
 
-    /// <summary>By a clock that only the test moves: without it nothing would ever come of what the limit holds back.</summary>
+    /// <summary>
+    /// By a clock that only the test moves: without it nothing would ever come of what the limit holds back.
+    /// </summary>
     [Theory]
     [InlineData("leader", 1, 4)]
     [InlineData("follower", 3, 4)]
     // Nothing else is fetched from that leader then.
     [InlineData("leader", 1, 1)]
     [InlineData("follower", 3, 1)]
-    public async Task What_is_held_back_comes_as_fast_as_the_limit_allows_while_all_else_is_as_fast_as_ever(string side, int limited, int partitions)
+    public async Task What_is_held_back_comes_as_fast_as_the_limit_allows_while_all_else_is_as_fast_as_ever(
+        string side, int limited, int partitions)
     {
         var clock = new FakeTimeProvider();
         await using var cluster = Start(partitions, limited == 1 ? clock : null);
@@ -110,9 +115,13 @@ public sealed class ReplicationThrottleTests
         await cluster.SyncedAsync(Throttled);
     }
 
-    /// <summary>What was sent counts for as long as a test takes, and a response has a batch of each partition.</summary>
+    /// <summary>
+    /// What was sent counts for as long as a test takes, and a response has a batch of each partition.
+    /// </summary>
     private static TestCluster Start(int partitions = 4, TimeProvider? clockOfFirst = null) => TestCluster.Start(
-        partitions, clockOfFirst: clockOfFirst, settings: [("replication.quota.window.num", "10000"), ("replica.fetch.max.bytes", "1000")]);
+        partitions,
+        clockOfFirst: clockOfFirst,
+        settings: [("replication.quota.window.num", "10000"), ("replica.fetch.max.bytes", "1000")]);
 
     /// <summary>Returns when the running brokers know the limit.</summary>
     private static async Task SetThrottleAsync(TestCluster cluster, string side, int broker, int bytesPerSecond)
@@ -140,5 +149,6 @@ public sealed class ReplicationThrottleTests
 
     private static byte[] Batch() => Batches.Plain(valueBytes: 700);
 
-    private static long GetLogEndOffset(TestCluster cluster, int node, TopicPartition partition) => cluster.Nodes[node].Find(partition)!.Log.LogEndOffset;
+    private static long GetLogEndOffset(TestCluster cluster, int node, TopicPartition partition) =>
+        cluster.Nodes[node].Find(partition)!.Log.LogEndOffset;
 }

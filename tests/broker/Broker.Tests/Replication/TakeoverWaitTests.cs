@@ -10,7 +10,10 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Broker 1 is elected after a power cut has taken a record without a trace. Broker 2 has the record, and is slow to start.</summary>
+/// <summary>
+/// Broker 1 is elected after a power cut has taken a record without a trace. Broker 2 has the record, and is slow to
+/// start.
+/// </summary>
 public sealed class TakeoverWaitTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -44,7 +47,10 @@ public sealed class TakeoverWaitTests
     public async Task A_machine_that_is_off_is_not_waited_for()
     {
         await using var cluster = TestCluster.Start();
-        var peer = new StartingBroker(TimeSpan.FromSeconds(1), responds: false) { Failure = () => new IOException("The connection timed out.") };
+        var peer = new StartingBroker(TimeSpan.FromSeconds(1), responds: false)
+        {
+            Failure = () => new IOException("The connection timed out."),
+        };
         await ElectEmptyAsync(cluster, peer);
         await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
         Assert.Equal(1, peer.Requests);
@@ -59,7 +65,8 @@ public sealed class TakeoverWaitTests
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start(backlog);
         var endPoint = new BrokerEndPoint("PLAINTEXT", "127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, 0);
-        Task ConnectAsync() => new TcpLeaderConnector(1).ConnectAsync(2, endPoint, TimeSpan.FromMilliseconds(100), default);
+        Task ConnectAsync() =>
+            new TcpLeaderConnector(1).ConnectAsync(2, endPoint, TimeSpan.FromMilliseconds(100), default);
         await Wait.UntilAsync(async () => expected.IsInstanceOfType(await Record.ExceptionAsync(ConnectAsync)));
     }
 
@@ -76,22 +83,32 @@ public sealed class TakeoverWaitTests
     private static async Task AssertRecordSurvivesAsync(TestCluster cluster, StartingBroker peer)
     {
         await ElectEmptyAsync(cluster, peer);
-        await cluster.WhenAsync("broker 1 has waited for minutes, or leads", () => peer.Requests >= 3 || IsFirstBrokerLeader(cluster));
+        await cluster.WhenAsync(
+            "broker 1 has waited for minutes, or leads", () => peer.Requests >= 3 || IsFirstBrokerLeader(cluster));
         cluster.StartNode(2);
         cluster.StartNode(3);
         await cluster.SyncedAsync(Orders);
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(1, node.Find(Orders)!.Log.LogEndOffset));
     }
 
-    private static bool IsFirstBrokerLeader(TestCluster cluster) => cluster.Nodes[1].Find(Orders) is { Leadership.IsLeader: true };
+    private static bool IsFirstBrokerLeader(TestCluster cluster) =>
+        cluster.Nodes[1].Find(Orders) is { Leadership.IsLeader: true };
 
     private static async Task ElectEmptyAsync(TestCluster cluster, StartingBroker peer)
     {
         await cluster.AppendAsync(Orders, Batches.Plain(1));
         await cluster.SyncedAsync(Orders);
         var folder = cluster.Nodes[1].Find(Orders)!.Log.Folder;
-        foreach (var id in TestCluster.Ids) await cluster.CrashAsync(id, losesPower: false);
-        foreach (var id in TestCluster.Ids.OrderDescending()) cluster.Controller.Fence(id);
+        foreach (var id in TestCluster.Ids)
+        {
+            await cluster.CrashAsync(id, losesPower: false);
+        }
+
+        foreach (var id in TestCluster.Ids.OrderDescending())
+        {
+            cluster.Controller.Fence(id);
+        }
+
         var disk = cluster.DiskOf(1);
         disk.DeleteFolder(folder);
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
@@ -117,12 +134,17 @@ public sealed class TakeoverWaitTests
 
         public bool MayOverlap(short earlierApiKey, short laterApiKey) => false;
 
-        public IResponseMessage UnsupportedApiVersions() => new ApiVersionsResponse { ErrorCode = ErrorCode.UnsupportedVersion };
+        public IResponseMessage UnsupportedApiVersions() =>
+            new ApiVersionsResponse { ErrorCode = ErrorCode.UnsupportedVersion };
 
         public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
         {
             // The cap keeps a stalled test within the time for which a takeover waits.
-            if (Interlocked.Increment(ref _requests) <= 3) Interlocked.Add(ref _skipped, (long)step.TotalSeconds * TimestampFrequency);
+            if (Interlocked.Increment(ref _requests) <= 3)
+            {
+                Interlocked.Add(ref _skipped, (long)step.TotalSeconds * TimestampFrequency);
+            }
+
             if (!responds)
             {
                 throw Failure();

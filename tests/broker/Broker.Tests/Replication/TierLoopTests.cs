@@ -18,7 +18,8 @@ public sealed class TierLoopTests
     {
         var folder = Directory.CreateTempSubdirectory("milena-tier-");
         var time = new FakeTimeProvider();
-        using var store = new WatchedTierStore(new FolderTierStore(folder.FullName), () => { }, Wait.Timeout, time, NullLogger.Instance);
+        using var store = new WatchedTierStore(
+            new FolderTierStore(folder.FullName), () => { }, Wait.Timeout, time, NullLogger.Instance);
         using var end = new CancellationTokenSource();
         var damaged = 0;
         var whole = 0;
@@ -77,7 +78,9 @@ public sealed class TierLoopTests
         var host = cluster.Nodes[1].Host;
         var store = new SlowStore(new FolderTierStore(folder.FullName));
         var quotas = new TierQuotas(new ConfigResolver(cluster.Settings, 1), TimeProvider.System);
-        using (var upkeep = new TierMaintenance(host.Directory, host.Contact, store, quotas, TimeSpan.FromHours(1), TimeProvider.System, TimeProvider.System, NullLogger.Instance))
+        using (var upkeep = new TierMaintenance(
+            host.Directory, host.Contact, store, quotas, TimeSpan.FromHours(1), TimeProvider.System,
+            TimeProvider.System, NullLogger.Instance))
         {
             upkeep.Start();
             await store.Copying.InTime();
@@ -114,10 +117,12 @@ public sealed class TierLoopTests
             return Task.Delay(Timeout.Infinite, cancellation);
         }
 
-        public Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation) =>
+        public Task<int> ReadAsync(
+            string name, long position, Memory<byte> destination, CancellationToken cancellation) =>
             store.ReadAsync(name, position, destination, cancellation);
 
-        public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) => store.ListAsync(prefix, cancellation);
+        public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) =>
+            store.ListAsync(prefix, cancellation);
 
         public async Task DeleteAsync(string name, CancellationToken cancellation)
         {

@@ -90,7 +90,8 @@ internal sealed class Faults
                 CrashAll();
                 break;
             case 10:
-                _cluster.Nodes.FirstOrDefault(simulatedNode => simulatedNode.Leads)?.Do(machine => machine.ResignLeadership(_cluster.Clock.NowMs));
+                _cluster.Nodes.FirstOrDefault(simulatedNode => simulatedNode.Leads)?.Do(
+                    machine => machine.ResignLeadership(_cluster.Clock.NowMs));
                 break;
             case 11 or 12:
                 PickRunningNodes().ForEach(simulatedNode => simulatedNode.WriteSnapshot());
@@ -105,7 +106,8 @@ internal sealed class Faults
     }
 
     /// <summary>Most running nodes, so that a leader's log often starts above the offset that followers need.</summary>
-    private List<SimulatedNode> PickRunningNodes() => [.. _cluster.Nodes.Where(node => node.Machine is not null && _random.Next(4) > 0)];
+    private List<SimulatedNode> PickRunningNodes() =>
+        [.. _cluster.Nodes.Where(node => node.Machine is not null && _random.Next(4) > 0)];
 
     private static void CrashOrStart(SimulatedNode node)
     {
@@ -119,7 +121,9 @@ internal sealed class Faults
         }
     }
 
-    /// <summary>The node starts at once, often without the leader: its vote then decides whether a lagging voter is elected.</summary>
+    /// <summary>
+    /// The node starts at once, often without the leader: its vote then decides whether a lagging voter is elected.
+    /// </summary>
     private void Damage(SimulatedNode node)
     {
         node.Damage();

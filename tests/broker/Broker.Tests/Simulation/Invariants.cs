@@ -67,7 +67,9 @@ internal sealed class AtMostOneVotePerEpoch : Invariant
     public void RecordVote(ReplicaKey voter, VoteRequest.PartitionData request)
     {
         var candidate = new ReplicaKey(request.ReplicaId, request.ReplicaDirectoryId);
-        Require(_votes.TryAdd((voter, request.ReplicaEpoch), candidate) || _votes[(voter, request.ReplicaEpoch)] == candidate,
+        Require(
+            _votes.TryAdd((voter, request.ReplicaEpoch), candidate)
+                || _votes[(voter, request.ReplicaEpoch)] == candidate,
             $"{voter} voted for {_votes[(voter, request.ReplicaEpoch)]} and for {candidate} in epoch {request.ReplicaEpoch}");
     }
 
@@ -124,8 +126,12 @@ internal sealed class CommittedDataSurvives : Invariant
     }
 }
 
-/// <summary>When a leader calls something decided, a majority of the voters has it on disks that a crash of all would leave.</summary>
-/// <remarks>A voter that was damaged after its acknowledgement counts as long as its checkpoint remembers the batch.</remarks>
+/// <summary>
+/// When a leader calls something decided, a majority of the voters has it on disks that a crash of all would leave.
+/// </summary>
+/// <remarks>
+/// A voter that was damaged after its acknowledgement counts as long as its checkpoint remembers the batch.
+/// </remarks>
 internal sealed class CommittedIsDurableOnAMajority : Invariant
 {
     private int _checked;
@@ -143,7 +149,9 @@ internal sealed class CommittedIsDurableOnAMajority : Invariant
         var voters = leader.Machine!.Log.Voters;
         var holders = cluster.Nodes.Count(
             node => voters.Contains(node.Identity.Key) && (HasDurableCopy(node) || HadCopyBeforeDamage(node)));
-        Require(holders >= voters.Majority, $"{last} was called decided by {leader} with {holders} durable copies among the voters {voters}");
+        Require(
+            holders >= voters.Majority,
+            $"{last} was called decided by {leader} with {holders} durable copies among the voters {voters}");
 
         bool HasDurableCopy(SimulatedNode node) =>
             node.Disk.DurableLog.Count >= committed.Count && node.Disk.DurableLog[committed.Count - 1].SameAs(last);
@@ -182,7 +190,9 @@ internal sealed class LogsMatchBelowHighWatermark : Invariant
     }
 }
 
-/// <summary>A snapshot holds exactly the committed records below its end offset, and the voters at that offset.</summary>
+/// <summary>
+/// A snapshot holds exactly the committed records below its end offset, and the voters at that offset.
+/// </summary>
 internal sealed class SnapshotsHoldWhatWasDecided : Invariant
 {
     private readonly Dictionary<int, SimulatedSnapshot> _newest = [];
@@ -197,8 +207,11 @@ internal sealed class SnapshotsHoldWhatWasDecided : Invariant
             }
 
             _newest[node.Id] = snapshot;
-            var decided = cluster.CommittedBatches.TakeWhile(batch => batch.EndOffset <= snapshot.Id.EndOffset).ToList();
-            Require(decided.Count == snapshot.Batches.Count && decided.Zip(snapshot.Batches).All(pair => pair.First.SameAs(pair.Second)),
+            var decided = cluster.CommittedBatches.TakeWhile(batch => batch.EndOffset <= snapshot.Id.EndOffset)
+                .ToList();
+            Require(
+                decided.Count == snapshot.Batches.Count
+                    && decided.Zip(snapshot.Batches).All(pair => pair.First.SameAs(pair.Second)),
                 $"{node} has a snapshot up to {snapshot.Id.EndOffset} that is not what was decided");
             var outline = new LogOutline(VoterSet.Empty);
             decided.ForEach(batch => outline.Appended(batch.Bytes.Span));
@@ -235,7 +248,9 @@ internal sealed class ImagesHoldWhatWasDecided : Invariant
 
             _compared[node.Id] = (node.Images, node.Image.Count);
             var end = node.Image is [.., var last] ? last.EndOffset : 0;
-            Require(end == node.Machine!.HighWatermark, $"{node} was notified of what is below {end}, and {node.Machine.HighWatermark} is decided");
+            Require(
+                end == node.Machine!.HighWatermark,
+                $"{node} was notified of what is below {end}, and {node.Machine.HighWatermark} is decided");
         }
     }
 }
@@ -256,5 +271,6 @@ internal sealed class AcknowledgedAppendsSurvive : Invariant
         }
     }
 
-    private static readonly Comparer<Batch> ByOffset = Comparer<Batch>.Create((one, other) => one.BaseOffset.CompareTo(other.BaseOffset));
+    private static readonly Comparer<Batch> ByOffset = Comparer<Batch>.Create(
+        (one, other) => one.BaseOffset.CompareTo(other.BaseOffset));
 }

@@ -4,7 +4,9 @@ using Xunit.Abstractions;
 
 namespace Milena.Broker.Tests.Simulation;
 
-/// <summary>Seeded runs of whole quorums under faults. PROFILE=nightly runs thousands; SEED=n runs one, with its trace.</summary>
+/// <summary>
+/// Seeded runs of whole quorums under faults. PROFILE=nightly runs thousands; SEED=n runs one, with its trace.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class QuorumSimulationTests(ITestOutputHelper output)
 {
@@ -15,10 +17,12 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
     private static int Seeds => Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 3000 : 100;
 
     [Fact]
-    public void Three_voters_keep_what_they_decided() => RunSeeds(10_000, seed => new Scenario(seed, voters: 3, observers: 1));
+    public void Three_voters_keep_what_they_decided() =>
+        RunSeeds(10_000, seed => new Scenario(seed, voters: 3, observers: 1));
 
     [Fact]
-    public void Five_voters_keep_what_they_decided() => RunSeeds(20_000, seed => new Scenario(seed, voters: 5, observers: 1));
+    public void Five_voters_keep_what_they_decided() =>
+        RunSeeds(20_000, seed => new Scenario(seed, voters: 5, observers: 1));
 
     [Fact]
     public void Voters_come_and_go_and_nothing_is_lost() =>
@@ -41,12 +45,16 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
         var committed = cluster.CommittedOffset;
         cluster.Run(600_000);
         Assert.Equal(epoch, cluster.Nodes.Max(node => node.Machine!.Epoch));
-        Assert.True(cluster.CommittedOffset > committed + 10_000, $"only {cluster.CommittedOffset - committed} offsets were decided in ten minutes");
+        Assert.True(
+            cluster.CommittedOffset > committed + 10_000,
+            $"only {cluster.CommittedOffset - committed} offsets were decided in ten minutes");
     }
 
     private void RunSeeds(int firstSeed, Func<int, Scenario> scenario)
     {
-        var only = Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : (int?)null;
+        var only = Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } text
+            ? int.Parse(text, CultureInfo.InvariantCulture)
+            : (int?)null;
         var steps = 0L;
         var committed = 0L;
         var elections = 0L;
@@ -69,7 +77,8 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
             elections += run.Cluster.Nodes.Max(node => node.Machine!.Epoch);
         }
 
-        output.WriteLine($"{steps} steps, {committed} offsets decided, {elections} epochs, {snapshots} logs replaced by a snapshot");
+        output.WriteLine(
+            $"{steps} steps, {committed} offsets decided, {elections} epochs, {snapshots} logs replaced by a snapshot");
         Assert.True(only is not null || snapshots > 0, "no replica ever needed a snapshot");
     }
 
@@ -94,7 +103,8 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
             var before = Cluster.Acknowledged.Count;
             if (!Cluster.Run(FaultsEndMs + HealWithinMs, () => Cluster.Acknowledged.Count > before))
             {
-                throw new InvariantViolation("Liveness", $"nothing was decided within {HealWithinMs} ms of the end of all faults");
+                throw new InvariantViolation(
+                    "Liveness", $"nothing was decided within {HealWithinMs} ms of the end of all faults");
             }
 
             Cluster.Run(Cluster.Clock.NowMs + HealWithinMs);
@@ -107,13 +117,15 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
             {
                 if (node.Machine!.Log.Lost is not null)
                 {
-                    throw new InvariantViolation("Liveness", $"{node} is not repaired {HealWithinMs} ms after the end of all faults");
+                    throw new InvariantViolation(
+                        "Liveness", $"{node} is not repaired {HealWithinMs} ms after the end of all faults");
                 }
 
                 var behind = Cluster.CommittedOffset - node.Machine.HighWatermark;
                 if (behind > 200)
                 {
-                    throw new InvariantViolation("Liveness", $"{node} is {behind} offsets behind {HealWithinMs} ms after the end of all faults");
+                    throw new InvariantViolation(
+                        "Liveness", $"{node} is {behind} offsets behind {HealWithinMs} ms after the end of all faults");
                 }
             }
         }

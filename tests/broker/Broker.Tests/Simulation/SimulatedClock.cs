@@ -1,6 +1,8 @@
 namespace Milena.Broker.Tests.Simulation;
 
-/// <summary>Virtual time: events run in order of their time, those of one moment in the order in which they were scheduled.</summary>
+/// <summary>
+/// Virtual time: events run in order of their time, those of one moment in the order in which they were scheduled.
+/// </summary>
 internal sealed class SimulatedClock
 {
     private readonly PriorityQueue<Action, (long TimeMs, long Order)> _events = new();

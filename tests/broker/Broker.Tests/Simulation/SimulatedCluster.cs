@@ -4,7 +4,9 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Simulation;
 
-/// <summary>A whole quorum on one seed: clock, network, disks, a client that appends through whoever leads, and the invariants.</summary>
+/// <summary>
+/// A whole quorum on one seed: clock, network, disks, a client that appends through whoever leads, and the invariants.
+/// </summary>
 internal sealed class SimulatedCluster
 {
     private const long AdministratorRequests = 1L << 40;
@@ -12,7 +14,8 @@ internal sealed class SimulatedCluster
 
     private readonly AtMostOneVotePerEpoch _votes = new();
     private readonly List<Invariant> _invariants;
-    private readonly Dictionary<long, (SimulatedNode From, int Incarnation, QuorumOutput.Send Sent, int At)> _requests = [];
+    private readonly Dictionary<long, (SimulatedNode From, int Incarnation, QuorumOutput.Send Sent, int At)> _requests =
+        [];
     private readonly HashSet<(int Node, int Incarnation, long Token)> _pending = [];
     private readonly List<(SimulatedNode Node, int Incarnation, int Epoch, Batch Batch)> _appended = [];
     private readonly List<string>? _trace;
@@ -27,13 +30,23 @@ internal sealed class SimulatedCluster
         Network = new SimulatedNetwork(Clock, Random);
         _invariants =
         [
-            new OneLeaderPerEpoch(), _votes, new MonotonicHighWatermark(), new CommittedDataSurvives(), new CommittedIsDurableOnAMajority(),
-            new LogsMatchBelowHighWatermark(), new AcknowledgedAppendsSurvive(),
-            new SnapshotsHoldWhatWasDecided(), new ImagesHoldWhatWasDecided(),
+            new OneLeaderPerEpoch(),
+            _votes,
+            new MonotonicHighWatermark(),
+            new CommittedDataSurvives(),
+            new CommittedIsDurableOnAMajority(),
+            new LogsMatchBelowHighWatermark(),
+            new AcknowledgedAppendsSurvive(),
+            new SnapshotsHoldWhatWasDecided(),
+            new ImagesHoldWhatWasDecided(),
         ];
         var first = VoterSet.Of(Enumerable.Range(1, voters).Select(VoterOf));
         Bootstrap = [.. first.All.Select(voter => voter.Peer)];
-        Nodes = [.. Enumerable.Range(1, voters + observers).Select(id => new SimulatedNode(this, id, id <= voters ? first : VoterSet.Empty))];
+        Nodes =
+        [
+            .. Enumerable.Range(1, voters + observers)
+                .Select(id => new SimulatedNode(this, id, id <= voters ? first : VoterSet.Empty)),
+        ];
         foreach (var node in Nodes)
         {
             Clock.After(Random.Next(200), node.Start);
@@ -68,9 +81,12 @@ internal sealed class SimulatedCluster
 
     public int Steps { get; private set; }
 
-    public static Voter VoterOf(int id) => new(SimulatedNode.IdentityOf(id).Key, SimulatedNode.IdentityOf(id).Endpoints);
+    public static Voter VoterOf(int id) =>
+        new(SimulatedNode.IdentityOf(id).Key, SimulatedNode.IdentityOf(id).Endpoints);
 
-    /// <summary>Runs until <paramref name="endMs"/>, or until <paramref name="done"/>, checking the invariants after every step.</summary>
+    /// <summary>
+    /// Runs until <paramref name="endMs"/>, or until <paramref name="done"/>, checking the invariants after every step.
+    /// </summary>
     public bool Run(long endMs, Func<bool>? done = null)
     {
         while (Clock.Step(endMs))
@@ -126,7 +142,8 @@ internal sealed class SimulatedCluster
     {
         if (requestId > AdministratorRequests)
         {
-            Trace($"{by} answers the administrator: {(response as AddRaftVoterResponse)?.ErrorCode ?? (response as RemoveRaftVoterResponse)?.ErrorCode}");
+            Trace(
+                $"{by} answers the administrator: {(response as AddRaftVoterResponse)?.ErrorCode ?? (response as RemoveRaftVoterResponse)?.ErrorCode}");
             return;
         }
 
@@ -138,7 +155,10 @@ internal sealed class SimulatedCluster
                 _votes.RecordVote(by.Identity.Key, vote);
             }
 
-            Network.Carry(by.Id, request.From.Id, () => CompleteRequest(request.From, request.Incarnation, request.Sent, response));
+            Network.Carry(
+                by.Id,
+                request.From.Id,
+                () => CompleteRequest(request.From, request.Incarnation, request.Sent, response));
         }
     }
 
@@ -146,7 +166,8 @@ internal sealed class SimulatedCluster
     public void OnHighWatermarkMoved(SimulatedNode node)
     {
         var machine = node.Machine!;
-        for (var i = CommittedBatches.Count; i < node.Disk.Log.Count && node.Disk.Log[i].EndOffset <= machine.HighWatermark; i++)
+        for (var i = CommittedBatches.Count; i < node.Disk.Log.Count
+            && node.Disk.Log[i].EndOffset <= machine.HighWatermark; i++)
         {
             CommittedBatches.Add(node.Disk.Log[i]);
             CommittedInEpoch = machine.Epoch;
@@ -185,7 +206,8 @@ internal sealed class SimulatedCluster
 
     private void SendAdminRequest(SimulatedNode at, IRequestMessage request)
     {
-        Trace($"{at} is asked: {request.GetType().Name} {(request as AddRaftVoterRequest)?.VoterId ?? (request as RemoveRaftVoterRequest)?.VoterId}");
+        Trace(
+            $"{at} is asked: {request.GetType().Name} {(request as AddRaftVoterRequest)?.VoterId ?? (request as RemoveRaftVoterRequest)?.VoterId}");
         at.Do(machine => machine.Receive(++_administratorRequests, request, Clock.NowMs));
     }
 
@@ -198,10 +220,13 @@ internal sealed class SimulatedCluster
         }
     }
 
-    private void CompleteRequest(SimulatedNode from, int incarnation, QuorumOutput.Send send, IResponseMessage? response)
+    private void CompleteRequest(
+        SimulatedNode from, int incarnation, QuorumOutput.Send send, IResponseMessage? response)
     {
         // A request ends once: with its first response, or without one.
-        if (_pending.Remove((from.Id, incarnation, send.Token)) && from.Incarnation == incarnation && from.Machine is not null)
+        if (_pending.Remove((from.Id, incarnation, send.Token))
+            && from.Incarnation == incarnation
+            && from.Machine is not null)
         {
             from.Do(machine => machine.OnResponse(send, response, Clock.NowMs));
         }

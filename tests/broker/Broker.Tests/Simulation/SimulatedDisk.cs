@@ -39,7 +39,9 @@ internal sealed class Batch
     public override string ToString() => $"[{BaseOffset}..{EndOffset}) of epoch {Epoch}";
 }
 
-/// <summary>What a node has written, and what of it a crash leaves: the log, the snapshots, and the election state.</summary>
+/// <summary>
+/// What a node has written, and what of it a crash leaves: the log, the snapshots, and the election state.
+/// </summary>
 /// <remarks><see cref="Log"/> includes the snapshot's batches, so that an index means the same in every log.</remarks>
 internal sealed class SimulatedDisk
 {
@@ -58,7 +60,8 @@ internal sealed class SimulatedDisk
     /// <summary>The durable snapshots, oldest first.</summary>
     public IEnumerable<SimulatedSnapshot> Snapshots => _snapshots.Values;
 
-    public SimulatedSnapshot? NewestSnapshot => _snapshots.Count == 0 ? null : _snapshots.GetValueAtIndex(_snapshots.Count - 1);
+    public SimulatedSnapshot? NewestSnapshot =>
+        _snapshots.Count == 0 ? null : _snapshots.GetValueAtIndex(_snapshots.Count - 1);
 
     public IReadOnlyList<Batch> DurableLog => _durable;
 
@@ -82,7 +85,9 @@ internal sealed class SimulatedDisk
 
     public SimulatedSnapshot? Find(SnapshotId id) => _snapshots.GetValueOrDefault(id);
 
-    /// <summary>The log goes on from a snapshot; until the next sync a crash may bring back the one that was there.</summary>
+    /// <summary>
+    /// The log goes on from a snapshot; until the next sync a crash may bring back the one that was there.
+    /// </summary>
     public void ResetTo(SimulatedSnapshot snapshot)
     {
         Log = [.. snapshot.Batches];
@@ -101,15 +106,16 @@ internal sealed class SimulatedDisk
     /// <summary>As a start does: a log that does not hold what the newest snapshot says gives way to it.</summary>
     public void Restore()
     {
-        if (NewestSnapshot is { } newest && Log.Find(batch => batch.EndOffset == newest.Id.EndOffset)?.Epoch != newest.Id.Epoch)
+        if (NewestSnapshot is { } newest
+            && Log.Find(batch => batch.EndOffset == newest.Id.EndOffset)?.Epoch != newest.Id.Epoch)
         {
             ResetTo(newest);
         }
     }
 
     /// <summary>
-    /// A sync that began at <paramref name="generation"/> with <paramref name="count"/> batches is over. One that a truncation overtook counts for
-    /// nothing.
+    /// A sync that began at <paramref name="generation"/> with <paramref name="count"/> batches is over. One that a
+    /// truncation overtook counts for nothing.
     /// </summary>
     public void Synced(int generation, int count)
     {
@@ -135,7 +141,10 @@ internal sealed class SimulatedDisk
         _writing = null;
     }
 
-    /// <summary>Power loss: of what was not synced nothing is left, or by chance a part; a truncation that was not synced may be undone.</summary>
+    /// <summary>
+    /// Power loss: of what was not synced nothing is left, or by chance a part; a truncation that was not synced may be
+    /// undone.
+    /// </summary>
     public void Crash(Random random)
     {
         if (random.Next(2) == 0)
@@ -160,7 +169,9 @@ internal sealed class SimulatedDisk
         _writing = null;
     }
 
-    /// <summary>The disk of a node that is down loses the end of the synced log, or the whole log with its snapshots.</summary>
+    /// <summary>
+    /// The disk of a node that is down loses the end of the synced log, or the whole log with its snapshots.
+    /// </summary>
     public void Damage(Random random)
     {
         if (random.Next(4) == 0)
@@ -186,11 +197,13 @@ internal sealed class SimulatedDisk
     {
         if (fromOffset < StartOffset)
         {
-            throw new InvariantViolation(nameof(SimulatedDisk), $"offset {fromOffset} is read, where the log begins at {StartOffset}");
+            throw new InvariantViolation(
+                nameof(SimulatedDisk), $"offset {fromOffset} is read, where the log begins at {StartOffset}");
         }
 
         var bytes = new List<byte>();
-        for (var i = IndexOf(fromOffset); i < Log.Count && (bytes.Count == 0 || bytes.Count + Log[i].Bytes.Length <= maxBytes); i++)
+        for (var i = IndexOf(fromOffset); i < Log.Count
+            && (bytes.Count == 0 || bytes.Count + Log[i].Bytes.Length <= maxBytes); i++)
         {
             bytes.AddRange(Log[i].Bytes.Span);
         }

@@ -4,7 +4,9 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Simulation;
 
-/// <summary>One replica: the machine under test, driven as the runtime drives it, on a disk that takes its time and can crash.</summary>
+/// <summary>
+/// One replica: the machine under test, driven as the runtime drives it, on a disk that takes its time and can crash.
+/// </summary>
 internal sealed class SimulatedNode
 {
     private readonly SimulatedCluster _cluster;
@@ -50,7 +52,10 @@ internal sealed class SimulatedNode
     public bool Leads => Machine?.Role == QuorumRole.Leader;
 
     public static QuorumIdentity IdentityOf(int id) =>
-        new("simulated", new ReplicaKey(id, new Guid(id, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0)), [new QuorumEndpoint("QUORUM", $"node-{id}", (ushort)id)]);
+        new("simulated", new ReplicaKey(id, new Guid(id, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0)),
+        [
+            new QuorumEndpoint("QUORUM", $"node-{id}", (ushort)id),
+        ]);
 
     public void Start()
     {
@@ -66,7 +71,8 @@ internal sealed class SimulatedNode
         Disk.Extent = outline.ExtentOf(Identity.Key);
         ReplaceImage(Disk.NewestSnapshot);
         Machine = new QuorumMachine(
-            Identity, _cluster.Settings, outline, Disk.DurableElection, _cluster.Bootstrap, new Random(_cluster.Random.Next()), _cluster.Clock.NowMs);
+            Identity, _cluster.Settings, outline, Disk.DurableElection, _cluster.Bootstrap,
+            new Random(_cluster.Random.Next()), _cluster.Clock.NowMs);
         _cluster.Trace($"{this} starts, epoch {Machine.Epoch}, end {outline.EndOffset}, voters {outline.Voters}");
         Do(machine => machine.Tick(_cluster.Clock.NowMs));
     }
@@ -146,7 +152,8 @@ internal sealed class SimulatedNode
         }
     }
 
-    public override string ToString() => Machine is null ? $"node {Id} (down)" : $"node {Id} ({Machine.Role}, epoch {Machine.Epoch})";
+    public override string ToString() =>
+        Machine is null ? $"node {Id} (down)" : $"node {Id} ({Machine.Role}, epoch {Machine.Epoch})";
 
     private void Perform(QuorumOutput output)
     {
@@ -160,12 +167,16 @@ internal sealed class SimulatedNode
                 _cluster.Respond(this, response.RequestId, response.Response);
                 break;
             case QuorumOutput.RespondWithRecords response:
-                response.Response.Responses[0].Partitions[0].Records = new Records(Disk.Read(response.FromOffset, response.MaxBytes));
+                response.Response.Responses[0].Partitions[0].Records = new Records(
+                    Disk.Read(response.FromOffset, response.MaxBytes));
                 _cluster.Respond(this, response.RequestId, response.Response);
                 break;
             case QuorumOutput.RespondWithSnapshot response:
                 var asked = Disk.Find(response.Snapshot);
-                _cluster.Respond(this, response.RequestId, response.Fill(asked?.Size, asked?.Read(response.Position, response.MaxBytes) ?? []));
+                _cluster.Respond(
+                    this,
+                    response.RequestId,
+                    response.Fill(asked?.Size, asked?.Read(response.Position, response.MaxBytes) ?? []));
                 break;
             case QuorumOutput.BeginSnapshot begin:
                 _cluster.Trace($"{this} fetches the snapshot up to {begin.Snapshot.EndOffset}");
@@ -216,7 +227,9 @@ internal sealed class SimulatedNode
         {
             if (Disk.StartOffset > 0)
             {
-                outline.StartAt(Disk.Snapshots.LastOrDefault(snapshot => snapshot.Id.EndOffset == Disk.StartOffset, newest).Id, newest.Voters);
+                outline.StartAt(
+                    Disk.Snapshots.LastOrDefault(snapshot => snapshot.Id.EndOffset == Disk.StartOffset, newest).Id,
+                    newest.Voters);
             }
 
             outline.SnapshotWritten(newest.Id);
@@ -246,11 +259,14 @@ internal sealed class SimulatedNode
         {
             if (SimulatedSnapshot.TryParse(id, [.. bytes]) is not { } snapshot)
             {
-                throw new InvariantViolation(nameof(SimulatedSnapshot), $"{this} fetched a snapshot up to {id.EndOffset} that is none");
+                throw new InvariantViolation(
+                    nameof(SimulatedSnapshot), $"{this} fetched a snapshot up to {id.EndOffset} that is none");
             }
 
             Disk.Freeze(snapshot);
-            Schedule(_cluster.Random.Next(DiskMs + 1), () => Do(machine => machine.SnapshotFrozen(id, snapshot.Voters, _cluster.Clock.NowMs)));
+            Schedule(
+                _cluster.Random.Next(DiskMs + 1),
+                () => Do(machine => machine.SnapshotFrozen(id, snapshot.Voters, _cluster.Clock.NowMs)));
         });
     }
 

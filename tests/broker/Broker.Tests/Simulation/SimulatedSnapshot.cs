@@ -6,7 +6,8 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Simulation;
 
 /// <summary>
-/// A snapshot as bytes that travel in pieces: a control batch with the voters, then the decided batches, which are the simulated image.
+/// A snapshot as bytes that travel in pieces: a control batch with the voters, then the decided batches, which are the
+/// simulated image.
 /// </summary>
 internal sealed class SimulatedSnapshot
 {
@@ -30,9 +31,12 @@ internal sealed class SimulatedSnapshot
 
     public static SimulatedSnapshot Of(IReadOnlyList<Batch> decided, VoterSet? voters)
     {
-        IMessage[] first = voters is null ? [new KRaftVersionRecord()] : [new KRaftVersionRecord { KRaftVersion = 1 }, voters.ToRecord()];
+        IMessage[] first = voters is null
+            ? [new KRaftVersionRecord()]
+            : [new KRaftVersionRecord { KRaftVersion = 1 }, voters.ToRecord()];
         byte[] bytes = [.. ControlRecords.ToBatch(0, first), .. decided.SelectMany(batch => batch.Bytes.ToArray())];
-        return new SimulatedSnapshot(new SnapshotId(decided[^1].EndOffset, decided[^1].Epoch), bytes, voters, [.. decided]);
+        return new SimulatedSnapshot(
+            new SnapshotId(decided[^1].EndOffset, decided[^1].Epoch), bytes, voters, [.. decided]);
     }
 
     /// <summary>Null for bytes that are not the whole snapshot of that name.</summary>
@@ -60,5 +64,6 @@ internal sealed class SimulatedSnapshot
         return new SimulatedSnapshot(id, bytes, voters, batches);
     }
 
-    public byte[] Read(long position, int maxBytes) => position >= Size ? [] : _bytes[(int)position..(int)Math.Min(Size, position + maxBytes)];
+    public byte[] Read(long position, int maxBytes) =>
+        position >= Size ? [] : _bytes[(int)position..(int)Math.Min(Size, position + maxBytes)];
 }

@@ -53,8 +53,14 @@ public sealed class AppendAndReadTests
     public void Nothing_from_the_maximum_offset_on_is_returned()
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 400, IndexIntervalBytes = 100 });
-        for (var i = 0; i < 50; i++) fixture.Append(Batches.Plain(1 + (i % 3)));
-        var boundaries = LogFixture.Headers(LogFixture.ReadAll(fixture.Log)).Select(header => header.BaseOffset).ToList();
+        for (var i = 0; i < 50; i++)
+        {
+            fixture.Append(Batches.Plain(1 + (i % 3)));
+        }
+
+        var boundaries = LogFixture.Headers(LogFixture.ReadAll(fixture.Log))
+            .Select(header => header.BaseOffset)
+            .ToList();
         foreach (var max in boundaries)
         {
             var read = LogFixture.Headers(LogFixture.ReadAll(fixture.Log, until: max));
@@ -69,7 +75,8 @@ public sealed class AppendAndReadTests
         var length = Batches.Plain(10).Length;
         fixture.Append(Batches.Plain(10));
         using (var whole = fixture.Log.Read(0, long.MaxValue, 5, true, out _)) Assert.Equal(length, whole!.Length);
-        using (var fitting = fixture.Log.Read(0, long.MaxValue, length, false, out _)) Assert.Equal(length, fitting!.Length);
+        using (var fitting = fixture.Log.Read(0, long.MaxValue, length, false, out _)) Assert.Equal(
+            length, fitting!.Length);
         Assert.Null(fixture.Log.Read(0, long.MaxValue, length - 1, false, out _));
         Assert.Null(fixture.Log.Read(0, long.MaxValue, 0, false, out _));
     }
@@ -122,7 +129,11 @@ public sealed class AppendAndReadTests
     public void A_closed_log_opens_and_continues()
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 500, IndexIntervalBytes = 50 });
-        for (var i = 0; i < 20; i++) fixture.Append(Batches.Plain(2), leaderEpoch: 1);
+        for (var i = 0; i < 20; i++)
+        {
+            fixture.Append(Batches.Plain(2), leaderEpoch: 1);
+        }
+
         var before = LogFixture.ReadAll(fixture.Log);
         var log = fixture.Reopen();
         Assert.True(log.Recovery.IsClean);
@@ -137,7 +148,11 @@ public sealed class AppendAndReadTests
     public void A_follower_stores_the_leaders_bytes_and_leaves_a_cut_batch_out()
     {
         var leader = new LogFixture(new LogSettings { SegmentBytes = 700 });
-        for (var i = 0; i < 30; i++) leader.Append(Batches.Plain(3, valueBytes: i), leaderEpoch: i / 7);
+        for (var i = 0; i < 30; i++)
+        {
+            leader.Append(Batches.Plain(3, valueBytes: i), leaderEpoch: i / 7);
+        }
+
         var all = LogFixture.ReadAll(leader.Log);
         var follower = new LogFixture(new LogSettings { SegmentBytes = 500 });
         for (var offset = 0L; offset < leader.Log.LogEndOffset; offset = follower.Log.LogEndOffset)

@@ -23,7 +23,9 @@ public sealed class AppendRunTests
             using var run = together.Log.BeginRun(leaderEpoch);
             for (var left = random.Next(1, 60); left > 0; left--)
             {
-                var batch = random.Next(3) == 0 ? Batches.Plain(valueBytes: random.Next(9000)) : producers[random.Next(4)].NextBatch();
+                var batch = random.Next(3) == 0
+                    ? Batches.Plain(valueBytes: random.Next(9000))
+                    : producers[random.Next(4)].NextBatch();
                 var expected = alone.Append([.. batch], leaderEpoch);
                 if (run.TryAdd(batch, out var result))
                 {
@@ -44,7 +46,9 @@ public sealed class AppendRunTests
         Assert.InRange(shared, 50, int.MaxValue);
         Assert.Equal(LogFixture.ReadAll(alone.Log), LogFixture.ReadAll(together.Log));
         Assert.Equal(LogFixture.ReadAll(alone.Log), LogFixture.ReadAll(together.Reopen()));
-        Assert.Equal(alone.Disk.Files(LogFixture.Folder).Where(IsSegment).Order(), together.Disk.Files(LogFixture.Folder).Where(IsSegment).Order());
+        Assert.Equal(
+            alone.Disk.Files(LogFixture.Folder).Where(IsSegment).Order(),
+            together.Disk.Files(LogFixture.Folder).Where(IsSegment).Order());
     }
 
     private static bool IsSegment(string path) => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal);

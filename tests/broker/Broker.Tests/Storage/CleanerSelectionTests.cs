@@ -124,7 +124,8 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         var log = OpenLog("orders", Compacted with { DeleteRetentionMs = 1000, MinCleanableDirtyRatio = 0 });
         Append(log, "deleted", "value");
         using var target = Open("/target");
-        using var cleaner = new LogCleaner(() => [_directory, target], () => new CleanerSettings(), _time, NullLogger.Instance);
+        using var cleaner =
+            new LogCleaner(() => [_directory, target], () => new CleanerSettings(), _time, NullLogger.Instance);
         var copy = target.OpenFuture(log.TopicPartition, Guid.NewGuid(), Compacted);
         var copying = new LogCopy(log, copy);
         Assert.True(copying.Step(maxBytes: 1));
@@ -139,7 +140,10 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         var isDeleted = false;
         LogReplay.Run(copy, 0, copy.LogEndOffset, (in RecordBatchHeader _, in RecordView record) =>
         {
-            if (record.Key.SequenceEqual("deleted"u8)) isDeleted = !record.HasValue;
+            if (record.Key.SequenceEqual("deleted"u8))
+            {
+                isDeleted = !record.HasValue;
+            }
         });
         Assert.True(isDeleted);
         target.DeleteFuture(log.TopicPartition);
@@ -153,11 +157,17 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _disk.Fault = (operation, path) =>
         {
-            if (operation == DiskOperation.Delete && path.EndsWith(".log.deleted", StringComparison.Ordinal)) deleted.TrySetResult();
+            if (operation == DiskOperation.Delete && path.EndsWith(".log.deleted", StringComparison.Ordinal))
+            {
+                deleted.TrySetResult();
+            }
         };
         Write(log, 100);
         using var cleaner = new LogCleaner(
-            () => [_directory], () => new CleanerSettings { Backoff = TimeSpan.FromMilliseconds(1) }, _time, NullLogger.Instance);
+            () => [_directory],
+            () => new CleanerSettings { Backoff = TimeSpan.FromMilliseconds(1) },
+            _time,
+            NullLogger.Instance);
         cleaner.Start();
         await deleted.Task.InTime();
     }
@@ -185,7 +195,13 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         var isCut = false;
         _disk.Fault = (operation, path) =>
         {
-            if (isCut || operation != DiskOperation.Read || !path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)) return;
+            if (isCut
+                || operation != DiskOperation.Read
+                || !path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
+            {
+                return;
+            }
+
             isCut = true;
             log.TruncateTo(50);
         };
@@ -202,7 +218,10 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         Write(OpenLog("orders", Compacted with { MaxCompactionLagMs = 10_000 }), 10);
         _disk.Fault = (operation, _) =>
         {
-            if (operation == DiskOperation.Read) throw new IOException("Input/output error.");
+            if (operation == DiskOperation.Read)
+            {
+                throw new IOException("Input/output error.");
+            }
         };
         Assert.False(_cleaner.CleanNext());
         Assert.Equal([Path], _failed);
@@ -241,7 +260,10 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         _disk.Fault = (operation, path) =>
         {
             if (operation == DiskOperation.Write
-                && path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal)) throw new IOException("No space left on device.");
+                && path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal))
+            {
+                throw new IOException("No space left on device.");
+            }
         };
         Assert.False(_cleaner.CleanNext());
         _disk.Fault = null;
@@ -288,16 +310,27 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     private LogDirectory Open(string path = "/data")
     {
         Assert.True(
-            LogDirectory.TryOpen(path, "cluster", 1, new LogEnvironment(_disk, _time, new Random(1), this), out var directory, out var problem),
+            LogDirectory.TryOpen(
+                path,
+                "cluster",
+                1,
+                new LogEnvironment(_disk, _time, new Random(1), this),
+                out var directory,
+                out var problem),
             problem);
         return directory!;
     }
 
-    private Log OpenLog(string topic, LogSettings? settings = null) => _directory.OpenLog(new TopicPartition(topic, 0), settings ?? Compacted);
+    private Log OpenLog(string topic, LogSettings? settings = null) =>
+        _directory.OpenLog(new TopicPartition(topic, 0), settings ?? Compacted);
 
     private void Write(Log log, int records, bool sameKey = true)
     {
-        for (var i = 0; i < records; i++) Append(log, sameKey ? "key" : $"{log.LogEndOffset}", "value");
+        for (var i = 0; i < records; i++)
+        {
+            Append(log, sameKey ? "key" : $"{log.LogEndOffset}", "value");
+        }
+
         log.Roll();
         log.OnHighWatermark(log.LogEndOffset);
     }
@@ -305,7 +338,10 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     private void Append(Log log, string key, string? value)
     {
         using var builder = new RecordBatchBuilder();
-        builder.Add(_time.GetUtcNow().ToUnixTimeMilliseconds(), Encoding.ASCII.GetBytes(key), value is null ? null : Encoding.ASCII.GetBytes(value));
+        builder.Add(
+            _time.GetUtcNow().ToUnixTimeMilliseconds(),
+            Encoding.ASCII.GetBytes(key),
+            value is null ? null : Encoding.ASCII.GetBytes(value));
         log.Append(builder.Build(), leaderEpoch: 0);
     }
 }

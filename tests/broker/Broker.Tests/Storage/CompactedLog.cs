@@ -17,7 +17,8 @@ internal sealed class CompactedLog
 
     public CompactedLog(LogSettings? settings = null, int seed = 1)
     {
-        Fixture = new LogFixture((settings ?? new LogSettings()) with { CleanupPolicy = CleanupPolicies.Compact }, seed);
+        Fixture = new LogFixture(
+            (settings ?? new LogSettings()) with { CleanupPolicy = CleanupPolicies.Compact }, seed);
         Fixture.Disk.ForgetsNames = true;
     }
 
@@ -26,20 +27,29 @@ internal sealed class CompactedLog
     public List<Written> History { get; private init; } = [];
     public CleanerSettings Settings { get; set; } = new();
 
-    public void Put(string key, string? value, CompressionCodec codec = CompressionCodec.None) => Put([(key, value)], codec);
+    public void Put(string key, string? value, CompressionCodec codec = CompressionCodec.None) =>
+        Put([(key, value)], codec);
 
-    public void Put(IReadOnlyList<(string Key, string? Value)> records, CompressionCodec codec = CompressionCodec.None) =>
+    public void Put(
+        IReadOnlyList<(string Key, string? Value)> records, CompressionCodec codec = CompressionCodec.None) =>
         Append(new RecordBatchBuilder { Codec = codec }, records, isAborted: false);
 
     /// <summary>One transaction of one batch, ended at once.</summary>
     public void Transact(long producerId, bool commit, params (string Key, string? Value)[] records)
     {
         var (epoch, sequence) = _producers.GetValueOrDefault(producerId);
-        var builder = new RecordBatchBuilder { ProducerId = producerId, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = true };
+        var builder = new RecordBatchBuilder
+        {
+            ProducerId = producerId,
+            ProducerEpoch = epoch,
+            BaseSequence = sequence,
+            IsTransactional = true,
+        };
         Append(builder, records, isAborted: !commit);
         _producers[producerId] = (epoch, sequence + records.Length);
         var marker = Fixture.Append(
-            Batches.Marker(producerId, epoch, commit, timestampMs: Fixture.Environment.NowMs), origin: AppendOrigin.Coordinator);
+            Batches.Marker(producerId, epoch, commit, timestampMs: Fixture.Environment.NowMs),
+            origin: AppendOrigin.Coordinator);
         Assert.True(marker.Error == ErrorCode.None, marker.Message);
     }
 
@@ -63,7 +73,9 @@ internal sealed class CompactedLog
 
     public List<Written> Read(bool committedOnly = false)
     {
-        var aborted = committedOnly ? new CleanerTransactions(Log.AbortedTransactions(0, long.MaxValue)) : new CleanerTransactions([]);
+        var aborted = committedOnly
+            ? new CleanerTransactions(Log.AbortedTransactions(0, long.MaxValue))
+            : new CleanerTransactions([]);
         var bytes = LogFixture.ReadAll(Log, maxBytes: 1 << 20);
         var records = new List<Written>();
         for (var at = 0; at < bytes.Length;)
@@ -72,14 +84,26 @@ internal sealed class CompactedLog
             var batch = bytes.AsSpan(at, header.SizeInBytes);
             Assert.Equal(RecordBatchHeader.ComputeCrc(batch), header.Crc);
             at += header.SizeInBytes;
-            if (header.IsControl || aborted.IsAborted(header)) continue;
-            Assert.True(Compression.TryDecompress(header.Codec, batch[RecordBatchHeader.Size..], 1 << 20, out var unpacked, out var reason), reason);
+            if (header.IsControl || aborted.IsAborted(header))
+            {
+                continue;
+            }
+
+            Assert.True(
+                Compression.TryDecompress(
+                    header.Codec, batch[RecordBatchHeader.Size..], 1 << 20, out var unpacked, out var reason),
+                reason);
             var reader = new RecordReader(unpacked!.Span);
             var count = 0;
             while (reader.TryRead(out var record))
             {
                 var value = record.HasValue ? Encoding.UTF8.GetString(record.Value) : null;
-                records.Add(new Written(header.BaseOffset + record.OffsetDelta, Encoding.UTF8.GetString(record.Key), value, IsAborted: false));
+                records.Add(
+                    new Written(
+                        header.BaseOffset + record.OffsetDelta,
+                        Encoding.UTF8.GetString(record.Key),
+                        value,
+                        IsAborted: false));
                 count++;
             }
             Assert.False(reader.Failed);
@@ -95,35 +119,58 @@ internal sealed class CompactedLog
         var state = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var record in records)
         {
-            if (record.Value is null) state.Remove(record.Key);
-            else if (!record.IsAborted) state[record.Key] = record.Value;
+            if (record.Value is null)
+            {
+                state.Remove(record.Key);
+            }
+            else if (!record.IsAborted)
+            {
+                state[record.Key] = record.Value;
+            }
         }
         return state;
     }
 
     /// <summary>
-    /// Whatever compaction did: each record is one that was written at its offset, none comes twice, and all of them give the state that all that
-    /// were ever written give.
+    /// Whatever compaction did: each record is one that was written at its offset, none comes twice, and all of them
+    /// give the state that all that were ever written give.
     /// </summary>
     public void AssertHoldsWhatWasWritten()
     {
         var records = Read(committedOnly: true);
         var written = History.ToDictionary(record => record.Offset);
-        foreach (var record in records) Assert.Equal(written[record.Offset], record);
-        Assert.Equal(records.Select(record => record.Offset).Distinct().Order(), records.Select(record => record.Offset));
+        foreach (var record in records)
+        {
+            Assert.Equal(written[record.Offset], record);
+        }
+
+        Assert.Equal(
+            records.Select(record => record.Offset).Distinct().Order(), records.Select(record => record.Offset));
         Assert.Equal(StateOf(History.Where(record => !record.IsAborted)), StateOf(records));
-        if (History.Count > 0) Assert.True(Log.LogEndOffset > History[^1].Offset);
+        if (History.Count > 0)
+        {
+            Assert.True(Log.LogEndOffset > History[^1].Offset);
+        }
     }
 
     private void Append(RecordBatchBuilder builder, IReadOnlyList<(string Key, string? Value)> records, bool isAborted)
     {
         using (builder)
         {
-            foreach (var (key, value) in records) builder.Add(
-                Fixture.Environment.NowMs, Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value));
+            foreach (var (key, value) in records)
+            {
+                builder.Add(
+                    Fixture.Environment.NowMs,
+                    Encoding.UTF8.GetBytes(key),
+                    value is null ? null : Encoding.UTF8.GetBytes(value));
+            }
+
             var result = Fixture.Append(builder.Build());
             Assert.True(result.Error == ErrorCode.None, result.Message);
-            for (var i = 0; i < records.Count; i++) History.Add(new Written(result.BaseOffset + i, records[i].Key, records[i].Value, isAborted));
+            for (var i = 0; i < records.Count; i++)
+            {
+                History.Add(new Written(result.BaseOffset + i, records[i].Key, records[i].Value, isAborted));
+            }
         }
     }
 }

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>Seeded histories of a compacted log, in which the machine loses power at every single file operation of a pass.</summary>
+/// <summary>
+/// Seeded histories of a compacted log, in which the machine loses power at every single file operation of a pass.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class CompactionCrashTests
 {
@@ -17,7 +19,11 @@ public sealed class CompactionCrashTests
     public void Readers_find_the_state_that_was_written_wherever_a_pass_is_cut_off(int seed)
     {
         var crashes = 0;
-        for (var cutAt = 1; new Run(seed).EndsAt(cutAt); cutAt++) crashes++;
+        for (var cutAt = 1; new Run(seed).EndsAt(cutAt); cutAt++)
+        {
+            crashes++;
+        }
+
         Assert.InRange(crashes, 10, 10_000);
     }
 
@@ -28,7 +34,11 @@ public sealed class CompactionCrashTests
     public void Readers_find_the_state_that_was_written_whichever_single_operation_of_a_pass_fails(int seed)
     {
         var failures = 0;
-        for (var failAt = 1; new Run(seed).EndsAt(failAt, failsOnce: true); failAt++) failures++;
+        for (var failAt = 1; new Run(seed).EndsAt(failAt, failsOnce: true); failAt++)
+        {
+            failures++;
+        }
+
         Assert.InRange(failures, 10, 10_000);
     }
 
@@ -115,11 +125,17 @@ public sealed class CompactionCrashTests
         }
 
         private (string Key, string? Value)[] CreateRandomRecords() =>
-            [.. Enumerable.Range(0, _random.Next(1, 5)).Select(_ => ($"key {_random.Next(12)}", _random.Next(4) == 0 ? null : _log.NextValue()))];
+            [
+                .. Enumerable.Range(0, _random.Next(1, 5))
+                    .Select(_ => ($"key {_random.Next(12)}", _random.Next(4) == 0 ? null : _log.NextValue())),
+            ];
 
         private void Clean()
         {
-            if (_log.Clean() is { } report && _random.Next(2) == 0) _checkpoint = report.Until;
+            if (_log.Clean() is { } report && _random.Next(2) == 0)
+            {
+                _checkpoint = report.Until;
+            }
         }
 
         private bool TryClean()
@@ -143,7 +159,9 @@ public sealed class CompactionCrashTests
             _log.Log.Dispose();
             fixture.Disk.Crash(_random);
             // What the log directory's checkpoints say may be as old as one likes.
-            fixture.Replace(fixture.Open(cleanShutdown: false, recoveryPoint: _random.Next(2) * synced, cleanedOffset: _checkpoint));
+            fixture.Replace(
+                fixture.Open(
+                    cleanShutdown: false, recoveryPoint: _random.Next(2) * synced, cleanedOffset: _checkpoint));
             Assert.Equal(end, _log.Log.LogEndOffset);
             _log.Log.OnHighWatermark(end);
             Assert.Null(_log.Log.FirstUnstableOffset);

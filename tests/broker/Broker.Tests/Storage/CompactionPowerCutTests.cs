@@ -7,7 +7,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>A compacted log in its directory, with its cleaner. As on a node, flushes and checkpoints come when they happen to.</summary>
+/// <summary>
+/// A compacted log in its directory, with its cleaner. As on a node, flushes and checkpoints come when they happen to.
+/// </summary>
 public sealed class CompactionPowerCutTests : IDiskErrorSink
 {
     private const int Cuts = 12;
@@ -30,7 +32,10 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
     /// <param name="CommittedAt">The offset of the record, or of the marker that commits it.</param>
     private sealed record Written(long Offset, string Key, string? Value, long CommittedAt);
 
-    /// <summary>In seed 1649 recovery drops an entry from the transaction index of a compacted segment, and in seed 1475 it adds one.</summary>
+    /// <summary>
+    /// In seed 1649 recovery drops an entry from the transaction index of a compacted segment, and in seed 1475 it adds
+    /// one.
+    /// </summary>
     public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 40, nightly: 2_000).Union([1475, 1649]));
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail($"{error}");
@@ -45,7 +50,8 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
         for (var cut = 0; cut < Cuts; cut++)
         {
             using var directory = Load();
-            using var cleaner = new LogCleaner(() => [directory], () => new CleanerSettings(), _time, NullLogger.Instance);
+            using var cleaner =
+                new LogCleaner(() => [directory], () => new CleanerSettings(), _time, NullLogger.Instance);
             var log = directory.OpenLog(Users, Settings);
             history.RemoveAll(record => record.CommittedAt >= log.LogEndOffset);
             // The coordinator aborts what has lost its marker.
@@ -124,7 +130,9 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
     private LogDirectory Load()
     {
         var environment = new LogEnvironment(_disk, _time, new Random(1), this);
-        Assert.True(LogDirectory.TryOpen(Root, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem), problem);
+        Assert.True(
+            LogDirectory.TryOpen(Root, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem),
+            problem);
         directory!.LoadLogs(_ => Settings, threads: 1);
         return directory;
     }
@@ -137,9 +145,13 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
         using var builder = isTransactional
             ? new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true }
             : new RecordBatchBuilder();
-        builder.Add(_time.GetUtcNow().ToUnixTimeMilliseconds(), Encoding.ASCII.GetBytes(key), value is null ? null : Encoding.ASCII.GetBytes(value));
+        builder.Add(
+            _time.GetUtcNow().ToUnixTimeMilliseconds(),
+            Encoding.ASCII.GetBytes(key),
+            value is null ? null : Encoding.ASCII.GetBytes(value));
         var offset = Append(log, builder.Build());
-        return new Written(offset, key, value, isTransactional ? Append(log, Batches.Marker(7, 0, commit: true)) : offset);
+        return new Written(
+            offset, key, value, isTransactional ? Append(log, Batches.Marker(7, 0, commit: true)) : offset);
     }
 
     // Sequences are not what this is about.
@@ -156,13 +168,24 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
         var records = new List<Written>();
         LogReplay.Run(log, log.LogStartOffset, log.LogEndOffset, (in RecordBatchHeader header, in RecordView record) =>
         {
-            if (aborted.IsAborted(header)) return;
+            if (aborted.IsAborted(header))
+            {
+                return;
+            }
+
             var value = record.HasValue ? Encoding.ASCII.GetString(record.Value) : null;
-            records.Add(new Written(header.BaseOffset + record.OffsetDelta, Encoding.ASCII.GetString(record.Key), value, CommittedAt: -1));
+            records.Add(
+                new Written(
+                    header.BaseOffset + record.OffsetDelta,
+                    Encoding.ASCII.GetString(record.Key),
+                    value,
+                    CommittedAt: -1));
         });
         return records;
     }
 
     private static SortedDictionary<string, string> StateOf(IEnumerable<Written> records) =>
-        CompactedLog.StateOf(records.Select(record => new CompactedLog.Written(record.Offset, record.Key, record.Value, IsAborted: false)));
+        CompactedLog.StateOf(
+            records.Select(
+                record => new CompactedLog.Written(record.Offset, record.Key, record.Value, IsAborted: false)));
 }

@@ -17,7 +17,8 @@ public sealed class CompactionTests
         log.Log.Roll();
         log.Put("c", "2");
         Assert.Equal(5, log.Clean()!.Value.Until);
-        Assert.Equal([(2, "a"), (3, "b"), (4, "c"), (5, "c")], log.Read().Select(record => (record.Offset, record.Key)));
+        Assert.Equal(
+            [(2, "a"), (3, "b"), (4, "c"), (5, "c")], log.Read().Select(record => (record.Offset, record.Key)));
         Assert.Equal(6, log.Log.LogEndOffset);
         Assert.Null(log.Clean());
     }
@@ -64,7 +65,8 @@ public sealed class CompactionTests
         log.Log.Roll();
         log.Clean();
         log.Log.DeleteFilesDue();
-        Assert.Contains(log.Fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal));
+        Assert.Contains(
+            log.Fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -73,14 +75,18 @@ public sealed class CompactionTests
         var log = new CompactedLog(new LogSettings { FileDeleteDelayMs = long.MaxValue });
         var fixture = log.Fixture;
         fixture.Log.Close();
-        var stopped = new LogEnvironment(fixture.Disk, fixture.Time, fixture.Random, fixture) { RunInBackground = _ => { } };
+        var stopped = new LogEnvironment(fixture.Disk, fixture.Time, fixture.Random, fixture)
+        {
+            RunInBackground = _ => { },
+        };
         fixture.Replace(Log.Open(LogFixture.Folder, fixture.Settings, stopped, new LogRecovery(CleanShutdown: true)));
         log.Put("a", "1");
         log.Log.Roll();
         log.Clean();
         Assert.Contains(fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal));
         log.Log.Close();
-        Assert.DoesNotContain(fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -110,7 +116,8 @@ public sealed class CompactionTests
         fixture.Append(Batches.Plain(timestampMs: 500));
         fixture.Log.Roll();
         log.Clean();
-        Assert.Equal([0, 1, 1], LogFixture.Headers(LogFixture.ReadAll(log.Log)).Select(header => header.RecordCount).Order());
+        Assert.Equal(
+            [0, 1, 1], LogFixture.Headers(LogFixture.ReadAll(log.Log)).Select(header => header.RecordCount).Order());
         Assert.Equal(new TimestampOffset(2001, 2, 0), log.Log.FindMaxTimestamp());
         Assert.Equal(new TimestampOffset(2001, 2, 0), log.Log.FindByTimestamp(1500, long.MaxValue));
     }
@@ -184,10 +191,17 @@ public sealed class CompactionTests
         var batch = Batches.Idempotent(7, 3, sequence: 0, records: 4);
         log.Fixture.Append([.. batch]);
         log.Log.Roll();
-        for (var i = 0; i < 4; i++) log.Fixture.Append(Batches.Plain(4));
+        for (var i = 0; i < 4; i++)
+        {
+            log.Fixture.Append(Batches.Plain(4));
+        }
+
         log.Log.Roll();
         log.Clean();
-        Assert.Equal(0, Assert.Single(LogFixture.Headers(LogFixture.ReadAll(log.Log)), header => header.ProducerId == 7).RecordCount);
+        Assert.Equal(
+            0,
+            Assert.Single(LogFixture.Headers(LogFixture.ReadAll(log.Log)), header => header.ProducerId == 7)
+                .RecordCount);
         log.Log.Flush();
         foreach (var snapshot
             in log.Fixture.Disk.AllFiles.Where(
@@ -201,14 +215,23 @@ public sealed class CompactionTests
     public void Small_segments_are_joined_and_none_gets_larger_than_its_limit()
     {
         var log = new CompactedLog(new LogSettings { SegmentBytes = 1000 });
-        for (var i = 0; i < 100; i++) log.Put($"key {i}", log.NextValue());
+        for (var i = 0; i < 100; i++)
+        {
+            log.Put($"key {i}", log.NextValue());
+        }
+
         var once = log.Log.SegmentCount;
-        for (var i = 0; i < 90; i++) log.Put($"key {i}", log.NextValue());
+        for (var i = 0; i < 90; i++)
+        {
+            log.Put($"key {i}", log.NextValue());
+        }
+
         log.Log.Roll();
         CleanAgain(log);
         CleanAgain(log);
         Assert.InRange(log.Log.SegmentCount, once - 2, once + 2);
-        var sizes = log.Fixture.Disk.Files(LogFixture.Folder).Where(file => file.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
+        var sizes = log.Fixture.Disk.Files(LogFixture.Folder)
+            .Where(file => file.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
             .Select(log.Fixture.Disk.FileLength);
         Assert.All(sizes, size => Assert.InRange(size, 0, 1000));
         log.AssertHoldsWhatWasWritten();
@@ -220,7 +243,10 @@ public sealed class CompactionTests
         var log = new CompactedLog { Settings = new CleanerSettings { DedupeBufferSize = 10 * OffsetMap.EntryBytes } };
         for (var round = 0; round < 3; round++)
         {
-            for (var i = 0; i < 20; i++) log.Put([($"key {i}", log.NextValue()), ($"key {i + 1}", log.NextValue())]);
+            for (var i = 0; i < 20; i++)
+            {
+                log.Put([($"key {i}", log.NextValue()), ($"key {i + 1}", log.NextValue())]);
+            }
         }
         log.Log.Roll();
         var passes = 0;
@@ -294,21 +320,32 @@ public sealed class CompactionTests
         var hasHappened = false;
         log.Fixture.Disk.Fault = (operation, path) =>
         {
-            if (hasHappened || operation != DiskOperation.Write || !path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal)) return;
+            if (hasHappened
+                || operation != DiskOperation.Write
+                || !path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal))
+            {
+                return;
+            }
+
             hasHappened = true;
             log.Log.TruncateTo(3);
         };
         Assert.Null(log.Clean());
         Assert.True(hasHappened);
         Assert.Equal([0, 1, 2], log.Read().Select(record => record.Offset));
-        Assert.DoesNotContain(log.Fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            log.Fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal));
     }
 
     [Fact]
     public void A_follower_of_a_compacted_log_loses_nothing_in_a_crash_though_its_topic_is_no_longer_compacted()
     {
         var leader = new CompactedLog();
-        for (var i = 0; i < 300; i++) leader.Put(i % 10 == 0 ? $"key {i}" : "other", leader.NextValue());
+        for (var i = 0; i < 300; i++)
+        {
+            leader.Put(i % 10 == 0 ? $"key {i}" : "other", leader.NextValue());
+        }
+
         leader.Log.Roll();
         leader.Clean();
         var follower = new LogFixture(new LogSettings { SegmentBytes = 600 });
@@ -328,7 +365,11 @@ public sealed class CompactionTests
     {
         var leader = new CompactedLog();
         leader.Put("a", "1");
-        for (var i = 0; i < 2; i++) leader.Fixture.Append(Batches.Plain(), leaderEpoch: 3);
+        for (var i = 0; i < 2; i++)
+        {
+            leader.Fixture.Append(Batches.Plain(), leaderEpoch: 3);
+        }
+
         leader.Log.Roll();
         Assert.NotNull(leader.Clean());
         Assert.Equal([0, 2], leader.Read().Select(record => record.Offset));
@@ -341,7 +382,11 @@ public sealed class CompactionTests
     public void A_disk_that_has_space_for_one_segment_is_enough_for_many()
     {
         var log = new CompactedLog(new LogSettings { SegmentBytes = 1000 });
-        for (var i = 0; i < 300; i++) log.Put("a", log.NextValue());
+        for (var i = 0; i < 300; i++)
+        {
+            log.Put("a", log.NextValue());
+        }
+
         log.Log.Roll();
         Assert.InRange(log.Log.SegmentCount, 20, 100);
         log.Fixture.Disk.CapacityBytes = log.Fixture.Disk.UsedBytes + 6000;
@@ -366,7 +411,8 @@ public sealed class CompactionTests
             Assert.Equal(2, Assert.Single(LogFixture.Headers(slice.ToArray())).RecordCount);
         }
         log.Log.DeleteFilesDue();
-        Assert.DoesNotContain(log.Fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            log.Fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal));
     }
 
     private static int CountMarkers(CompactedLog log) =>

@@ -11,14 +11,20 @@ public sealed class ConcurrentReadTests
     [Fact]
     public async Task Readers_see_whole_batches_in_order_and_never_beyond_their_limit()
     {
-        var fixture = new LogFixture(new LogSettings { SegmentBytes = 4000, IndexIntervalBytes = 200, FileDeleteDelayMs = 0 });
+        var fixture =
+            new LogFixture(new LogSettings { SegmentBytes = 4000, IndexIntervalBytes = 200, FileDeleteDelayMs = 0 });
         fixture.Disk.OpenFiles = new OpenFiles(max: 2);
         var log = fixture.Log;
         using var written = new CancellationTokenSource();
-        var readers = Enumerable.Range(1, 2).Select(seed => Task.Run(() => ReadUntil(log, new Random(seed), written.Token))).ToList();
+        var readers = Enumerable.Range(1, 2)
+            .Select(seed => Task.Run(() => ReadUntil(log, new Random(seed), written.Token)))
+            .ToList();
         var flusher = Task.Run(() =>
         {
-            while (!written.IsCancellationRequested) Assert.True(log.Flush() <= log.LogEndOffset);
+            while (!written.IsCancellationRequested)
+            {
+                Assert.True(log.Flush() <= log.LogEndOffset);
+            }
         });
         for (var i = 0; i < BatchCount; i++)
         {
@@ -56,7 +62,11 @@ public sealed class ConcurrentReadTests
             }
             if (slice is null)
             {
-                if (last && offset >= Math.Min(limit, info.LogEndOffset)) return count;
+                if (last && offset >= Math.Min(limit, info.LogEndOffset))
+                {
+                    return count;
+                }
+
                 continue;
             }
             var bytes = slice.ToArray();
@@ -71,8 +81,14 @@ public sealed class ConcurrentReadTests
         for (var at = 0; bytes.Length - at >= RecordBatchHeader.Size;)
         {
             Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header));
-            if (header.SizeInBytes > bytes.Length - at) break;
-            Assert.True(header.LastOffset >= offset && header.BaseOffset <= offset, $"Wanted {offset}, got {header.BaseOffset}.");
+            if (header.SizeInBytes > bytes.Length - at)
+            {
+                break;
+            }
+
+            Assert.True(
+                header.LastOffset >= offset && header.BaseOffset <= offset,
+                $"Wanted {offset}, got {header.BaseOffset}.");
             Assert.True(header.BaseOffset < limit);
             Assert.Equal(header.Crc, RecordBatchHeader.ComputeCrc(bytes.AsSpan(at, header.SizeInBytes)));
             offset = header.NextOffset;

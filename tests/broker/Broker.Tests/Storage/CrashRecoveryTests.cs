@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>Seeded runs of everything a log's writer does, with crashes in between, against a list of batches.</summary>
+/// <summary>
+/// Seeded runs of everything a log's writer does, with crashes in between, against a list of batches.
+/// </summary>
 public sealed class CrashRecoveryTests
 {
     private const int Steps = 150;
@@ -23,7 +25,8 @@ public sealed class CrashRecoveryTests
         var fixture = new LogFixture();
         fixture.Append(Batches.Plain(5), leaderEpoch: 1);
         fixture.Log.Dispose();
-        // The records that an earlier leader had written were cut at 1, and others appended there: of all that only the epochs reached the disk.
+        // The records that an earlier leader had written were cut at 1, and others appended there: of all that only the
+        // epochs reached the disk.
         fixture.Disk.SetContent(Path.Combine(LogFixture.Folder, LogFiles.LeaderEpochs), "0\n2\n0 0\n2 1\n"u8.ToArray());
         var log = fixture.Open(cleanShutdown: false);
         Assert.Equal(new EpochStart(1, 0), Assert.Single(log.LeaderEpochs.Starts));
@@ -76,7 +79,8 @@ public sealed class CrashRecoveryTests
         disk.CreateFolder(Path.GetDirectoryName(path)!);
         TextCheckpoint.Write(disk, path, ["3 0", "5 58"], sync: true);
         var whole = disk.ReadAll(path);
-        Assert.Equal(["3 0", "5 58"], TextCheckpoint.TryRead(disk, path, fields: 2)!.Select(fields => string.Join(' ', fields)));
+        Assert.Equal(
+            ["3 0", "5 58"], TextCheckpoint.TryRead(disk, path, fields: 2)!.Select(fields => string.Join(' ', fields)));
         for (var length = 0; length < whole.Length; length++)
         {
             disk.Replace(path, whole[..length], sync: true);
@@ -184,16 +188,31 @@ public sealed class CrashRecoveryTests
         {
             Assert.Equal(Log.LogEndOffset, Log.Flush());
             _ghosts.Clear();
-            if (_random.Next(2) == 0) _checkpoint = Log.RecoveryPoint;
+            if (_random.Next(2) == 0)
+            {
+                _checkpoint = Log.RecoveryPoint;
+            }
         }
 
         private void Truncate()
         {
-            if (_model.Count == 0) return;
+            if (_model.Count == 0)
+            {
+                return;
+            }
+
             var keep = _random.Next(_model.Count + 1);
             var offset = keep == _model.Count ? Log.LogEndOffset : ReadHeader(_model[keep]).BaseOffset;
-            if (offset < _logStart) return;
-            foreach (var batch in _model[keep..]) _ghosts.Add(Convert.ToHexString(batch));
+            if (offset < _logStart)
+            {
+                return;
+            }
+
+            foreach (var batch in _model[keep..])
+            {
+                _ghosts.Add(Convert.ToHexString(batch));
+            }
+
             _model.RemoveRange(keep, _model.Count - keep);
             Assert.Equal(offset < Log.LogEndOffset, Log.TruncateTo(offset));
             Assert.Equal(offset, Log.LogEndOffset);
@@ -208,7 +227,10 @@ public sealed class CrashRecoveryTests
             for (var producer = _firstProducer; producer < _firstProducer + Producers; producer++)
             {
                 var last = _model.Select(ReadHeader).LastOrDefault(header => header.ProducerId == producer);
-                if (last.RecordCount > 0) _sequences[producer] = last.LastSequence + 1;
+                if (last.RecordCount > 0)
+                {
+                    _sequences[producer] = last.LastSequence + 1;
+                }
             }
         }
 
@@ -229,8 +251,13 @@ public sealed class CrashRecoveryTests
             Assert.True(log.LogEndOffset >= synced, $"Synced up to {synced}, but the log ends at {log.LogEndOffset}.");
             _logStart = log.LogStartOffset;
             AdoptRecoveredLog(log);
-            // Below the log's start the model cannot tell ghosts from what replaced them: producers restart under other ids.
-            if (_ghosts.Count > 0) _firstProducer += Producers;
+            // Below the log's start the model cannot tell ghosts from what replaced them: producers restart under other
+            // ids.
+            if (_ghosts.Count > 0)
+            {
+                _firstProducer += Producers;
+            }
+
             RebuildProducerSequences();
         }
 
@@ -261,8 +288,12 @@ public sealed class CrashRecoveryTests
 
         private void AssertEqualsModel()
         {
-            var visible = _model.Where(batch => ReadHeader(batch).LastOffset >= _logStart).SelectMany(batch => batch).ToArray();
-            Assert.Equal(Convert.ToHexString(visible), Convert.ToHexString(LogFixture.ReadAll(Log, maxBytes: _random.Next(4000))));
+            var visible = _model.Where(batch => ReadHeader(batch).LastOffset >= _logStart)
+                .SelectMany(batch => batch)
+                .ToArray();
+            Assert.Equal(
+                Convert.ToHexString(visible),
+                Convert.ToHexString(LogFixture.ReadAll(Log, maxBytes: _random.Next(4000))));
             Assert.Equal(_logStart, Log.LogStartOffset);
             Assert.True(Log.RecoveryPoint <= Log.LogEndOffset);
         }

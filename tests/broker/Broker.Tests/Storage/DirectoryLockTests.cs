@@ -36,7 +36,8 @@ public sealed class DirectoryLockTests : IDiskErrorSink, IDisposable
     public void Kafka_refuses_the_directory_of_a_running_node_until_the_node_lets_it_go()
     {
         Assert.True(TryOpen(out var directory, out var problem), problem);
-        // A lock of the whole process would end with any descriptor of the file. The runtime opens one here, and closes it again.
+        // A lock of the whole process would end with any descriptor of the file. The runtime opens one here, and closes
+        // it again.
         Assert.Throws<IOException>(() => File.OpenRead(LockFile));
         using (var rejected = StartJava())
         {
@@ -51,7 +52,12 @@ public sealed class DirectoryLockTests : IDiskErrorSink, IDisposable
 
     private bool TryOpen(out LogDirectory? directory, out string problem) =>
         LogDirectory.TryOpen(
-            _directory, Cluster, 1, new LogEnvironment(PhysicalDisk.Instance, TestClock.Create(), new Random(1), this), out directory, out problem);
+            _directory,
+            Cluster,
+            1,
+            new LogEnvironment(PhysicalDisk.Instance, TestClock.Create(), new Random(1), this),
+            out directory,
+            out problem);
 
     private Process StartJava()
     {
@@ -60,7 +66,13 @@ public sealed class DirectoryLockTests : IDiskErrorSink, IDisposable
         const string Hint = "javac is missing: apt-get install default-jdk-headless";
         Assert.True(found || Environment.GetEnvironmentVariable("CI") is null, Hint);
         Skip.IfNot(found, Hint);
-        var start = new ProcessStartInfo("java", [.. QuickJava.Options, Path.Combine(AppContext.BaseDirectory, "Storage", "Java", "HoldLock.java"), LockFile])
+        var start = new ProcessStartInfo(
+            "java",
+            [
+                .. QuickJava.Options,
+                Path.Combine(AppContext.BaseDirectory, "Storage", "Java", "HoldLock.java"),
+                LockFile,
+            ])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

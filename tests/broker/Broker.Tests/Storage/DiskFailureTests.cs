@@ -10,7 +10,11 @@ public sealed class DiskFailureTests
     public void A_full_disk_is_no_failed_one_and_leaves_the_log_as_it_was_before_the_append()
     {
         var fixture = new LogFixture();
-        for (var i = 0; i < 5; i++) fixture.Append(Batches.Plain());
+        for (var i = 0; i < 5; i++)
+        {
+            fixture.Append(Batches.Plain());
+        }
+
         var before = LogFixture.ReadAll(fixture.Log);
         fixture.Disk.CapacityBytes = fixture.Disk.UsedBytes + 40;
         Assert.Throws<LogIOException>(() => fixture.Append(Batches.Plain()));
@@ -30,12 +34,19 @@ public sealed class DiskFailureTests
     public void A_torn_write_that_cannot_be_taken_back_is_cut_at_the_next_start()
     {
         var fixture = new LogFixture();
-        for (var i = 0; i < 5; i++) fixture.Append(Batches.Plain());
+        for (var i = 0; i < 5; i++)
+        {
+            fixture.Append(Batches.Plain());
+        }
+
         var before = LogFixture.ReadAll(fixture.Log);
         fixture.Disk.CapacityBytes = fixture.Disk.UsedBytes + 40;
         fixture.Disk.Fault = (operation, _) =>
         {
-            if (operation == DiskOperation.SetLength) throw new IOException("Input/output error.");
+            if (operation == DiskOperation.SetLength)
+            {
+                throw new IOException("Input/output error.");
+            }
         };
         Assert.Throws<LogIOException>(() => fixture.Append(Batches.Plain()));
         fixture.Log.Close();
@@ -52,7 +63,10 @@ public sealed class DiskFailureTests
         fixture.Disk.Fault = (operation, path) =>
         {
             if (operation == DiskOperation.Write
-                && path.EndsWith(".index", StringComparison.Ordinal)) throw new IOException("No space left on device.");
+                && path.EndsWith(".index", StringComparison.Ordinal))
+            {
+                throw new IOException("No space left on device.");
+            }
         };
         var appended = 0;
         Assert.Throws<LogIOException>(() =>
@@ -79,14 +93,25 @@ public sealed class DiskFailureTests
     public void Any_failing_operation_reaches_the_one_place_and_no_raw_exception_escapes(DiskOperation failing)
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 300 });
-        for (var i = 0; i < 10; i++) fixture.Append(Batches.Plain());
+        for (var i = 0; i < 10; i++)
+        {
+            fixture.Append(Batches.Plain());
+        }
+
         fixture.Disk.Fault = (operation, path) =>
         {
-            if (operation == failing) throw new IOException($"Input/output error at {path}.");
+            if (operation == failing)
+            {
+                throw new IOException($"Input/output error at {path}.");
+            }
         };
         var thrown = Record.Exception(() =>
         {
-            for (var i = 0; i < 10; i++) fixture.Append(Batches.Plain(), leaderEpoch: i);
+            for (var i = 0; i < 10; i++)
+            {
+                fixture.Append(Batches.Plain(), leaderEpoch: i);
+            }
+
             LogFixture.ReadAll(fixture.Log);
             fixture.Log.Flush();
             fixture.Log.TruncateTo(3);
@@ -113,7 +138,11 @@ public sealed class DiskFailureTests
         for (var round = 0; round < 60; round++)
         {
             var fixture = new LogFixture(new LogSettings { SegmentBytes = 400 });
-            for (var i = 0; i < 20; i++) fixture.Append(Batches.Plain());
+            for (var i = 0; i < 20; i++)
+            {
+                fixture.Append(Batches.Plain());
+            }
+
             fixture.Log.Flush();
             var all = LogFixture.Headers(LogFixture.ReadAll(fixture.Log));
             fixture.Log.Dispose();
@@ -121,7 +150,11 @@ public sealed class DiskFailureTests
             var file = files[random.Next(files.Count)];
             var position = random.NextInt64(RecordBatchHeader.CrcAt, fixture.Disk.FileLength(file));
             var batch = position / all[0].SizeInBytes;
-            if (position % all[0].SizeInBytes < RecordBatchHeader.CrcAt) continue;
+            if (position % all[0].SizeInBytes < RecordBatchHeader.CrcAt)
+            {
+                continue;
+            }
+
             fixture.Disk.CorruptByte(file, position);
             LogFiles.TryParse(file, ".log", out var baseOffset);
             using var log = fixture.Open(cleanShutdown: false, recoveryPoint: 0);
@@ -138,17 +171,31 @@ public sealed class DiskFailureTests
         for (var round = 0; round < 40; round++)
         {
             var fixture = new LogFixture(new LogSettings { SegmentBytes = 500, IndexIntervalBytes = 60 });
-            for (var i = 0; i < 20; i++) fixture.Append(Batches.Idempotent(1, 0, i * 2, records: 2), leaderEpoch: i / 6);
+            for (var i = 0; i < 20; i++)
+            {
+                fixture.Append(Batches.Idempotent(1, 0, i * 2, records: 2), leaderEpoch: i / 6);
+            }
+
             var all = LogFixture.ReadAll(fixture.Log);
             var epochs = fixture.Log.LeaderEpochs.Starts.ToList();
             fixture.Log.Close();
             foreach (var file in fixture.Disk.AllFiles.Where(file => !file.EndsWith(".log", StringComparison.Ordinal)))
             {
-                if (random.Next(2) == 0) continue;
+                if (random.Next(2) == 0)
+                {
+                    continue;
+                }
+
                 var damaged = new byte[random.Next(40)];
                 random.NextBytes(damaged);
-                if (random.Next(3) == 0) fixture.Disk.DeleteFile(file);
-                else fixture.Disk.SetContent(file, damaged);
+                if (random.Next(3) == 0)
+                {
+                    fixture.Disk.DeleteFile(file);
+                }
+                else
+                {
+                    fixture.Disk.SetContent(file, damaged);
+                }
             }
             using var log = fixture.Open(cleanShutdown: random.Next(2) == 0);
             Assert.Equal(40, log.LogEndOffset);

@@ -40,7 +40,8 @@ internal sealed class DiskShortages
     }
 
     public void BeginAny(Random random) =>
-        Begin((ScarceResource)random.Next(4), afterUses: random.Next(1 << random.Next(6)), failures: 1 << random.Next(5));
+        Begin(
+            (ScarceResource)random.Next(4), afterUses: random.Next(1 << random.Next(6)), failures: 1 << random.Next(5));
 
     public void End() => Begin(default, afterUses: 0, failures: 0);
 
@@ -48,9 +49,17 @@ internal sealed class DiskShortages
     {
         lock (_lock)
         {
-            if (_failuresLeft == 0 || CreateShortageError(operation, path) is not { } error) return;
+            if (_failuresLeft == 0 || CreateShortageError(operation, path) is not { } error)
+            {
+                return;
+            }
+
             _usesLeft--;
-            if (_usesLeft >= 0) return;
+            if (_usesLeft >= 0)
+            {
+                return;
+            }
+
             _failuresLeft--;
             Failures++;
             throw error;
@@ -61,8 +70,10 @@ internal sealed class DiskShortages
     {
         (ScarceResource.Space, DiskOperation.Write or DiskOperation.Move) => DiskErrors.NoSpace(),
         (ScarceResource.Descriptors, DiskOperation.Open) => DiskErrors.NoDescriptor(),
-        (ScarceResource.Memory, DiskOperation.Write or DiskOperation.SetLength or DiskOperation.Move) => new InsufficientMemoryException(),
-        (ScarceResource.Files, DiskOperation.Open or DiskOperation.Move or DiskOperation.Delete) => DiskErrors.InUse(path),
+        (ScarceResource.Memory, DiskOperation.Write or DiskOperation.SetLength or DiskOperation.Move) =>
+            new InsufficientMemoryException(),
+        (ScarceResource.Files, DiskOperation.Open or DiskOperation.Move or DiskOperation.Delete) =>
+            DiskErrors.InUse(path),
         _ => null,
     };
 }

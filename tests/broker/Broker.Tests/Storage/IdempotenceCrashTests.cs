@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// Seeded runs of idempotent producers with restarts, truncations and crashes in between: which batches are known must follow from the records.
+/// Seeded runs of idempotent producers with restarts, truncations and crashes in between: which batches are known must
+/// follow from the records.
 /// </summary>
 public sealed class IdempotenceCrashTests
 {
@@ -21,7 +22,8 @@ public sealed class IdempotenceCrashTests
     public void The_last_five_of_each_producers_epoch_are_known_and_none_before(int seed)
     {
         var random = new Random(seed);
-        var fixture = new LogFixture(new LogSettings { SegmentBytes = random.Next(200, 2000), IndexIntervalBytes = random.Next(300) }, seed);
+        var fixture = new LogFixture(
+            new LogSettings { SegmentBytes = random.Next(200, 2000), IndexIntervalBytes = random.Next(300) }, seed);
         var leaderEpoch = 0;
         var checkpoint = 0L;
         for (var step = 0; step < Steps; step++)
@@ -103,7 +105,8 @@ public sealed class IdempotenceCrashTests
             }
             else
             {
-                Assert.Equal((ErrorCode.None, true, batch.Value.BaseOffset), (again.Error, again.IsDuplicate, again.BaseOffset));
+                Assert.Equal(
+                    (ErrorCode.None, true, batch.Value.BaseOffset), (again.Error, again.IsDuplicate, again.BaseOffset));
             }
         }
 
@@ -111,5 +114,9 @@ public sealed class IdempotenceCrashTests
     }
 
     private static List<RecordBatchHeader?> ReadProducerBatches(Log log, long producer) =>
-        [.. LogFixture.Headers(LogFixture.ReadAll(log)).Where(header => header.ProducerId == producer).Select(header => (RecordBatchHeader?)header)];
+        [
+            .. LogFixture.Headers(LogFixture.ReadAll(log))
+                .Where(header => header.ProducerId == producer)
+                .Select(header => (RecordBatchHeader?)header),
+        ];
 }

@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// A process that is killed while it rebuilds a damaged index leaves a part of it, which the next start must not take for the whole.
+/// A process that is killed while it rebuilds a damaged index leaves a part of it, which the next start must not take
+/// for the whole.
 /// </summary>
 public sealed class IndexRebuildTests
 {
@@ -30,7 +31,11 @@ public sealed class IndexRebuildTests
     {
         const int records = 1000;
         var fixture = new LogFixture(new LogSettings { IndexIntervalBytes = 0 });
-        for (var i = 0; i < records; i++) fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + i));
+        for (var i = 0; i < records; i++)
+        {
+            fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + i));
+        }
+
         fixture.Log.Roll();
         fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + records));
         InterruptRebuild(fixture, LogFiles.TimeIndexSuffix, length => length != DamagedBytes && length >= rebuiltBytes);

@@ -33,12 +33,20 @@ public sealed class IndexSearchTests
             entries.Add(((entries.Count > 0 ? entries[^1].Offset : 1000) + random.Next(1, 10), i * 5000));
             index.Append(entries[^1].Offset, entries[^1].Position);
         }
-        if (isSealed) index.File.Seal();
+        if (isSealed)
+        {
+            index.File.Seal();
+        }
+
         var next = 0;
         (long Offset, int Position) expected = (1000, 0);
         for (long offset = 999; offset < 1000 + (count * 10); offset++)
         {
-            while (next < count && entries[next].Offset <= offset) expected = entries[next++];
+            while (next < count && entries[next].Offset <= offset)
+            {
+                expected = entries[next++];
+            }
+
             Assert.Equal(expected, index.Floor(offset));
         }
     }
@@ -50,8 +58,16 @@ public sealed class IndexSearchTests
         var disk = NewDisk();
         using var index = new TimeIndex(disk, Path.Combine(Folder, "a.timeindex"), baseOffset: 1000);
         index.File.MakeWritable();
-        for (var i = 0; i < count; i++) index.MaybeAppend(timestamp: 10 * i, offset: 1000 + (3 * i));
-        if (isSealed) index.File.Seal();
+        for (var i = 0; i < count; i++)
+        {
+            index.MaybeAppend(timestamp: 10 * i, offset: 1000 + (3 * i));
+        }
+
+        if (isSealed)
+        {
+            index.File.Seal();
+        }
+
         for (var timestamp = 0; timestamp <= 10 * count; timestamp++)
         {
             var before = Math.Min(count - 1, ((timestamp + 9) / 10) - 1);
@@ -65,7 +81,11 @@ public sealed class IndexSearchTests
         var disk = NewDisk();
         using var index = new OffsetIndex(disk, Path.Combine(Folder, "a.index"), baseOffset: 0);
         index.File.MakeWritable();
-        for (var i = 0; i < 8 * BlockBytes / OffsetIndex.EntryBytes; i++) index.Append(i, i);
+        for (var i = 0; i < 8 * BlockBytes / OffsetIndex.EntryBytes; i++)
+        {
+            index.Append(i, i);
+        }
+
         index.File.Seal();
         var reads = 0;
         disk.Fault = (operation, _) => reads += operation == DiskOperation.Read ? 1 : 0;
@@ -114,7 +134,8 @@ public sealed class IndexSearchTests
                     break;
             }
             // As arrays, which xunit compares without boxing.
-            Assert.Equal(model.ToArray(), Enumerable.Range(0, index.Count).Select(i => index.ReadEntry(i).Offset).ToArray());
+            Assert.Equal(
+                model.ToArray(), Enumerable.Range(0, index.Count).Select(i => index.ReadEntry(i).Offset).ToArray());
             var wanted = random.NextInt64(model.Count > 0 ? model[^1] + 3 : 3);
             Assert.Equal(model.FindLast(offset => offset <= wanted), index.Floor(wanted).Offset);
         }

@@ -12,7 +12,8 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
 
     public KafkaLogCompatibilityTests()
     {
-        _environment = new LogEnvironment(PhysicalDisk.Instance, TestClock.Create(1_796_000_000_000), new Random(1), this);
+        _environment = new LogEnvironment(
+            PhysicalDisk.Instance, TestClock.Create(1_796_000_000_000), new Random(1), this);
         foreach (var file in Directory.EnumerateFiles(Reference, "*", SearchOption.AllDirectories))
         {
             var target = Path.Combine(_directory, Path.GetRelativePath(Reference, file));
@@ -70,9 +71,17 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
     [Fact]
     public void Rebuilt_indexes_transactions_and_snapshots_are_the_ones_it_came_with()
     {
-        foreach (var file in Directory.GetFiles(Orders).Where(file => file.EndsWith("index", StringComparison.Ordinal))) File.Delete(file);
+        foreach (var file in Directory.GetFiles(Orders).Where(file => file.EndsWith("index", StringComparison.Ordinal)))
+        {
+            File.Delete(file);
+        }
+
         File.Delete(Path.Combine(Orders, LogFiles.LeaderEpochs));
-        foreach (var file in Directory.GetFiles(Orders, "*.snapshot")) File.Delete(file);
+        foreach (var file in Directory.GetFiles(Orders, "*.snapshot"))
+        {
+            File.Delete(file);
+        }
+
         using (var log = Open(Orders, cleanShutdown: false))
         {
             Assert.Equal((3, 0L), (log.Recovery.SegmentsChecked, log.Recovery.BytesCut));
@@ -83,7 +92,12 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
         {
             // Snapshots of the past were made when their segments were rolled; only the newest is written again.
             var name = Path.GetFileName(file);
-            if (name.EndsWith(".snapshot", StringComparison.Ordinal) && !name.StartsWith("00000000000000012144", StringComparison.Ordinal)) continue;
+            if (name.EndsWith(".snapshot", StringComparison.Ordinal)
+                && !name.StartsWith("00000000000000012144", StringComparison.Ordinal))
+            {
+                continue;
+            }
+
             Assert.Equal(File.ReadAllBytes(file), File.ReadAllBytes(Path.Combine(Orders, name)));
         }
     }
@@ -120,11 +134,17 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
     }
 
     private Log Open(string folder, bool cleanShutdown) =>
-        Log.Open(folder, new LogSettings { ProducerIdExpirationMs = long.MaxValue }, _environment, new LogRecovery(cleanShutdown));
+        Log.Open(
+            folder,
+            new LogSettings { ProducerIdExpirationMs = long.MaxValue },
+            _environment,
+            new LogRecovery(cleanShutdown));
 
     private static void AssertHoldsTheReference(Log log)
     {
-        var expected = Directory.GetFiles(Path.Combine(Reference, "orders-0"), "*.log").Order(StringComparer.Ordinal).SelectMany(File.ReadAllBytes);
+        var expected = Directory.GetFiles(Path.Combine(Reference, "orders-0"), "*.log")
+            .Order(StringComparer.Ordinal)
+            .SelectMany(File.ReadAllBytes);
         var actual = LogFixture.ReadAll(log, maxBytes: 1 << 20);
         Assert.Equal(Convert.ToHexString(expected.ToArray()), Convert.ToHexString(actual));
     }

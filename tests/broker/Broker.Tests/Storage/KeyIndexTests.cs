@@ -11,7 +11,12 @@ namespace Milena.Broker.Tests.Storage;
 /// <summary>Reads by key against a reading of the whole log.</summary>
 public sealed class KeyIndexTests
 {
-    private static readonly LogSettings Indexed = new() { KeyIndex = true, DeleteRetentionMs = 0, FileDeleteDelayMs = 0 };
+    private static readonly LogSettings Indexed = new()
+    {
+        KeyIndex = true,
+        DeleteRetentionMs = 0,
+        FileDeleteDelayMs = 0,
+    };
 
     public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 24, nightly: 600)];
 
@@ -36,7 +41,9 @@ public sealed class KeyIndexTests
         {
             switch (random.Next(20))
             {
-                case < 7: log.Put(CreateRandomRecords(), random.Next(4) == 0 ? CompressionCodec.Lz4 : CompressionCodec.None); break;
+                case < 7:
+                    log.Put(
+                    CreateRandomRecords(), random.Next(4) == 0 ? CompressionCodec.Lz4 : CompressionCodec.None); break;
                 case < 10: log.Transact(producerId: step, commit: random.Next(2) == 0, CreateRandomRecords()); break;
                 case 10: log.Log.Roll(); break;
                 case 11 when compacts: log.Clean(); break;
@@ -46,7 +53,11 @@ public sealed class KeyIndexTests
                     break;
                 case 13 when random.Next(3) == 0:
                     var cut = ends[^random.Next(1, Math.Min(4, ends.Count) + 1)];
-                    if (cut >= Math.Max(log.Log.CompactedOffset, log.Log.LogStartOffset)) LoseFrom(cut);
+                    if (cut >= Math.Max(log.Log.CompactedOffset, log.Log.LogStartOffset))
+                    {
+                        LoseFrom(cut);
+                    }
+
                     break;
                 case 14 when random.Next(3) == 0:
                     var cleaned = log.Log.Compaction.CleanedOffset;
@@ -63,7 +74,10 @@ public sealed class KeyIndexTests
                 case 16 or 17: AdvanceKeyIndex(log.Log, flushEntries: random.Next(1, 100)); break;
                 case 18: await CheckAsync(); break;
             }
-            if (log.Log.LogEndOffset > ends[^1]) ends.Add(log.Log.LogEndOffset);
+            if (log.Log.LogEndOffset > ends[^1])
+            {
+                ends.Add(log.Log.LogEndOffset);
+            }
         }
         await CheckAsync();
         Assert.Empty(log.Fixture.Failures);
@@ -90,12 +104,17 @@ public sealed class KeyIndexTests
             log.Log.TruncateTo(offset);
             log.Log.Flush();
             ends.RemoveAll(end => end > offset);
-            foreach (var key in keys) versions[key] = KeyVersion.None;
+            foreach (var key in keys)
+            {
+                versions[key] = KeyVersion.None;
+            }
         }
 
         async Task CheckAsync()
         {
-            var all = log.Read(committedOnly: true).Where(record => record.Offset >= log.Log.LogStartOffset).ToLookup(record => record.Key);
+            var all = log.Read(committedOnly: true)
+                .Where(record => record.Offset >= log.Log.LogStartOffset)
+                .ToLookup(record => record.Key);
             foreach (var key in keys)
             {
                 var from = random.Next(2) * random.NextInt64(log.Log.LogEndOffset + 1);
@@ -104,7 +123,8 @@ public sealed class KeyIndexTests
                 Assert.Equal(expected.Where(record => record.Offset >= from), found);
                 Assert.Equal(expected.LastOrDefault()?.Offset ?? log.Log.LogStartOffset - 1, version);
                 Assert.Equal(expected.TakeLast(1), (await ReadAsync(log.Log, key, KeyRequests.Latest)).Records);
-                Assert.True(version >= versions[key], $"The version of '{key}' went back from {versions[key]} to {version}.");
+                Assert.True(
+                    version >= versions[key], $"The version of '{key}' went back from {versions[key]} to {version}.");
                 versions[key] = version;
             }
         }
@@ -164,7 +184,8 @@ public sealed class KeyIndexTests
     {
         var log = new CompactedLog(Indexed);
         using var batch = new RecordBatchBuilder();
-        log.Fixture.Append(batch.Add(log.Fixture.Environment.NowMs, [.. "a"u8], [1], [new(KeyIndexes.AppendIdHeader, [7])]).Build());
+        log.Fixture.Append(
+            batch.Add(log.Fixture.Environment.NowMs, [.. "a"u8], [1], [new(KeyIndexes.AppendIdHeader, [7])]).Build());
         for (var round = 0; round < 10; round++)
         {
             log.Put([($"b {round}", "1"), ($"c {round}", "2")]);
@@ -191,7 +212,8 @@ public sealed class KeyIndexTests
 
         Assert.Equal(0, (await ReadAsync(log.Log, "a", 0)).Version);
         Assert.Empty(log.Fixture.Failures);
-        Assert.DoesNotContain(log.Fixture.Disk.AllFiles, path => path.Contains(KeyRun.Suffix, StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            log.Fixture.Disk.AllFiles, path => path.Contains(KeyRun.Suffix, StringComparison.Ordinal));
         log.Fixture.Disk.CapacityBytes = long.MaxValue;
         AdvanceKeyIndex(log.Log, flushEntries: 1);
         Assert.Single(ListRunFiles(log));
@@ -219,7 +241,8 @@ public sealed class KeyIndexTests
 
     private static bool IsRun(string path) => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal);
 
-    private static List<string> ListRunFiles(CompactedLog log) => [.. log.Fixture.Disk.Files(LogFixture.Folder).Where(IsRun).Order(StringComparer.Ordinal)];
+    private static List<string> ListRunFiles(CompactedLog log) =>
+        [.. log.Fixture.Disk.Files(LogFixture.Folder).Where(IsRun).Order(StringComparer.Ordinal)];
 
     private static void AdvanceKeyIndex(Log log, int flushEntries)
     {
@@ -230,10 +253,14 @@ public sealed class KeyIndexTests
         }
     }
 
-    private static async Task<(long Version, List<CompactedLog.Written> Records)> ReadAsync(Log log, string key, long from, int pageRecords = 1000)
+    private static async Task<(long Version, List<CompactedLog.Written> Records)> ReadAsync(
+        Log log, string key, long from, int pageRecords = 1000)
     {
         log.OnHighWatermark(log.LogEndOffset);
-        var replica = new Replica(default, log.TopicPartition, log, ActorRefs.Nobody) { Leadership = new Leadership(1, 0, IsLeader: true, false) };
+        var replica = new Replica(default, log.TopicPartition, log, ActorRefs.Nobody)
+        {
+            Leadership = new Leadership(1, 0, IsLeader: true, false),
+        };
         using var maintenance = new KeyIndexMaintenance(TimeProvider.System, NullLogger.Instance);
         var requests = new KeyRequests(maintenance, new LoneLeader(), TimeProvider.System);
         List<CompactedLog.Written> records = [], page = [];
@@ -242,7 +269,9 @@ public sealed class KeyIndexTests
             var result = await requests.ReadAsync(replica, HashOf(key), from, (in header, in record) =>
             {
                 var value = record.HasValue ? Encoding.UTF8.GetString(record.Value) : null;
-                page.Add(new(header.BaseOffset + record.OffsetDelta, Encoding.UTF8.GetString(record.Key), value, IsAborted: false));
+                page.Add(
+                    new(header.BaseOffset + record.OffsetDelta, Encoding.UTF8.GetString(
+                        record.Key), value, IsAborted: false));
                 return page.Count < pageRecords;
             });
             if (result.Error == ErrorCode.OffsetNotAvailable && rebuilds < 20)
@@ -253,7 +282,11 @@ public sealed class KeyIndexTests
             }
             Assert.Equal(ErrorCode.None, result.Error);
             records.AddRange(page);
-            if (result.NextVersion < 0) return (result.Version, records);
+            if (result.NextVersion < 0)
+            {
+                return (result.Version, records);
+            }
+
             from = result.NextVersion;
         }
     }

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>A batch's CRC does not cover its leader epoch, so a rebuilt list of epochs must still expose a changed one.</summary>
+/// <summary>
+/// A batch's CRC does not cover its leader epoch, so a rebuilt list of epochs must still expose a changed one.
+/// </summary>
 public sealed class LeaderEpochRebuildTests
 {
     [Theory]
@@ -12,10 +14,15 @@ public sealed class LeaderEpochRebuildTests
     [InlineData(new[] { 0, 0, 0, 1 }, 0, 64, true)]
     [InlineData(new[] { 0, 1, 1, 1 }, 0, 64, false)]
     [InlineData(new[] { 5, 5, 6, 6 }, 1, 1, false)]
-    public void A_changed_epoch_at_the_start_of_the_log_costs_only_its_batch(int[] epochs, int damaged, int changedTo, bool losesList)
+    public void A_changed_epoch_at_the_start_of_the_log_costs_only_its_batch(
+        int[] epochs, int damaged, int changedTo, bool losesList)
     {
         var fixture = new LogFixture();
-        foreach (var epoch in epochs) fixture.Append(Batches.Plain(), epoch);
+        foreach (var epoch in epochs)
+        {
+            fixture.Append(Batches.Plain(), epoch);
+        }
+
         // Recovery checks the batches of the last segment only.
         fixture.Log.Roll();
         fixture.Append(Batches.Plain(), epochs[^1]);
@@ -26,7 +33,10 @@ public sealed class LeaderEpochRebuildTests
         var content = fixture.Disk.Content(path);
         RecordBatchHeader.SetLeaderEpoch(content.AsSpan(damaged * Batches.Plain().Length), changedTo);
         fixture.Disk.SetContent(path, content);
-        if (losesList) fixture.Disk.DeleteFile(Path.Combine(LogFixture.Folder, LogFiles.LeaderEpochs));
+        if (losesList)
+        {
+            fixture.Disk.DeleteFile(Path.Combine(LogFixture.Folder, LogFiles.LeaderEpochs));
+        }
 
         var recovery = new LogRecovery(CleanShutdown: false, RecoveryPoint: endOffset) { IsReplica = true };
         using var log = Log.Open(LogFixture.Folder, fixture.Settings, fixture.Environment, recovery);

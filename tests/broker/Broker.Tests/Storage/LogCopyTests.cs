@@ -107,7 +107,8 @@ public sealed class LogCopyTests : IDiskErrorSink
             other.Dispose();
             _disk.Crash(new Random(seed));
             using var again = Open($"/other{seed}");
-            Assert.True(LogCopy.IsPartOf(again.Futures[Orders], source), $"seed {seed}: {again.Futures[Orders].LogEndOffset}");
+            Assert.True(
+                LogCopy.IsPartOf(again.Futures[Orders], source), $"seed {seed}: {again.Futures[Orders].LogEndOffset}");
             Finish(source, again.Futures[Orders]);
         }
     }
@@ -124,7 +125,8 @@ public sealed class LogCopyTests : IDiskErrorSink
         Assert.Throws<InvalidDataException>(() => new LogCopy(source, copy).Step(int.MaxValue));
         Assert.Equal(0, copy.LogEndOffset);
         other.DeleteFuture(Orders);
-        Assert.DoesNotContain(_disk.AllFiles, file => file.StartsWith(Path.GetFullPath("/data2/orders"), StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            _disk.AllFiles, file => file.StartsWith(Path.GetFullPath("/data2/orders"), StringComparison.Ordinal));
     }
 
     [Fact]
@@ -147,7 +149,10 @@ public sealed class LogCopyTests : IDiskErrorSink
         Finish(directory.Logs[Orders], other.Futures[Orders]);
     }
 
-    /// <summary>The machine stops at some step of the disk, in the middle of a move or of the appends, truncations and deletions beside it.</summary>
+    /// <summary>
+    /// The machine stops at some step of the disk, in the middle of a move or of the appends, truncations and deletions
+    /// beside it.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Set", "Full")]
@@ -165,8 +170,11 @@ public sealed class LogCopyTests : IDiskErrorSink
             var (home, away) = ResolveDuplicateLogs(directory, other, random);
             var log = home.Logs.TryGetValue(Orders, out var there) ? there : home.OpenLog(Orders, Settings);
             var bytes = LogFixture.ReadAll(log);
-            Assert.True(log.LogStartOffset >= start, $"the log starts at {log.LogStartOffset}, and was moved to {start}");
-            Assert.True(bytes.AsSpan().IndexOf(GetBatchesFrom(flushed, log.LogStartOffset)) == 0, $"life {life}: what was flushed is not all there: {Describe(flushed)} of {log.LogStartOffset} to {log.LogEndOffset}, {Describe(bytes)}");
+            Assert.True(
+                log.LogStartOffset >= start, $"the log starts at {log.LogStartOffset}, and was moved to {start}");
+            Assert.True(
+                bytes.AsSpan().IndexOf(GetBatchesFrom(flushed, log.LogStartOffset)) == 0,
+                $"life {life}: what was flushed is not all there: {Describe(flushed)} of {log.LogStartOffset} to {log.LogEndOffset}, {Describe(bytes)}");
             var left = random.Next(1, 160);
             _disk.Fault = (_, _) =>
             {
@@ -178,7 +186,8 @@ public sealed class LogCopyTests : IDiskErrorSink
             };
             try
             {
-                // Whoever leads after a crash does so in a new epoch: what it lost must not be taken for what it writes next.
+                // Whoever leads after a crash does so in a new epoch: what it lost must not be taken for what it writes
+                // next.
                 epoch++;
                 RunRandomSteps(log, home, away, random, ref flushed, ref start, ref epoch);
             }
@@ -195,7 +204,8 @@ public sealed class LogCopyTests : IDiskErrorSink
     /// <summary>In the two named ones, the crash takes back a move of the log start.</summary>
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(usual: 150, nightly: 15_000).Union([168, 877])];
 
-    private static void RunRandomSteps(Log log, LogDirectory home, LogDirectory away, Random random, ref byte[] flushed, ref long start, ref int epoch)
+    private static void RunRandomSteps(
+        Log log, LogDirectory home, LogDirectory away, Random random, ref byte[] flushed, ref long start, ref int epoch)
     {
         for (var step = 0; step < MaxSteps; step++)
         {
@@ -234,19 +244,25 @@ public sealed class LogCopyTests : IDiskErrorSink
         }
     }
 
-    /// <summary>As a start does: the log with the later epoch stays, or else the longer one, and hands its start on.</summary>
-    private static (LogDirectory Home, LogDirectory Away) ResolveDuplicateLogs(LogDirectory directory, LogDirectory other, Random random)
+    /// <summary>
+    /// As a start does: the log with the later epoch stays, or else the longer one, and hands its start on.
+    /// </summary>
+    private static (LogDirectory Home, LogDirectory Away) ResolveDuplicateLogs(
+        LogDirectory directory, LogDirectory other, Random random)
     {
         if (!directory.Logs.TryGetValue(Orders, out var first) || !other.Logs.TryGetValue(Orders, out var second))
         {
             return other.Logs.ContainsKey(Orders) ? (other, directory) : (directory, other);
         }
 
-        // A crash just at the swap: nothing was appended to either since, but the old one may have lost what it had not flushed.
-        var order = (first.LeaderEpochs.Latest ?? -1, first.LogEndOffset).CompareTo((second.LeaderEpochs.Latest ?? -1, second.LogEndOffset));
+        // A crash just at the swap: nothing was appended to either since, but the old one may have lost what it had not
+        // flushed.
+        var order = (first.LeaderEpochs.Latest ?? -1, first.LogEndOffset).CompareTo(
+            (second.LeaderEpochs.Latest ?? -1, second.LogEndOffset));
         var isFirst = order > 0 || (order == 0 && random.Next(2) == 0);
         var (home, away) = isFirst ? (directory, other) : (other, directory);
-        Assert.True(LogCopy.IsPartOf(away.Logs[Orders], home.Logs[Orders]), $"{first.LogEndOffset} and {second.LogEndOffset}");
+        Assert.True(
+            LogCopy.IsPartOf(away.Logs[Orders], home.Logs[Orders]), $"{first.LogEndOffset} and {second.LogEndOffset}");
         home.Logs[Orders].AdvanceLogStartOffset(away.Logs[Orders].LogStartOffset);
         home.WriteCheckpoints();
         away.DeleteLog(Orders);
@@ -257,7 +273,9 @@ public sealed class LogCopyTests : IDiskErrorSink
     private static byte[] GetBatchesFrom(byte[] batches, long offset)
     {
         var at = 0;
-        while (at < batches.Length && RecordBatchHeader.TryRead(batches.AsSpan(at), out var header) == ErrorCode.None && header.NextOffset <= offset)
+        while (at < batches.Length
+            && RecordBatchHeader.TryRead(batches.AsSpan(at), out var header) == ErrorCode.None
+            && header.NextOffset <= offset)
         {
             at += header.SizeInBytes;
         }
@@ -292,7 +310,9 @@ public sealed class LogCopyTests : IDiskErrorSink
     private LogDirectory Open(string path)
     {
         var environment = new LogEnvironment(_disk, _time, new Random(1), this);
-        Assert.True(LogDirectory.TryOpen(Path.GetFullPath(path), Cluster, 1, environment, out var directory, out var problem), problem);
+        Assert.True(
+            LogDirectory.TryOpen(Path.GetFullPath(path), Cluster, 1, environment, out var directory, out var problem),
+            problem);
         directory!.LoadLogs(_ => Settings, 1);
         return directory;
     }

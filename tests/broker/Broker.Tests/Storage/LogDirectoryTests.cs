@@ -36,7 +36,9 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         var report = second.LoadLogs(_ => new LogSettings(), 2);
         Assert.Equal((5, 6), (second.Logs[Orders].HighWatermark, second.Logs[Bills].HighWatermark));
         Assert.Empty(report.Repaired);
-        Assert.Equal((2L, 5L, 7L), (second.Logs[Orders].LogStartOffset, second.Logs[Orders].LogEndOffset, second.Logs[Bills].LogEndOffset));
+        Assert.Equal(
+            (2L, 5L, 7L),
+            (second.Logs[Orders].LogStartOffset, second.Logs[Orders].LogEndOffset, second.Logs[Bills].LogEndOffset));
         Assert.Equal(0, second.Logs[Orders].Recovery.SegmentsChecked);
         Assert.Matches(@"^0\n2\norders 0 2\n#crc32c 0 \d+\n$", ReadText(OffsetCheckpoint.LogStartOffsets));
         Assert.Matches(@"^0\n3\nbills 3 7\norders 0 5\n#crc32c 0 \d+\n$", ReadText(OffsetCheckpoint.RecoveryPoints));
@@ -80,7 +82,15 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     public void Folders_are_distinguished_by_their_names()
     {
         const string Hex = "0123456789abcdef0123456789abcdef";
-        foreach (var name in (string[])["orders-0", $"a-0.{Hex}-delete", $"b-1.{Hex}-stray", "lost+found", "x-delete", "__cluster_metadata-0"])
+        foreach (var name in (string[])
+        [
+            "orders-0",
+            $"a-0.{Hex}-delete",
+            $"b-1.{Hex}-stray",
+            "lost+found",
+            "x-delete",
+            "__cluster_metadata-0",
+        ])
         {
             _disk.CreateFolder(Path.Combine(Folder, name));
         }
@@ -88,7 +98,8 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         var report = directory.LoadLogs(_ => new LogSettings(), 2);
         Assert.Equal([Path.Combine(Folder, $"a-0.{Hex}-delete")], report.RemovedFolders.ToList());
         Assert.Equal([Path.Combine(Folder, $"b-1.{Hex}-stray")], report.StrayFolders.ToList());
-        Assert.Equal([Path.Combine(Folder, "lost+found"), Path.Combine(Folder, "x-delete")], report.UnknownFolders.ToList());
+        Assert.Equal(
+            [Path.Combine(Folder, "lost+found"), Path.Combine(Folder, "x-delete")], report.UnknownFolders.ToList());
         Assert.Equal([Orders], directory.Logs.Keys);
         Assert.False(_disk.FolderExists(Path.Combine(Folder, $"a-0.{Hex}-delete")));
         Assert.True(_disk.FolderExists(Path.Combine(Folder, $"b-1.{Hex}-stray")));
@@ -123,10 +134,18 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         var directory = Open();
         directory.LoadLogs(_ => new LogSettings(), 1);
         var log = directory.OpenLog(Orders, new LogSettings { SegmentBytes = 300 });
-        for (var i = 0; i < 10; i++) log.Append(Batches.Plain(), 0);
+        for (var i = 0; i < 10; i++)
+        {
+            log.Append(Batches.Plain(), 0);
+        }
+
         log.Flush();
         directory.WriteCheckpoints();
-        for (var i = 0; i < 10; i++) log.Append(Batches.Plain(), 0);
+        for (var i = 0; i < 10; i++)
+        {
+            log.Append(Batches.Plain(), 0);
+        }
+
         directory.Dispose();
         _disk.Crash(random);
         using var again = Open();
@@ -143,14 +162,20 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         var directory = Open();
         directory.LoadLogs(_ => new LogSettings(), 1);
         var log = directory.OpenLog(Orders, new LogSettings());
-        for (var i = 0; i < 10; i++) log.Append(Batches.Plain(), 0);
+        for (var i = 0; i < 10; i++)
+        {
+            log.Append(Batches.Plain(), 0);
+        }
+
         log.Flush();
         directory.WriteCheckpoints();
         log.TruncateTo(4);
         log.Flush();
         directory.LowerCheckpoints(log);
         Assert.Contains(
-            "orders 0 4", Encoding.UTF8.GetString(_disk.Content(Path.Combine(Folder, OffsetCheckpoint.RecoveryPoints))), StringComparison.Ordinal);
+            "orders 0 4",
+            Encoding.UTF8.GetString(_disk.Content(Path.Combine(Folder, OffsetCheckpoint.RecoveryPoints))),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -161,7 +186,9 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         _disk.SetContent(Path.Combine(Folder, OffsetCheckpoint.RecoveryPoints), "0\n1\norders 0 -4\n"u8.ToArray());
         _disk.SetContent(Path.Combine(Folder, OffsetCheckpoint.LogStartOffsets), [0xFF, 0xFE]);
         using var directory = Open();
-        Assert.Equal((0, 0), (directory.OpenLog(Orders, new LogSettings()).LogStartOffset, directory.Logs[Orders].HighWatermark));
+        Assert.Equal(
+            (0, 0),
+            (directory.OpenLog(Orders, new LogSettings()).LogStartOffset, directory.Logs[Orders].HighWatermark));
     }
 
     [Fact]
@@ -181,7 +208,8 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         try
         {
             var environment = new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), this);
-            Assert.True(LogDirectory.TryOpen(path, Cluster, 1, environment, out var directory, out var problem), problem);
+            Assert.True(
+                LogDirectory.TryOpen(path, Cluster, 1, environment, out var directory, out var problem), problem);
             Assert.False(LogDirectory.TryOpen(path, Cluster, 1, environment, out _, out problem));
             Assert.Contains("already in use", problem);
             directory!.OpenLog(Orders, new LogSettings()).Append(Batches.Plain(3), 0);
@@ -205,7 +233,9 @@ public sealed class LogDirectoryTests : IDiskErrorSink
     public void Many_logs_of_a_killed_process_become_durable_together(bool firstSyncFails)
     {
         _disk.ForgetsNames = true;
-        var partitions = Enumerable.Range(0, LogDirectory.MinLogsForVolumeSync).Select(index => new TopicPartition("orders", index)).ToList();
+        var partitions = Enumerable.Range(0, LogDirectory.MinLogsForVolumeSync)
+            .Select(index => new TopicPartition("orders", index))
+            .ToList();
         using (var killed = Open())
         {
             killed.LoadLogs(_ => new LogSettings(), 2);
@@ -215,7 +245,10 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         var syncs = 0;
         _disk.Fault = (operation, _) =>
         {
-            if (operation == DiskOperation.Sync && Interlocked.Increment(ref syncs) == 1 && firstSyncFails) throw new IOException("I/O error.");
+            if (operation == DiskOperation.Sync && Interlocked.Increment(ref syncs) == 1 && firstSyncFails)
+            {
+                throw new IOException("I/O error.");
+            }
         };
         if (firstSyncFails)
         {
@@ -234,23 +267,27 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         _disk.Crash(new Random(1));
         using var last = Open();
         Assert.Empty(last.LoadLogs(_ => new LogSettings(), 2).Repaired);
-        Assert.All(partitions, partition => Assert.Equal(new EpochEnd(3, 5), last.Logs[partition].EndOffsetForEpoch(3)));
+        Assert.All(
+            partitions, partition => Assert.Equal(new EpochEnd(3, 5), last.Logs[partition].EndOffsetForEpoch(3)));
     }
 
     private LogDirectory Open()
     {
-        Assert.True(LogDirectory.TryOpen(Folder, Cluster, 1, CreateEnvironment(), out var directory, out var problem), problem);
+        Assert.True(
+            LogDirectory.TryOpen(Folder, Cluster, 1, CreateEnvironment(), out var directory, out var problem), problem);
         return directory!;
     }
 
     private string AssertOpenFails(string cluster, int node)
     {
-        Assert.False(LogDirectory.TryOpen(Folder, cluster, node, CreateEnvironment(), out var directory, out var problem));
+        Assert.False(
+            LogDirectory.TryOpen(Folder, cluster, node, CreateEnvironment(), out var directory, out var problem));
         Assert.Null(directory);
         return problem;
     }
 
     private LogEnvironment CreateEnvironment() => new(_disk, TestClock.Create(), new Random(1), this);
 
-    private string ReadText(string file) => System.Text.Encoding.UTF8.GetString(_disk.Content(Path.Combine(Folder, file)));
+    private string ReadText(string file) =>
+        System.Text.Encoding.UTF8.GetString(_disk.Content(Path.Combine(Folder, file)));
 }

@@ -52,7 +52,11 @@ internal sealed class LogFixture : IDiskErrorSink
     public void Replace(Log log) => Log = log;
 
     public Log Open(bool cleanShutdown, long recoveryPoint = 0, long logStartOffset = 0, long cleanedOffset = 0) =>
-        Log.Open(Folder, Settings, Environment, new LogRecovery(cleanShutdown, recoveryPoint, logStartOffset, CleanedOffset: cleanedOffset));
+        Log.Open(
+            Folder,
+            Settings,
+            Environment,
+            new LogRecovery(cleanShutdown, recoveryPoint, logStartOffset, CleanedOffset: cleanedOffset));
 
     /// <summary>Every byte from an offset on, read in pieces as a consumer would.</summary>
     public static byte[] ReadAll(Log log, long from = -1, long? until = null, int maxBytes = 1000)
@@ -63,10 +67,15 @@ internal sealed class LogFixture : IDiskErrorSink
         {
             using var slice = log.Read(offset, until ?? long.MaxValue, maxBytes, atLeastOneBatch: true, out var info);
             Assert.True(info.Error == ErrorCode.None, $"{info.Error} at {offset}: {info}");
-            if (slice is null) return [.. bytes];
+            if (slice is null)
+            {
+                return [.. bytes];
+            }
+
             var read = slice.ToArray();
             var at = 0;
-            while (RecordBatchHeader.TryRead(read.AsSpan(at), out var header) == ErrorCode.None && header.SizeInBytes <= read.Length - at)
+            while (RecordBatchHeader.TryRead(read.AsSpan(at), out var header) == ErrorCode.None
+                && header.SizeInBytes <= read.Length - at)
             {
                 offset = header.NextOffset;
                 at += header.SizeInBytes;

@@ -25,7 +25,11 @@ public sealed class LogMemoryTests : IDiskErrorSink, IDisposable
         using (var log = Open(cleanShutdown: true))
         {
             // Each batch has an entry in the offset index: 2.4 MB.
-            for (var i = 0; i < Appends; i++) log.Append(batch, leaderEpoch: 0);
+            for (var i = 0; i < Appends; i++)
+            {
+                log.Append(batch, leaderEpoch: 0);
+            }
+
             Assert.Equal(1, log.SegmentCount);
             Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, Bound);
         }
@@ -50,7 +54,8 @@ public sealed class LogMemoryTests : IDiskErrorSink, IDisposable
                 log.OnHighWatermark(log.LogEndOffset);
             }
             Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, Bound);
-            Assert.Equal([new AbortedTransaction(1, 20_000, 20_001, 20_002)], log.AbortedTransactions(20_000, 20_002).ToList());
+            Assert.Equal(
+                [new AbortedTransaction(1, 20_000, 20_001, 20_002)], log.AbortedTransactions(20_000, 20_002).ToList());
         }
         using var recovered = Open(cleanShutdown: false);
         recovered.OnHighWatermark(recovered.LogEndOffset);

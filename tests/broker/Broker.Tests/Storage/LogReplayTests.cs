@@ -14,7 +14,10 @@ public sealed class LogReplayTests
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 4096 });
         var log = fixture.Log;
-        for (var batch = 0; batch < 50; batch++) log.Append(CreateBatch(batch * 4, codec), leaderEpoch: 1);
+        for (var batch = 0; batch < 50; batch++)
+        {
+            log.Append(CreateBatch(batch * 4, codec), leaderEpoch: 1);
+        }
 
         var seen = new List<string>();
         LogReplay.Run(log, 6, log.LogEndOffset, (in RecordBatchHeader header, in RecordView record) =>
@@ -30,7 +33,8 @@ public sealed class LogReplayTests
     public void A_log_that_is_closed_meanwhile_is_not_taken_for_one_that_ends()
     {
         var log = CreateLogWithTwoSegments();
-        Assert.Throws<ObjectDisposedException>(() => LogReplay.Run(log, 0, log.LogEndOffset, (in header, in record) => log.Close()));
+        Assert.Throws<ObjectDisposedException>(
+            () => LogReplay.Run(log, 0, log.LogEndOffset, (in header, in record) => log.Close()));
     }
 
     [Fact]
@@ -44,9 +48,13 @@ public sealed class LogReplayTests
         Assert.Equal(2, fixture.Log.SegmentCount);
         fixture.Disk.Fault = (operation, _) =>
         {
-            if (operation == DiskOperation.Read) fixture.Log.Dispose();
+            if (operation == DiskOperation.Read)
+            {
+                fixture.Log.Dispose();
+            }
         };
-        Assert.Throws<ObjectDisposedException>(() => LogReplay.Run(fixture.Log, 5, fixture.Log.LogEndOffset, (in header, in record) => { }));
+        Assert.Throws<ObjectDisposedException>(
+            () => LogReplay.Run(fixture.Log, 5, fixture.Log.LogEndOffset, (in header, in record) => { }));
     }
 
     [Fact]
@@ -54,7 +62,8 @@ public sealed class LogReplayTests
     {
         var log = CreateLogWithTwoSegments();
         Assert.Throws<InvalidDataException>(
-            () => LogReplay.Run(log, 0, log.LogEndOffset, (in header, in record) => log.AdvanceLogStartOffset(log.LogEndOffset)));
+            () => LogReplay.Run(
+                log, 0, log.LogEndOffset, (in header, in record) => log.AdvanceLogStartOffset(log.LogEndOffset)));
     }
 
     [Theory]
@@ -73,10 +82,12 @@ public sealed class LogReplayTests
         }
 
         fixture.Disk.CorruptByte(
-            LogFiles.Path(LogFixture.Folder, bases[segment], LogFiles.LogSuffix), CreateBatch(0, CompressionCodec.None).Length + magicAt);
+            LogFiles.Path(LogFixture.Folder, bases[segment], LogFiles.LogSuffix),
+            CreateBatch(0, CompressionCodec.None).Length + magicAt);
         Assert.Null(fixture.Log.Read(bases[segment] + 4, long.MaxValue, 1000, atLeastOneBatch: true, out var info));
         Assert.Equal(ErrorCode.CorruptMessage, info.Error);
-        Assert.Throws<InvalidDataException>(() => LogReplay.Run(fixture.Log, 0, fixture.Log.LogEndOffset, (in header, in record) => { }));
+        Assert.Throws<InvalidDataException>(
+            () => LogReplay.Run(fixture.Log, 0, fixture.Log.LogEndOffset, (in header, in record) => { }));
         Assert.Empty(fixture.Failures);
     }
 
@@ -92,7 +103,11 @@ public sealed class LogReplayTests
     private static byte[] CreateBatch(int first, CompressionCodec codec)
     {
         using var builder = new RecordBatchBuilder { Codec = codec };
-        for (var i = 0; i < 4; i++) builder.Add(1_000 + first + i, null, Encoding.UTF8.GetBytes($"record {first + i}"));
+        for (var i = 0; i < 4; i++)
+        {
+            builder.Add(1_000 + first + i, null, Encoding.UTF8.GetBytes($"record {first + i}"));
+        }
+
         return builder.Build();
     }
 }

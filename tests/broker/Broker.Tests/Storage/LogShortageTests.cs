@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>Seeded runs of a log's operations, each of which may meet a shortage at any step, against a log that meets none.</summary>
+/// <summary>
+/// Seeded runs of a log's operations, each of which may meet a shortage at any step, against a log that meets none.
+/// </summary>
 public sealed class LogShortageTests
 {
     private const int Steps = 200;
@@ -41,12 +43,19 @@ public sealed class LogShortageTests
             var error = Record.Exception(() => log.Clean());
             shortages.End();
             Assert.True(error is null or IOException or OutOfMemoryException, $"{error}");
-            if (log.Log.IsInterrupted) log.Fixture.Replace(log.Log.Reopen());
+            if (log.Log.IsInterrupted)
+            {
+                log.Fixture.Replace(log.Log.Reopen());
+            }
+
             log.AssertHoldsWhatWasWritten();
             log.Clean();
             log.AssertHoldsWhatWasWritten();
             Assert.Empty(log.Fixture.Failures);
-            if (shortages.Failures == 0) return;
+            if (shortages.Failures == 0)
+            {
+                return;
+            }
         }
     }
 
@@ -66,7 +75,9 @@ public sealed class LogShortageTests
     public void A_reopened_log_recognizes_every_batch_in_flight_across_a_roll()
     {
         var fixture = new LogFixture();
-        var batches = Enumerable.Range(0, 5).Select(sequence => Batches.Idempotent(producerId: 1, epoch: 0, sequence)).ToList();
+        var batches = Enumerable.Range(0, 5)
+            .Select(sequence => Batches.Idempotent(producerId: 1, epoch: 0, sequence))
+            .ToList();
         foreach (var batch in batches)
         {
             fixture.Append(batch);
@@ -108,8 +119,16 @@ public sealed class LogShortageTests
         public Run(int seed)
         {
             _random = new Random(seed);
-            _model = new LogFixture(new LogSettings { SegmentBytes = _random.Next(400, 2000), IndexIntervalBytes = 100, FileDeleteDelayMs = 0 });
-            _disk = new FaultyDisk(DiskRules.Of(DiskRules.Systems[seed % 3])) { OpenFiles = new OpenFiles(max: 1 + (seed % 4)) };
+            _model = new LogFixture(new LogSettings
+            {
+                SegmentBytes = _random.Next(400, 2000),
+                IndexIntervalBytes = 100,
+                FileDeleteDelayMs = 0,
+            });
+            _disk = new FaultyDisk(DiskRules.Of(DiskRules.Systems[seed % 3]))
+            {
+                OpenFiles = new OpenFiles(max: 1 + (seed % 4)),
+            };
             _environment = _model.Environment with { Disk = _disk, Errors = this };
             Shortages = new DiskShortages(_disk);
             _directory = LoadDirectory();
@@ -120,7 +139,8 @@ public sealed class LogShortageTests
 
         private Log Log => _directory.Logs[Orders];
 
-        public void DiskFailed(string logDirectory, Exception error) => Assert.Fail($"A shortage counts as a failed disk: {error}");
+        public void DiskFailed(string logDirectory, Exception error) =>
+            Assert.Fail($"A shortage counts as a failed disk: {error}");
 
         public void TakeStep()
         {
@@ -174,9 +194,12 @@ public sealed class LogShortageTests
         }
 
         private static IEnumerable<long> AbortMarkersOf(Log log) =>
-            log.AbortedTransactions(log.LogStartOffset, log.LogEndOffset).Select(aborted => aborted.LastOffset).Where(at => at > log.LogStartOffset);
+            log.AbortedTransactions(log.LogStartOffset, log.LogEndOffset)
+                .Select(aborted => aborted.LastOffset)
+                .Where(at => at > log.LogStartOffset);
 
-        private void Append(byte[] batch) => Apply(log => Assert.Equal(ErrorCode.None, log.Append(batch, _epoch).Error));
+        private void Append(byte[] batch) =>
+            Apply(log => Assert.Equal(ErrorCode.None, log.Append(batch, _epoch).Error));
 
         private void AbortTransaction()
         {
@@ -184,7 +207,10 @@ public sealed class LogShortageTests
             Apply(log =>
             {
                 // A log recognizes no repeated marker.
-                if (log.LogEndOffset == offset) log.Append(Batches.Marker(_producer, 0, commit: false), _epoch, AppendOrigin.Coordinator);
+                if (log.LogEndOffset == offset)
+                {
+                    log.Append(Batches.Marker(_producer, 0, commit: false), _epoch, AppendOrigin.Coordinator);
+                }
             });
         }
 
@@ -195,8 +221,15 @@ public sealed class LogShortageTests
             var startsOver = offset > Log.LogEndOffset;
             Apply(log =>
             {
-                if (startsOver) log.TruncateFullyAndStartAt(offset);
-                else log.TruncateTo(offset);
+                if (startsOver)
+                {
+                    log.TruncateFullyAndStartAt(offset);
+                }
+                else
+                {
+                    log.TruncateTo(offset);
+                }
+
                 log.Flush();
             });
             RetryOnShortage(() => _directory.LowerCheckpoints(Log));
@@ -217,7 +250,10 @@ public sealed class LogShortageTests
 
         private LogDirectory LoadDirectory()
         {
-            Assert.True(LogDirectory.TryOpen("/data", "AAAAAAAAAAAAAAAAAAAAAQ", 1, _environment, out var directory, out var problem), problem);
+            Assert.True(
+                LogDirectory.TryOpen(
+                    "/data", "AAAAAAAAAAAAAAAAAAAAAQ", 1, _environment, out var directory, out var problem),
+                problem);
             directory!.LoadLogs(_ => _model.Settings, threads: 1);
             return directory;
         }
@@ -235,8 +271,16 @@ public sealed class LogShortageTests
             {
                 try
                 {
-                    if (_random.Next(4) > 0) Shortages.BeginAny(_random);
-                    if (Log.IsInterrupted) _directory.ReopenLog(Log);
+                    if (_random.Next(4) > 0)
+                    {
+                        Shortages.BeginAny(_random);
+                    }
+
+                    if (Log.IsInterrupted)
+                    {
+                        _directory.ReopenLog(Log);
+                    }
+
                     operation();
                     return;
                 }

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>The disk work that a log directory saves on new and idle logs, and what a power cut makes of that.</summary>
+/// <summary>
+/// The disk work that a log directory saves on new and idle logs, and what a power cut makes of that.
+/// </summary>
 public sealed class ManyLogsTests : IDiskErrorSink
 {
     private static readonly string Folder = Path.GetFullPath("/data");
@@ -17,7 +19,10 @@ public sealed class ManyLogsTests : IDiskErrorSink
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error)
     {
-        lock (_failures) _failures.Add(error);
+        lock (_failures)
+        {
+            _failures.Add(error);
+        }
     }
 
     [Theory]
@@ -51,11 +56,22 @@ public sealed class ManyLogsTests : IDiskErrorSink
                 log.Append(Batches.Plain(1), epoch);
             }
 
-            if (random.Next(4) == 0) log.FlushRecords();
+            if (random.Next(4) == 0)
+            {
+                log.FlushRecords();
+            }
+
             written.Flushed = log.FlushedOffset;
-            if (random.Next(8) == 0) directory.WriteCheckpoints();
+            if (random.Next(8) == 0)
+            {
+                directory.WriteCheckpoints();
+            }
+
             // The topic is created again, while its old folders are still there.
-            if (random.Next(12) == 0) ids[topic] = Uuid.New(random);
+            if (random.Next(12) == 0)
+            {
+                ids[topic] = Uuid.New(random);
+            }
         }
 
         for (var run = 0; run < 8; run++)
@@ -68,24 +84,53 @@ public sealed class ManyLogsTests : IDiskErrorSink
                 var operationsLeft = random.Next(250);
                 _disk.Fault = (operation, path) =>
                 {
-                    if (Interlocked.Decrement(ref operationsLeft) < 0) throw new IOException("The power is off.");
-                    if (operation != DiskOperation.Sync || path != Folder) return;
-                    lock (unsyncedFolders) unsyncedFolders.Clear();
+                    if (Interlocked.Decrement(ref operationsLeft) < 0)
+                    {
+                        throw new IOException("The power is off.");
+                    }
+
+                    if (operation != DiskOperation.Sync || path != Folder)
+                    {
+                        return;
+                    }
+
+                    lock (unsyncedFolders)
+                    {
+                        unsyncedFolders.Clear();
+                    }
                 };
                 var error = Record.Exception(() =>
                 {
-                    for (var left = random.Next(20); left > 0; left--) Step(directory);
-                    if (random.Next(2) == 0) directory.Close();
+                    for (var left = random.Next(20); left > 0; left--)
+                    {
+                        Step(directory);
+                    }
+
+                    if (random.Next(2) == 0)
+                    {
+                        directory.Close();
+                    }
                 });
                 Assert.True(error is null || (error is LogIOException && operationsLeft < 0), $"{error}");
             }
 
             // Sometimes only the process ends.
-            if (random.Next(4) == 0) continue;
+            if (random.Next(4) == 0)
+            {
+                continue;
+            }
+
             _disk.Fault = null;
             _disk.Crash(random);
-            foreach (var folder in unsyncedFolders.Where(_ => random.Next(2) == 0)) _disk.DeleteFolder(folder);
-            while (random.Next(2) == 0) InterruptRecovery(random);
+            foreach (var folder in unsyncedFolders.Where(_ => random.Next(2) == 0))
+            {
+                _disk.DeleteFolder(folder);
+            }
+
+            while (random.Next(2) == 0)
+            {
+                InterruptRecovery(random);
+            }
         }
     }
 
@@ -97,9 +142,14 @@ public sealed class ManyLogsTests : IDiskErrorSink
         log.Append(Batches.Plain(1), 1);
         log.Append(Batches.Plain(1), 2);
         first.Close();
-        var segments = _disk.Files(log.Folder).Where(path => Path.GetFileName(path).StartsWith('0')).ToDictionary(path => path, _disk.Content);
+        var segments = _disk.Files(log.Folder)
+            .Where(path => Path.GetFileName(path).StartsWith('0'))
+            .ToDictionary(path => path, _disk.Content);
         using (var interrupted = Load()) interrupted.Logs[Orders].TruncateTo(1);
-        foreach (var (path, content) in segments) _disk.SetContent(path, content);
+        foreach (var (path, content) in segments)
+        {
+            _disk.SetContent(path, content);
+        }
 
         using var last = Load();
         Assert.Equal(new EpochEnd(1, 1), last.Logs[Orders].EndOffsetForEpoch(1));
@@ -121,7 +171,9 @@ public sealed class ManyLogsTests : IDiskErrorSink
                 _disk.Fault = (operation, path) =>
                 {
                     if (operation == killedAt && (operation == DiskOperation.Sync || path.Contains(TopicIdFile.Name)))
+                    {
                         throw new IOException("Killed.");
+                    }
                 };
                 Assert.Throws<LogIOException>(() => Create(killed, partition, id));
             }
@@ -189,10 +241,15 @@ public sealed class ManyLogsTests : IDiskErrorSink
         var syncs = 0;
         _disk.Fault = (operation, _) => syncs += operation == DiskOperation.Sync ? 1 : 0;
         var id = Guid.NewGuid();
-        for (var index = 0; index < 300; index++) Create(directory, new TopicPartition("orders", index), id).AssignLeaderEpoch(0);
+        for (var index = 0; index < 300; index++)
+        {
+            Create(directory, new TopicPartition("orders", index), id).AssignLeaderEpoch(0);
+        }
+
         Assert.Equal(1, syncs);
         Assert.Equal(LogDirectory.MaxUnusedOpenLogs, _disk.Handles);
-        Assert.Equal(ErrorCode.None, directory.Logs[new TopicPartition("orders", 299)].Append(Batches.Plain(), 0).Error);
+        Assert.Equal(
+            ErrorCode.None, directory.Logs[new TopicPartition("orders", 299)].Append(Batches.Plain(), 0).Error);
     }
 
     [Fact]
@@ -202,7 +259,8 @@ public sealed class ManyLogsTests : IDiskErrorSink
         Create(directory, Orders, Guid.NewGuid());
         for (var index = 0; index < TopicIdFile.MaxExtraLines + 10; index++)
         {
-            directory.DeleteLog(Create(directory, new TopicPartition($"brief{index}", 0), Guid.NewGuid()).TopicPartition);
+            directory.DeleteLog(
+                Create(directory, new TopicPartition($"brief{index}", 0), Guid.NewGuid()).TopicPartition);
         }
 
         var content = System.Text.Encoding.UTF8.GetString(_disk.Content(Path.Combine(Folder, TopicIdFile.Name)));
@@ -224,7 +282,8 @@ public sealed class ManyLogsTests : IDiskErrorSink
             }
         }
 
-        _disk.Fault = (operation, path) => Assert.True(operation is DiskOperation.Open or DiskOperation.Read || !path.Contains("orders-"), path);
+        _disk.Fault = (operation, path) =>
+            Assert.True(operation is DiskOperation.Open or DiskOperation.Read || !path.Contains("orders-"), path);
         using (var recovered = Load())
         {
             _disk.Fault = null;
@@ -236,7 +295,9 @@ public sealed class ManyLogsTests : IDiskErrorSink
 
         _disk.Crash(new Random(1));
         using var last = Load();
-        Assert.All(last.Logs.Values, log => Assert.Equal(new EpochEnd(1, log.TopicPartition == Orders ? 2 : 1), log.EndOffsetForEpoch(1)));
+        Assert.All(
+            last.Logs.Values,
+            log => Assert.Equal(new EpochEnd(1, log.TopicPartition == Orders ? 2 : 1), log.EndOffsetForEpoch(1)));
         Assert.Empty(_failures);
     }
 
@@ -251,7 +312,10 @@ public sealed class ManyLogsTests : IDiskErrorSink
         using (var killed = Load())
         {
             killed.Logs[Orders].AssignLeaderEpoch(1);
-            if (appends > 0) killed.Logs[Orders].Append(Batches.Plain(1), 1);
+            if (appends > 0)
+            {
+                killed.Logs[Orders].Append(Batches.Plain(1), 1);
+            }
         }
 
         using var last = Load();
@@ -267,8 +331,14 @@ public sealed class ManyLogsTests : IDiskErrorSink
         var log = Create(directory, Orders, Guid.NewGuid());
         log.Append(Batches.Plain(5), 0);
         var writes = 0;
-        _disk.Fault = (operation, path) => writes += operation == DiskOperation.Write && path.Contains(OffsetCheckpoint.HighWatermarks) ? 1 : 0;
-        foreach (var change in (Action[])[() => log.OnHighWatermark(1), () => log.OnHighWatermark(5), () => directory.DeleteLog(Orders)])
+        _disk.Fault = (operation, path) =>
+            writes += operation == DiskOperation.Write && path.Contains(OffsetCheckpoint.HighWatermarks) ? 1 : 0;
+        foreach (var change in (Action[])
+        [
+            () => log.OnHighWatermark(1),
+            () => log.OnHighWatermark(5),
+            () => directory.DeleteLog(Orders),
+        ])
         {
             writes = 0;
             change();
@@ -282,10 +352,15 @@ public sealed class ManyLogsTests : IDiskErrorSink
     public void All_logs_close_after_the_disk_has_failed_in_a_truncation()
     {
         var directory = Load();
-        var logs = Enumerable.Range(0, 3).Select(index => Create(directory, new TopicPartition($"topic{index}", 0), Guid.NewGuid())).ToList();
+        var logs = Enumerable.Range(0, 3)
+            .Select(index => Create(directory, new TopicPartition($"topic{index}", 0), Guid.NewGuid()))
+            .ToList();
         foreach (var log in logs)
         {
-            while (log.Segments.All.Length < 3) log.Append(Batches.Plain(5), 0);
+            while (log.Segments.All.Length < 3)
+            {
+                log.Append(Batches.Plain(5), 0);
+            }
         }
 
         _disk.FailIn(Folder);
@@ -302,7 +377,8 @@ public sealed class ManyLogsTests : IDiskErrorSink
     [InlineData(true, 10)]
     [InlineData(false, 0)]
     [InlineData(false, 10)]
-    public void A_disk_that_fills_in_the_file_of_topic_ids_fails_the_creation_and_loses_no_id(bool appends, int freeBytes)
+    public void A_disk_that_fills_in_the_file_of_topic_ids_fails_the_creation_and_loses_no_id(
+        bool appends, int freeBytes)
     {
         var later = new TopicPartition("later", 0);
         var ids = new Dictionary<TopicPartition, Guid> { [Orders] = Guid.NewGuid(), [later] = Guid.NewGuid() };
@@ -317,7 +393,10 @@ public sealed class ManyLogsTests : IDiskErrorSink
 
         _disk.Fault = (operation, path) =>
         {
-            if (operation == DiskOperation.Write && path.Contains(TopicIdFile.Name)) _disk.CapacityBytes = _disk.UsedBytes + freeBytes;
+            if (operation == DiskOperation.Write && path.Contains(TopicIdFile.Name))
+            {
+                _disk.CapacityBytes = _disk.UsedBytes + freeBytes;
+            }
         };
         Assert.Contains("No space", Assert.Throws<LogIOException>(() => Create(directory, later, ids[later])).Message);
         Assert.Empty(_failures);
@@ -327,7 +406,11 @@ public sealed class ManyLogsTests : IDiskErrorSink
         _disk.CapacityBytes = long.MaxValue;
         Create(directory, later, ids[later]).Append(Batches.Plain(1), 0);
         directory.Dispose();
-        foreach (var log in directory.Logs.Values) _disk.DeleteFile(Path.Combine(log.Folder, LogFiles.Metadata));
+        foreach (var log in directory.Logs.Values)
+        {
+            _disk.DeleteFile(Path.Combine(log.Folder, LogFiles.Metadata));
+        }
+
         using var last = Load();
         Assert.All(ids, id => Assert.Equal(id.Value, last.Logs[id.Key].TopicId));
     }
@@ -342,9 +425,14 @@ public sealed class ManyLogsTests : IDiskErrorSink
             // The broker marks the successor of a missing log as incomplete.
             Assert.True(log is null || log.MayBeIncomplete || end == written.Epochs.Count);
             written.Epochs.RemoveRange(end, written.Epochs.Count - end);
-            if (log is null || end == 0) continue;
+            if (log is null || end == 0)
+            {
+                continue;
+            }
+
             Assert.Equal(written.TopicId, log.TopicId);
-            Assert.Equal(written.Epochs, Enumerable.Range(0, end).Select(offset => log.LeaderEpochs.EpochOf(offset) ?? -1));
+            Assert.Equal(
+                written.Epochs, Enumerable.Range(0, end).Select(offset => log.LeaderEpochs.EpochOf(offset) ?? -1));
             Assert.False(log.NeedsRepair);
         }
     }
@@ -363,14 +451,20 @@ public sealed class ManyLogsTests : IDiskErrorSink
             var operationsLeft = random.Next(150);
             _disk.Fault = (_, _) =>
             {
-                if (Interlocked.Decrement(ref operationsLeft) < 0) throw new IOException("The power is off.");
+                if (Interlocked.Decrement(ref operationsLeft) < 0)
+                {
+                    throw new IOException("The power is off.");
+                }
             };
             var error = Record.Exception(() => directory.LoadLogs(_ => Settings, threads: 1));
             Assert.True(error is null || (error is LogIOException && operationsLeft < 0), $"{error}");
         }
 
         _disk.Fault = null;
-        if (random.Next(2) == 0) _disk.Crash(random);
+        if (random.Next(2) == 0)
+        {
+            _disk.Crash(random);
+        }
     }
 
     private LogDirectory Load()
@@ -383,7 +477,9 @@ public sealed class ManyLogsTests : IDiskErrorSink
     private LogDirectory Open()
     {
         var environment = new LogEnvironment(_disk, TestClock.Create(), new Random(1), this);
-        Assert.True(LogDirectory.TryOpen(Folder, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem), problem);
+        Assert.True(
+            LogDirectory.TryOpen(Folder, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem),
+            problem);
         return directory!;
     }
 

@@ -17,8 +17,13 @@ public sealed class MirroredAppendTests
     [InlineData("follower")]
     public void A_producer_that_gets_the_id_of_a_foreign_one_is_neither_fenced_nor_taken_for_a_duplicate(string history)
     {
-        Mirror(Batches.Idempotent(Producer, epoch: 0, sequence: 0), Batches.Idempotent(Producer, 0, 1), Batches.Idempotent(Producer, 0, 2));
-        Mirror(Batches.Idempotent(Producer + 1, epoch: 9, 0, transactional: true), Batches.Marker(Producer + 1, 9, true, coordinatorEpoch: 50));
+        Mirror(
+            Batches.Idempotent(Producer, epoch: 0, sequence: 0),
+            Batches.Idempotent(Producer, 0, 1),
+            Batches.Idempotent(Producer, 0, 2));
+        Mirror(
+            Batches.Idempotent(Producer + 1, epoch: 9, 0, transactional: true),
+            Batches.Marker(Producer + 1, 9, true, coordinatorEpoch: 50));
         Assert.Equal(5, _fixture.Append(Batches.Idempotent(Producer, 0, 0), leaderEpoch: 1).BaseOffset);
         _fixture.Log.Flush();
         var log = history switch
@@ -46,18 +51,26 @@ public sealed class MirroredAppendTests
     [InlineData(CompressionCodec.None, 10)]
     [InlineData(CompressionCodec.None, 900_000)]
     [InlineData(CompressionCodec.Zstd, 900_000)]
-    public void Of_two_producers_with_one_id_neither_gets_an_acknowledgement_for_the_records_of_the_other(CompressionCodec codec, int valueBytes)
+    public void Of_two_producers_with_one_id_neither_gets_an_acknowledgement_for_the_records_of_the_other(
+        CompressionCodec codec, int valueBytes)
     {
         Mirror(Batches.Plain());
         Assert.Equal(1, _fixture.Log.Append(Build(lastByte: 1, timestampMs: 5), 1).BaseOffset);
 
-        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, _fixture.Log.Append(Build(lastByte: 2, timestampMs: 5), 1).Error);
+        Assert.Equal(
+            ErrorCode.OutOfOrderSequenceNumber, _fixture.Log.Append(Build(lastByte: 2, timestampMs: 5), 1).Error);
         var retried = _fixture.Log.Append(Build(lastByte: 1, timestampMs: 6), 1);
         Assert.Equal((1, true), (retried.BaseOffset, retried.IsDuplicate));
 
         byte[] Build(byte lastByte, long timestampMs)
         {
-            using var builder = new RecordBatchBuilder { ProducerId = Producer, ProducerEpoch = 0, BaseSequence = 0, Codec = codec };
+            using var builder = new RecordBatchBuilder
+            {
+                ProducerId = Producer,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+                Codec = codec,
+            };
             builder.Add(timestampMs, [1], [1]);
             builder.Add(timestampMs, [2], [.. new byte[valueBytes], lastByte]);
             return builder.Build();

@@ -38,14 +38,20 @@ public sealed class MissedTombstoneTests
         Assert.Equal(["bob", "filler"], CompactedLog.StateOf(_copy.Read(committedOnly: true)).Keys);
     }
 
-    /// <summary>A marker stays as long as a record of its transaction does, so it may go long after later tombstones.</summary>
+    /// <summary>
+    /// A marker stays as long as a record of its transaction does, so it may go long after later tombstones.
+    /// </summary>
     [Fact]
     public void A_copy_restarts_when_a_marker_goes_below_the_offset_that_it_has_adopted()
     {
         _source.Transact(7, commit: true, ("alice", "old"));
         _source.Put("bob", null);
         Purge();
-        while (_copy.Log.LogEndOffset == 0) new LogCopy(_source.Log, _copy.Log).Step(maxBytes: 1);
+        while (_copy.Log.LogEndOffset == 0)
+        {
+            new LogCopy(_source.Log, _copy.Log).Step(maxBytes: 1);
+        }
+
         Assert.Equal(0, _copy.Log.FirstUnstableOffset);
         _source.Put("alice", "new");
         _source.Fixture.Time.AdvanceMs(_source.Log.Settings.ProducerIdExpirationMs);
@@ -87,7 +93,8 @@ public sealed class MissedTombstoneTests
             _source.Log.Roll();
             _source.Log.OnHighWatermark(_source.Log.LogEndOffset);
             var throttle = new CleanerThrottle(_source.Fixture.Time, () => double.MaxValue, CancellationToken.None);
-            using var cleaning = new CompactionPass(_source.Log, _source.Log.Compaction.FindCleanable()!.Value, _source.Settings, throttle, copiedOffset);
+            using var cleaning = new CompactionPass(
+                _source.Log, _source.Log.Compaction.FindCleanable()!.Value, _source.Settings, throttle, copiedOffset);
             Assert.NotNull(cleaning.Run());
             _source.Fixture.Time.AdvanceMs(Retention);
         }

@@ -50,7 +50,9 @@ public sealed class OpenFileTests
         fixture.Reopen();
         fixture.Disk.OpenFiles = new OpenFiles(max: 4);
         var slices = fixture.Log.Segments.All
-            .Select(segment => fixture.Log.Read(segment.BaseOffset, long.MaxValue, 1000, atLeastOneBatch: false, out _)!).ToList();
+            .Select(
+                segment => fixture.Log.Read(segment.BaseOffset, long.MaxValue, 1000, atLeastOneBatch: false, out _)!)
+            .ToList();
         Assert.InRange(fixture.Disk.Handles, 1, 5);
         Assert.Equal(expected, slices.SelectMany(slice => slice.ToArray()));
     }
@@ -92,7 +94,11 @@ public sealed class OpenFileTests
     private static LogFixture CreateFixture(int segments)
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 200, IndexIntervalBytes = 0 });
-        for (var i = 0; fixture.Log.SegmentCount < segments; i++) fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + i));
+        for (var i = 0; fixture.Log.SegmentCount < segments; i++)
+        {
+            fixture.Append(Batches.Plain(timestampMs: TestClock.StartMs + i));
+        }
+
         return fixture;
     }
 }
@@ -116,9 +122,18 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "the number of this limit is Linux's");
         var environment = new LogEnvironment(PhysicalDisk.Instance, TestClock.Create(), new Random(1), this);
-        Assert.True(LogDirectory.TryOpen(_directory, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem), problem);
-        var logs = Enumerable.Range(0, 10).Select(i => directory!.OpenLog(new TopicPartition("orders", i), new LogSettings())).ToList();
-        foreach (var log in logs) log.Append(Batches.Plain(), leaderEpoch: 0);
+        Assert.True(
+            LogDirectory.TryOpen(
+                _directory, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem),
+            problem);
+        var logs = Enumerable.Range(0, 10)
+            .Select(i => directory!.OpenLog(new TopicPartition("orders", i), new LogSettings()))
+            .ToList();
+        foreach (var log in logs)
+        {
+            log.Append(Batches.Plain(), leaderEpoch: 0);
+        }
+
         // The runtime loads what these need from files, too.
         Assert.NotEmpty(LogFixture.ReadAll(logs[0]));
         directory!.WriteCheckpoints();
@@ -128,16 +143,28 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
         try
         {
             ExhaustFileDescriptors();
-            foreach (var log in logs) log.Append(Batches.Plain(), leaderEpoch: 0);
+            foreach (var log in logs)
+            {
+                log.Append(Batches.Plain(), leaderEpoch: 0);
+            }
+
             directory.WriteCheckpoints();
             ExhaustFileDescriptors();
-            while (PhysicalDisk.Instance.OpenFiles.TryCloseOne()) ExhaustFileDescriptors();
+            while (PhysicalDisk.Instance.OpenFiles.TryCloseOne())
+            {
+                ExhaustFileDescriptors();
+            }
+
             Assert.Throws<LogIOException>(directory.WriteCheckpoints);
             Assert.Throws<LogIOException>(() => logs[0].Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out _));
         }
         finally
         {
-            foreach (var handle in _taken) handle.Dispose();
+            foreach (var handle in _taken)
+            {
+                handle.Dispose();
+            }
+
             Assert.Equal(0, SetLimit(DescriptorLimit, before));
         }
 
@@ -152,8 +179,15 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
     {
         try
         {
-            while (true) _taken.Add(
-                File.OpenHandle(Path.Combine(_directory, "taken"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite));
+            while (true)
+            {
+                _taken.Add(
+                    File.OpenHandle(
+                        Path.Combine(_directory, "taken"),
+                        FileMode.OpenOrCreate,
+                        FileAccess.ReadWrite,
+                        FileShare.ReadWrite));
+            }
         }
         catch (IOException error) when (FileDescriptors.AreExhausted(error))
         {

@@ -42,7 +42,8 @@ public sealed class PageCacheEvictionTests
     [InlineData(LogSettings.Unlimited, CleanupPolicies.Delete)]
     [InlineData(0, CleanupPolicies.Compact)]
     [InlineData(0, CleanupPolicies.Compact | CleanupPolicies.Delete)]
-    public void Nothing_goes_of_a_compacted_topic_or_where_the_system_is_to_decide(long cachedBytes, CleanupPolicies policy)
+    public void Nothing_goes_of_a_compacted_topic_or_where_the_system_is_to_decide(
+        long cachedBytes, CleanupPolicies policy)
     {
         Append(OpenFollowerLog(cachedBytes, new LogSettings { CleanupPolicy = policy }), batches: 50);
         Assert.Empty(_evicted);
@@ -69,7 +70,10 @@ public sealed class PageCacheEvictionTests
     {
         var fixture = new LogFixture();
         var log = Log.Open(
-            Path.GetFullPath("/data/followed-0"), settings, fixture.Environment with { CachedBytes = cachedBytes }, new LogRecovery(true, 0, 0));
+            Path.GetFullPath("/data/followed-0"),
+            settings,
+            fixture.Environment with { CachedBytes = cachedBytes },
+            new LogRecovery(true, 0, 0));
         fixture.Disk.Evicted = (path, position, length) =>
         {
             // All batches are of one size, with one record each.
@@ -81,7 +85,8 @@ public sealed class PageCacheEvictionTests
     }
 
     /// <summary>Where the first byte lies that was never evicted.</summary>
-    private long GetEvictedPrefixLength() => _evicted.Order().Aggregate(0L, (end, entry) => entry.From <= end ? Math.Max(end, entry.To) : end);
+    private long GetEvictedPrefixLength() =>
+        _evicted.Order().Aggregate(0L, (end, entry) => entry.From <= end ? Math.Max(end, entry.To) : end);
 
     private static long Append(Log log, int batches)
     {

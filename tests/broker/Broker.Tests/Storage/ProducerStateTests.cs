@@ -14,7 +14,8 @@ public sealed class ProducerStateTests
         Append(sequence: 0, records: 3);
         Append(sequence: 3, records: 2);
         var again = Append(sequence: 0, records: 3);
-        Assert.Equal((ErrorCode.None, true, 0L, 2L), (again.Error, again.IsDuplicate, again.BaseOffset, again.LastOffset));
+        Assert.Equal(
+            (ErrorCode.None, true, 0L, 2L), (again.Error, again.IsDuplicate, again.BaseOffset, again.LastOffset));
         Assert.Equal(5, _fixture.Log.LogEndOffset);
     }
 
@@ -39,8 +40,16 @@ public sealed class ProducerStateTests
     [Fact]
     public void The_last_five_batches_are_remembered_and_an_older_one_is_out_of_order()
     {
-        for (var i = 0; i < 6; i++) Append(sequence: i);
-        for (var i = 1; i < 6; i++) Assert.True(Append(sequence: i).IsDuplicate);
+        for (var i = 0; i < 6; i++)
+        {
+            Append(sequence: i);
+        }
+
+        for (var i = 1; i < 6; i++)
+        {
+            Assert.True(Append(sequence: i).IsDuplicate);
+        }
+
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Append(sequence: 0).Error);
     }
 
@@ -74,12 +83,20 @@ public sealed class ProducerStateTests
     [Fact]
     public void They_are_remembered_by_a_log_that_was_cut()
     {
-        for (var i = 0; i < 8; i++) Append(sequence: i);
+        for (var i = 0; i < 8; i++)
+        {
+            Append(sequence: i);
+        }
+
         _fixture.Reopen();
         Append(sequence: 8);
         Append(sequence: 9);
         Assert.True(_fixture.Log.TruncateTo(9));
-        for (var i = 4; i < 9; i++) Assert.True(Append(sequence: i).IsDuplicate);
+        for (var i = 4; i < 9; i++)
+        {
+            Assert.True(Append(sequence: i).IsDuplicate);
+        }
+
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Append(sequence: 3).Error);
         Assert.Equal((ErrorCode.None, false), (Append(sequence: 9).Error, Append(sequence: 10).IsDuplicate));
     }
@@ -115,7 +132,10 @@ public sealed class ProducerStateTests
     {
         Append(sequence: 0, records: 1);
         Assert.Equal(sequence == 0 && epoch == 0, Append(sequence, epoch).IsDuplicate);
-        if (sequence != 0) Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Append(sequence, epoch).Error);
+        if (sequence != 0)
+        {
+            Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Append(sequence, epoch).Error);
+        }
     }
 
     [Fact]
@@ -154,7 +174,8 @@ public sealed class ProducerStateTests
     [Fact]
     public void A_producer_of_old_records_is_fenced_and_deduplicated_until_it_stops_writing()
     {
-        static byte[] CreateOldBatch(short epoch, int sequence) => Batches.Idempotent(1, epoch, sequence, timestampMs: 1000);
+        static byte[] CreateOldBatch(short epoch, int sequence) =>
+            Batches.Idempotent(1, epoch, sequence, timestampMs: 1000);
         for (var sequence = 0; sequence < 3; sequence++)
         {
             _fixture.Append(CreateOldBatch(epoch: 1, sequence));
@@ -178,7 +199,8 @@ public sealed class ProducerStateTests
         Assert.Equal(4, _fixture.Log.FirstUnstableOffset);
         Assert.Equal(4, _fixture.Log.LastStableOffset(7));
         Assert.Equal(3, _fixture.Log.LastStableOffset(3));
-        Assert.Equal(7, _fixture.Append(Batches.Marker(1, 0, commit: true), origin: AppendOrigin.Coordinator).BaseOffset);
+        Assert.Equal(
+            7, _fixture.Append(Batches.Marker(1, 0, commit: true), origin: AppendOrigin.Coordinator).BaseOffset);
         _fixture.Log.OnHighWatermark(7);
         Assert.Equal(4, _fixture.Log.LastStableOffset(8));
         _fixture.Log.OnHighWatermark(8);
@@ -200,7 +222,8 @@ public sealed class ProducerStateTests
         Assert.Equal(ErrorCode.None, End(epoch: 2));
 
         ErrorCode End(short epoch) =>
-            _fixture.Log.Append(Batches.Marker(1, epoch, commit: true), 0, AppendOrigin.Coordinator, Log.EarlierEpoch).Error;
+            _fixture.Log.Append(Batches.Marker(1, epoch, commit: true), 0, AppendOrigin.Coordinator, Log.EarlierEpoch)
+                .Error;
     }
 
     [Fact]
@@ -227,9 +250,14 @@ public sealed class ProducerStateTests
         var aborted = _fixture.Log.AbortedTransactions(0, 3).ToList();
         Assert.Single(aborted);
         _fixture.Reopen();
-        Assert.Equal((2L, aborted.Count), (_fixture.Log.FirstUnstableOffset, _fixture.Log.AbortedTransactions(0, 3).Length));
+        Assert.Equal(
+            (2L, aborted.Count), (_fixture.Log.FirstUnstableOffset, _fixture.Log.AbortedTransactions(0, 3).Length));
         _fixture.Log.Dispose();
-        foreach (var file in _fixture.Disk.AllFiles.Where(file => !file.EndsWith(".log", StringComparison.Ordinal))) _fixture.Disk.DeleteFile(file);
+        foreach (var file in _fixture.Disk.AllFiles.Where(file => !file.EndsWith(".log", StringComparison.Ordinal)))
+        {
+            _fixture.Disk.DeleteFile(file);
+        }
+
         var log = _fixture.Open(cleanShutdown: false);
         Assert.Equal(aborted, log.AbortedTransactions(0, 3).ToList());
         log.OnHighWatermark(3);
@@ -244,7 +272,11 @@ public sealed class ProducerStateTests
         _fixture.Append(Batches.Marker(1, 0, commit: true), origin: AppendOrigin.Coordinator);
         _fixture.Log.OnHighWatermark(2);
         _fixture.Log.Dispose();
-        using var log = Log.Open(LogFixture.Folder, _fixture.Settings, _fixture.Environment, new LogRecovery(CleanShutdown: false, HighWatermark: 2));
+        using var log = Log.Open(
+            LogFixture.Folder,
+            _fixture.Settings,
+            _fixture.Environment,
+            new LogRecovery(CleanShutdown: false, HighWatermark: 2));
         Assert.Equal(2, log.LastStableOffset(log.HighWatermark));
     }
 
@@ -276,12 +308,15 @@ public sealed class ProducerStateTests
         AppendTransactional(1, 0);
         Assert.Equal(ErrorCode.InvalidTxnState, Append(sequence: 1).Error);
         _fixture.Append(Batches.Marker(1, 0, commit: true, coordinatorEpoch: 5), origin: AppendOrigin.Coordinator);
-        var zombie = _fixture.Append(Batches.Marker(1, 0, commit: true, coordinatorEpoch: 4), origin: AppendOrigin.Coordinator);
+        var zombie = _fixture.Append(
+            Batches.Marker(1, 0, commit: true, coordinatorEpoch: 4), origin: AppendOrigin.Coordinator);
         Assert.Equal(ErrorCode.TransactionCoordinatorFenced, zombie.Error);
     }
 
-    private AppendResult Append(int sequence, short epoch = 0, int records = 1) => _fixture.Append(Batches.Idempotent(1, epoch, sequence, records));
+    private AppendResult Append(int sequence, short epoch = 0, int records = 1) =>
+        _fixture.Append(Batches.Idempotent(1, epoch, sequence, records));
 
     private void AppendTransactional(long producerId, int sequence) =>
-        Assert.Equal(ErrorCode.None, _fixture.Append(Batches.Idempotent(producerId, 0, sequence, transactional: true)).Error);
+        Assert.Equal(
+            ErrorCode.None, _fixture.Append(Batches.Idempotent(producerId, 0, sequence, transactional: true)).Error);
 }

@@ -6,8 +6,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// Seeded histories of a partition on two brokers that each compact their own log, while transactions are open, records wait to be committed and the
-/// leader changes.
+/// Seeded histories of a partition on two brokers that each compact their own log, while transactions are open, records
+/// wait to be committed and the leader changes.
 /// </summary>
 public sealed class ReplicaCompactionTests
 {
@@ -22,7 +22,11 @@ public sealed class ReplicaCompactionTests
     {
         var run = new Run(seed);
         // A transaction that stays open for long can keep the cleaners idle.
-        for (var step = 0; step < Steps || (run.Passes == 0 && step < 10 * Steps); step++) run.Step();
+        for (var step = 0; step < Steps || (run.Passes == 0 && step < 10 * Steps); step++)
+        {
+            run.Step();
+        }
+
         run.CatchUp();
         run.AssertBothHoldWhatWasWritten();
         Assert.InRange(run.Passes, 1, Steps);
@@ -103,7 +107,9 @@ public sealed class ReplicaCompactionTests
             {
                 var log = replica.Log;
                 var stable = log.LastStableOffset(log.HighWatermark);
-                Assert.Equal(StateOf(SelectCommitted(_written).Where(record => record.Offset < stable)), StateOf(Read(log, stable)));
+                Assert.Equal(
+                    StateOf(SelectCommitted(_written).Where(record => record.Offset < stable)),
+                    StateOf(Read(log, stable)));
             }
         }
 
@@ -125,7 +131,13 @@ public sealed class ReplicaCompactionTests
         {
             using var builder = producerId < 0
                 ? new RecordBatchBuilder()
-                : new RecordBatchBuilder { ProducerId = producerId, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+                : new RecordBatchBuilder
+                {
+                    ProducerId = producerId,
+                    ProducerEpoch = 0,
+                    BaseSequence = 0,
+                    IsTransactional = true,
+                };
             var records = Enumerable.Range(0, _random.Next(1, 4)).Select(_ => CreateRandomRecord()).ToList();
             foreach (var (key, value) in records)
             {
@@ -134,8 +146,13 @@ public sealed class ReplicaCompactionTests
             }
 
             var first = Append(builder.Build());
-            _written.AddRange(records.Select((record, i) => new Written(first + i, producerId, Commits: null, record.Key, record.Value)));
-            if (producerId >= 0) _open.Add(producerId);
+            _written.AddRange(
+                records.Select(
+                    (record, i) => new Written(first + i, producerId, Commits: null, record.Key, record.Value)));
+            if (producerId >= 0)
+            {
+                _open.Add(producerId);
+            }
         }
 
         private (string Key, string? Value) CreateRandomRecord()
@@ -152,7 +169,11 @@ public sealed class ReplicaCompactionTests
 
         private void EndOneTransaction()
         {
-            if (_open.Count == 0) return;
+            if (_open.Count == 0)
+            {
+                return;
+            }
+
             var producerId = _open.Order().First();
             var commits = _random.Next(2) == 0;
             _open.Remove(producerId);
@@ -171,31 +192,50 @@ public sealed class ReplicaCompactionTests
         private void Copy(int maxBytes)
         {
             new LogCopy(_leader.Log, _follower.Log).Step(maxBytes);
-            var committed = Math.Max(_leader.Log.HighWatermark, Math.Min(_leader.Log.LogEndOffset, _follower.Log.LogEndOffset));
+            var committed = Math.Max(
+                _leader.Log.HighWatermark, Math.Min(_leader.Log.LogEndOffset, _follower.Log.LogEndOffset));
             _leader.Log.OnHighWatermark(committed);
-            _follower.Log.OnHighWatermark(Math.Max(_follower.Log.HighWatermark, Math.Min(committed, _follower.Log.LogEndOffset)));
+            _follower.Log.OnHighWatermark(
+                Math.Max(_follower.Log.HighWatermark, Math.Min(committed, _follower.Log.LogEndOffset)));
         }
 
         private void Clean(LogFixture replica)
         {
-            if (replica.Log.Compaction.FindCleanable() is not { } cleanable) return;
+            if (replica.Log.Compaction.FindCleanable() is not { } cleanable)
+            {
+                return;
+            }
+
             using var cleaning = new CompactionPass(
-                replica.Log, cleanable, _settings, new CleanerThrottle(replica.Time, () => double.MaxValue, CancellationToken.None));
+                replica.Log,
+                cleanable,
+                _settings,
+                new CleanerThrottle(replica.Time, () => double.MaxValue, CancellationToken.None));
             Assert.NotNull(cleaning.Run());
             Passes++;
         }
 
         private void ChangeLeader()
         {
-            if (_follower.Log.LogEndOffset < _leader.Log.HighWatermark || !LogCopy.IsPartOf(_follower.Log, _leader.Log)) return;
+            if (_follower.Log.LogEndOffset < _leader.Log.HighWatermark || !LogCopy.IsPartOf(_follower.Log, _leader.Log))
+            {
+                return;
+            }
+
             (_leader, _follower) = (_follower, _leader);
             _leader.Log.AssignLeaderEpoch(++_epoch);
             _written = _written.FindAll(record => record.Offset < _leader.Log.LogEndOffset);
             _open.Clear();
             foreach (var record in _written.Where(record => record.ProducerId >= 0))
             {
-                if (record.Commits is null) _open.Add(record.ProducerId);
-                else _open.Remove(record.ProducerId);
+                if (record.Commits is null)
+                {
+                    _open.Add(record.ProducerId);
+                }
+                else
+                {
+                    _open.Remove(record.ProducerId);
+                }
             }
         }
 
@@ -245,8 +285,14 @@ public sealed class ReplicaCompactionTests
             var state = new SortedDictionary<string, string>(StringComparer.Ordinal);
             foreach (var record in records)
             {
-                if (record.Value is null) state.Remove(record.Key);
-                else state[record.Key] = record.Value;
+                if (record.Value is null)
+                {
+                    state.Remove(record.Key);
+                }
+                else
+                {
+                    state[record.Key] = record.Value;
+                }
             }
             return state;
         }

@@ -6,7 +6,12 @@ namespace Milena.Broker.Tests.Storage;
 
 public sealed class RetentionAndTruncationTests
 {
-    private static readonly LogSettings Small = new() { SegmentBytes = 300, IndexIntervalBytes = 50, RetentionMs = LogSettings.Unlimited };
+    private static readonly LogSettings Small = new()
+    {
+        SegmentBytes = 300,
+        IndexIntervalBytes = 50,
+        RetentionMs = LogSettings.Unlimited,
+    };
 
     [Fact]
     public void A_truncation_at_the_end_forgets_an_epoch_that_wrote_nothing()
@@ -39,7 +44,9 @@ public sealed class RetentionAndTruncationTests
         var stale = new LogFixture();
         stale.Append(Batches.Plain(6), leaderEpoch: 1);
         stale.Append(Batches.Plain(2), leaderEpoch: 3);
-        Assert.Equal(ErrorCode.CorruptMessage, follower.Log.AppendAsFollower(LogFixture.ReadAll(stale.Log, from: 6), leaderEpoch: 5).Error);
+        Assert.Equal(
+            ErrorCode.CorruptMessage,
+            follower.Log.AppendAsFollower(LogFixture.ReadAll(stale.Log, from: 6), leaderEpoch: 5).Error);
         Assert.Equal(6, follower.Log.LogEndOffset);
     }
 
@@ -71,7 +78,8 @@ public sealed class RetentionAndTruncationTests
     [Fact]
     public void An_empty_cleanup_policy_keeps_records_for_ever()
     {
-        var fixture = CreateFilledLog(Small with { RetentionBytes = 0, RetentionMs = 1, CleanupPolicy = CleanupPolicies.None }, batches: 20);
+        var fixture = CreateFilledLog(
+            Small with { RetentionBytes = 0, RetentionMs = 1, CleanupPolicy = CleanupPolicies.None }, batches: 20);
         fixture.Time.AdvanceMs(1_000_000);
         Assert.Equal(0, fixture.Log.DeleteExpiredSegments(highWatermark: 20));
         fixture.Log.UpdateSettings(fixture.Settings with { CleanupPolicy = CleanupPolicies.Delete });
@@ -91,7 +99,8 @@ public sealed class RetentionAndTruncationTests
         fixture.Time.AdvanceMs(60_000);
         fixture.Log.DeleteFilesDue();
         Assert.Equal(bytes, slice.ToArray());
-        Assert.Equal([LogFiles.Path(LogFixture.Folder, 0, ".log.deleted")], ListFilesWithSuffix(fixture, ".log.deleted"));
+        Assert.Equal(
+            [LogFiles.Path(LogFixture.Folder, 0, ".log.deleted")], ListFilesWithSuffix(fixture, ".log.deleted"));
         slice.Dispose();
         Assert.Empty(ListFilesWithSuffix(fixture, LogFiles.DeletedSuffix));
     }
@@ -125,7 +134,11 @@ public sealed class RetentionAndTruncationTests
         for (var offset = 0; offset <= 20; offset++)
         {
             var fixture = new LogFixture(Small);
-            for (var i = 0; i < 20; i++) fixture.Append(Batches.Plain(), leaderEpoch: i / 5);
+            for (var i = 0; i < 20; i++)
+            {
+                fixture.Append(Batches.Plain(), leaderEpoch: i / 5);
+            }
+
             var all = LogFixture.Headers(LogFixture.ReadAll(fixture.Log));
             Assert.Equal(offset < 20, fixture.Log.TruncateTo(offset));
             Assert.Equal(offset, fixture.Log.LogEndOffset);
@@ -151,7 +164,9 @@ public sealed class RetentionAndTruncationTests
     {
         var fixture = CreateFilledLog(Small, batches: 20);
         fixture.Log.TruncateFullyAndStartAt(5_000_000_000);
-        Assert.Equal((5_000_000_000, 5_000_000_000, 0L), (fixture.Log.LogStartOffset, fixture.Log.LogEndOffset, fixture.Log.SizeInBytes));
+        Assert.Equal(
+            (5_000_000_000, 5_000_000_000, 0L),
+            (fixture.Log.LogStartOffset, fixture.Log.LogEndOffset, fixture.Log.SizeInBytes));
         Assert.Empty(fixture.Log.LeaderEpochs.Starts);
         Assert.Equal(5_000_000_000, fixture.Append(Batches.Plain()).BaseOffset);
         Assert.Equal(5_000_000_001, fixture.Reopen().LogEndOffset);
@@ -161,7 +176,11 @@ public sealed class RetentionAndTruncationTests
     public void Epochs_respond_where_they_end()
     {
         var fixture = new LogFixture();
-        foreach (var epoch in (int[])[2, 2, 5, 5, 5, 9]) fixture.Append(Batches.Plain(10), epoch);
+        foreach (var epoch in (int[])[2, 2, 5, 5, 5, 9])
+        {
+            fixture.Append(Batches.Plain(10), epoch);
+        }
+
         Assert.Equal(EpochEnd.Unknown, fixture.Log.EndOffsetForEpoch(10));
         Assert.Equal(EpochEnd.Unknown, fixture.Log.EndOffsetForEpoch(-1));
         Assert.Equal(new EpochEnd(9, 60), fixture.Log.EndOffsetForEpoch(9));
@@ -210,7 +229,11 @@ public sealed class RetentionAndTruncationTests
     private static LogFixture CreateFilledLog(LogSettings settings, int batches)
     {
         var fixture = new LogFixture(settings);
-        for (var i = 0; i < batches; i++) fixture.Append(Batches.Plain());
+        for (var i = 0; i < batches; i++)
+        {
+            fixture.Append(Batches.Plain());
+        }
+
         return fixture;
     }
 

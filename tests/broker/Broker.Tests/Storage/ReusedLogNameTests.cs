@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>A log under the name of one that is gone: the directory's files know partitions by name, and must not mix them up.</summary>
+/// <summary>
+/// A log under the name of one that is gone: the directory's files know partitions by name, and must not mix them up.
+/// </summary>
 public sealed class ReusedLogNameTests : IDiskErrorSink
 {
     private static readonly TopicPartition Orders = new("orders", 0);
@@ -23,7 +25,9 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
         directory.DeleteLog(Orders);
         Fill(directory, 3).Flush();
         using var next = LoadAfterCrash(directory);
-        Assert.Equal((0, 3, 0), (next.Logs[Orders].LogStartOffset, next.Logs[Orders].LogEndOffset, next.Logs[Orders].HighWatermark));
+        Assert.Equal(
+            (0, 3, 0),
+            (next.Logs[Orders].LogStartOffset, next.Logs[Orders].LogEndOffset, next.Logs[Orders].HighWatermark));
     }
 
     [Fact]
@@ -46,7 +50,11 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
         new LogCopy(Fill(directory, 5), target.OpenFuture(Orders, Guid.NewGuid(), new LogSettings())).Finish(1000);
         directory.DeleteLog(Orders);
         var log = directory.OpenLog(Orders, new LogSettings());
-        for (var i = 0; i < 8; i++) log.Append(Batches.Plain(valueBytes: 50), 0);
+        for (var i = 0; i < 8; i++)
+        {
+            log.Append(Batches.Plain(valueBytes: 50), 0);
+        }
+
         new LogCopy(log, target.OpenFuture(Orders, Guid.NewGuid(), new LogSettings())).Finish(1000);
         Assert.Equal(LogFixture.ReadAll(log), LogFixture.ReadAll(target.PromoteFuture(log, new LogSettings())));
     }
@@ -74,12 +82,20 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
         using var directory = Load();
         var settings = new LogSettings { IndexIntervalBytes = 0 };
         var log = directory.OpenLog(Orders, settings);
-        for (var i = 0; i < records; i++) log.Append(Batches.Plain(), 0);
+        for (var i = 0; i < records; i++)
+        {
+            log.Append(Batches.Plain(), 0);
+        }
+
         WhileFlushing(log, () =>
         {
             directory.DeleteLog(Orders);
             log = directory.OpenLog(Orders, settings);
-            for (var i = 0; i < records; i++) log.Append(Batches.Plain(valueBytes: 500), 0);
+            for (var i = 0; i < records; i++)
+            {
+                log.Append(Batches.Plain(valueBytes: 500), 0);
+            }
+
             log.Roll();
             log.Flush();
         });
@@ -110,7 +126,11 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
     public void Records_that_take_the_place_of_committed_ones_are_not_committed_after_a_crash()
     {
         var directory = Load();
-        for (var i = 0; i < 10; i++) Fill(directory, 1).OnHighWatermark(i + 1);
+        for (var i = 0; i < 10; i++)
+        {
+            Fill(directory, 1).OnHighWatermark(i + 1);
+        }
+
         directory.WriteCheckpoints();
         var log = directory.Logs[Orders];
         log.TruncateTo(4);
@@ -156,7 +176,11 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
     {
         _disk.Fault = (operation, path) =>
         {
-            if (operation != DiskOperation.Sync || !path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)) return;
+            if (operation != DiskOperation.Sync || !path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
+            {
+                return;
+            }
+
             _disk.Fault = null;
             action();
         };
@@ -188,7 +212,9 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
     private LogDirectory Open(string path = "/data")
     {
         var environment = new LogEnvironment(_disk, TestClock.Create(), new Random(1), this);
-        Assert.True(LogDirectory.TryOpen(path, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem), problem);
+        Assert.True(
+            LogDirectory.TryOpen(path, "AAAAAAAAAAAAAAAAAAAAAQ", 1, environment, out var directory, out var problem),
+            problem);
         return directory!;
     }
 }

@@ -4,7 +4,10 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>Seeded runs with truncations and crashes: what is found by timestamp must follow from the records that the log holds.</summary>
+/// <summary>
+/// Seeded runs with truncations and crashes: what is found by timestamp must follow from the records that the log
+/// holds.
+/// </summary>
 public sealed class TimestampCrashTests
 {
     private const int Steps = 60;
@@ -65,8 +68,15 @@ public sealed class TimestampCrashTests
         {
             fixture.Log.Dispose();
             // The second start finds what the first one made durable, and no longer looks below its recovery point.
-            if (start == 0) fixture.Disk.SetContent(timeIndex, []);
-            else fixture.Disk.Crash(fixture.Random);
+            if (start == 0)
+            {
+                fixture.Disk.SetContent(timeIndex, []);
+            }
+            else
+            {
+                fixture.Disk.Crash(fixture.Random);
+            }
+
             fixture.Replace(fixture.Open(cleanShutdown: false, recoveryPoint));
             Assert.Equal(new TimestampOffset(500, 0, 0), fixture.Log.FindByTimestamp(200, 100));
             Assert.Equal(new TimestampOffset(500, 0, 0), fixture.Log.FindMaxTimestamp());
@@ -78,7 +88,11 @@ public sealed class TimestampCrashTests
     public void A_time_index_that_kept_what_a_truncation_took_is_rebuilt()
     {
         var fixture = new LogFixture(new LogSettings { IndexIntervalBytes = 0 });
-        for (var i = 0; i < 5; i++) fixture.Append(Batches.Plain(timestampMs: 100 + i));
+        for (var i = 0; i < 5; i++)
+        {
+            fixture.Append(Batches.Plain(timestampMs: 100 + i));
+        }
+
         fixture.Log.Flush();
         var timeIndex = LogFiles.Path(LogFixture.Folder, 0, LogFiles.TimeIndexSuffix);
         var kept = fixture.Disk.Content(timeIndex);
@@ -97,7 +111,11 @@ public sealed class TimestampCrashTests
     private static void Append(LogFixture fixture, Random random, int leaderEpoch)
     {
         using var builder = new RecordBatchBuilder();
-        for (var i = random.Next(1, 4); i > 0; i--) builder.Add(random.Next(Timestamps), null, new byte[random.Next(30)]);
+        for (var i = random.Next(1, 4); i > 0; i--)
+        {
+            builder.Add(random.Next(Timestamps), null, new byte[random.Next(30)]);
+        }
+
         Assert.Equal(ErrorCode.None, fixture.Append(builder.Build(), leaderEpoch).Error);
     }
 
@@ -109,9 +127,13 @@ public sealed class TimestampCrashTests
         for (var timestamp = 0; timestamp <= Timestamps; timestamp += 50)
         {
             var found = log.FindByTimestamp(timestamp, long.MaxValue);
-            Assert.Equal(records.FirstOrDefault(record => record.Timestamp >= timestamp, (-1, -1)), (found.TimestampMs, found.Offset));
+            Assert.Equal(
+                records.FirstOrDefault(record => record.Timestamp >= timestamp, (-1, -1)),
+                (found.TimestampMs, found.Offset));
         }
         var latest = log.FindMaxTimestamp();
-        Assert.Equal(records.OrderByDescending(record => record.Timestamp).FirstOrDefault((-1, -1)), (latest.TimestampMs, latest.Offset));
+        Assert.Equal(
+            records.OrderByDescending(record => record.Timestamp).FirstOrDefault((-1, -1)),
+            (latest.TimestampMs, latest.Offset));
     }
 }

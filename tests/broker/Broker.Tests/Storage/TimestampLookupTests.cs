@@ -15,19 +15,34 @@ public sealed class TimestampLookupTests
         var random = new Random(seed);
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 900, IndexIntervalBytes = random.Next(300) });
         var records = new List<(long Timestamp, long Offset)>();
-        for (var i = 0; i < 60; i++) AppendRandom(fixture, random, records);
+        for (var i = 0; i < 60; i++)
+        {
+            AppendRandom(fixture, random, records);
+        }
+
         var start = random.Next(40);
         fixture.Log.AdvanceLogStartOffset(start);
-        if (seed % 2 == 0) fixture.Reopen();
+        if (seed % 2 == 0)
+        {
+            fixture.Reopen();
+        }
+
         var limit = fixture.Log.LogEndOffset - random.Next(20);
         for (var timestamp = 0L; timestamp < 1100; timestamp += 7)
         {
-            var expected = records.FirstOrDefault(record => record.Timestamp >= timestamp && record.Offset >= start, (-1, -1));
-            if (expected.Offset >= limit) expected = (-1, -1);
+            var expected = records.FirstOrDefault(
+                record => record.Timestamp >= timestamp && record.Offset >= start, (-1, -1));
+            if (expected.Offset >= limit)
+            {
+                expected = (-1, -1);
+            }
+
             var found = fixture.Log.FindByTimestamp(timestamp, limit);
             Assert.Equal(expected, (found.TimestampMs, found.Offset));
         }
-        var latest = records.Where(record => record.Offset >= start).OrderByDescending(record => record.Timestamp).First();
+        var latest = records.Where(record => record.Offset >= start)
+            .OrderByDescending(record => record.Timestamp)
+            .First();
         var max = fixture.Log.FindMaxTimestamp();
         Assert.Equal(latest, (max.TimestampMs, max.Offset));
     }
@@ -46,7 +61,10 @@ public sealed class TimestampLookupTests
         fixture.Log.Roll();
         AppendBatch(fixture, codec, 240);
         foreach (var (start, timestamp, offset) in (ReadOnlySpan<(int, int, int)>)
-            [(0, 900, 0), (1, 800, 2), (2, 800, 2), (3, 300, 3), (4, 300, 5), (6, 280, 7), (8, 270, 8), (9, 270, 10), (11, 240, 11)])
+            [
+                (0, 900, 0), (1, 800, 2), (2, 800, 2), (3, 300, 3), (4, 300, 5), (6, 280, 7), (8, 270, 8),
+                (9, 270, 10), (11, 240, 11),
+            ])
         {
             fixture.Log.AdvanceLogStartOffset(start);
             Assert.Equal(new TimestampOffset(timestamp, offset, 0), fixture.Log.FindMaxTimestamp());
@@ -74,7 +92,11 @@ public sealed class TimestampLookupTests
     public void The_latest_record_takes_a_few_reads_though_the_log_starts_within_a_segment()
     {
         var fixture = new LogFixture(new LogSettings { IndexIntervalBytes = 500 });
-        for (var i = 0; i < 500; i++) AppendBatch(fixture, CompressionCodec.None, i, i);
+        for (var i = 0; i < 500; i++)
+        {
+            AppendBatch(fixture, CompressionCodec.None, i, i);
+        }
+
         fixture.Log.AdvanceLogStartOffset(11);
         var reads = 0;
         fixture.Disk.Fault = (operation, _) => reads += operation == DiskOperation.Read ? 1 : 0;
@@ -133,7 +155,11 @@ public sealed class TimestampLookupTests
     private static void AppendBatch(LogFixture fixture, CompressionCodec codec, params ReadOnlySpan<long> timestamps)
     {
         using var builder = new RecordBatchBuilder { Codec = codec };
-        foreach (var timestamp in timestamps) builder.Add(timestamp, null, new byte[20]);
+        foreach (var timestamp in timestamps)
+        {
+            builder.Add(timestamp, null, new byte[20]);
+        }
+
         fixture.Append(builder.Build());
     }
 }

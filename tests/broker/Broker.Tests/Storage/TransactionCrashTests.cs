@@ -4,7 +4,10 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>Seeded runs of transactions with crashes in between: what the log says about them must follow from the records that it holds.</summary>
+/// <summary>
+/// Seeded runs of transactions with crashes in between: what the log says about them must follow from the records that
+/// it holds.
+/// </summary>
 public sealed class TransactionCrashTests
 {
     private const int Steps = 120;
@@ -61,7 +64,8 @@ public sealed class TransactionCrashTests
         fixture.Log.Roll();
         fixture.Append(Batches.Plain(), leaderEpoch: 1);
         fixture.Log.Dispose();
-        // The truncation of the records reached the disk, that of the index did not; and all that is left below the recovery point was synced.
+        // The truncation of the records reached the disk, that of the index did not; and all that is left below the
+        // recovery point was synced.
         fixture.Disk.SetContent(index, kept);
         fixture.Replace(fixture.Open(cleanShutdown: false, recoveryPoint: 1));
         Assert.Empty(fixture.Log.AbortedTransactions(0, long.MaxValue));
@@ -107,7 +111,11 @@ public sealed class TransactionCrashTests
     private static void Truncate(LogFixture fixture, Random random)
     {
         var headers = LogFixture.Headers(LogFixture.ReadAll(fixture.Log, maxBytes: 1 << 20));
-        if (headers.Count == 0) return;
+        if (headers.Count == 0)
+        {
+            return;
+        }
+
         var from = headers[random.Next(headers.Count / 2, headers.Count)];
         Assert.True(fixture.Log.TruncateTo(from.BaseOffset));
     }
@@ -122,7 +130,8 @@ public sealed class TransactionCrashTests
         Assert.Equal(aborted, log.AbortedTransactions(0, long.MaxValue).ToList());
         foreach (var offset in (long[])[0, log.LogEndOffset / 3, log.LogEndOffset / 2])
         {
-            var expected = aborted.Where(each => each.LastOffset >= offset && each.FirstOffset < offset + 10).ToHashSet();
+            var expected = aborted.Where(each => each.LastOffset >= offset && each.FirstOffset < offset + 10)
+                .ToHashSet();
             // More than the range needs does no harm; less would show a reader aborted records.
             Assert.Superset(expected, log.AbortedTransactions(offset, offset + 10).ToHashSet());
         }
@@ -145,12 +154,17 @@ public sealed class TransactionCrashTests
             RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header);
             var batch = bytes.AsSpan(at, header.SizeInBytes);
             at += header.SizeInBytes;
-            if (!header.IsTransactional) continue;
+            if (!header.IsTransactional)
+            {
+                continue;
+            }
+
             if (!header.IsControl)
             {
                 open.TryAdd(header.ProducerId, header.BaseOffset);
             }
-            else if (EndTransactionMarker.TryRead(batch, out var marker) && open.Remove(header.ProducerId, out var first)
+            else if (EndTransactionMarker.TryRead(batch, out var marker)
+                && open.Remove(header.ProducerId, out var first)
                 && marker.Type == ControlRecordType.Abort)
             {
                 var stable = Math.Min(header.BaseOffset + 1, open.Count == 0 ? long.MaxValue : open.Values.Min());

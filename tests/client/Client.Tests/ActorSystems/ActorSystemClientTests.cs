@@ -15,7 +15,8 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
     {
         var builder = new HostApplicationBuilder();
         builder.Services.AddAkka("given", akka => akka
-            .WithActors((system, registry) => registry.Register<Greeter>(system.ActorOf(Props.Create(() => new Greeter()))))
+            .WithActors(
+                (system, registry) => registry.Register<Greeter>(system.ActorOf(Props.Create(() => new Greeter()))))
             .WithMilenaClient(Address));
         using var host = builder.Build();
         await host.StartAsync(Deadline);
@@ -23,7 +24,8 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
         Assert.Equal(new RecordPosition("given", 0, 0), await sender.Ask<RecordPosition>("hello", Deadline));
         var client = host.Services.GetRequiredService<ActorSystem>().GetMilenaClient();
         await host.StopAsync(Deadline);
-        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await client.SendAsync("given", "key", "value", Deadline));
+        await Assert.ThrowsAsync<ObjectDisposedException>(
+            async () => await client.SendAsync("given", "key", "value", Deadline));
     }
 
     [Fact]
@@ -40,7 +42,8 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
 
     [Fact]
     public void An_actor_system_without_a_client_says_how_to_get_one() =>
-        Assert.Contains("WithMilenaClient", Assert.Throws<InvalidOperationException>(() => System.GetMilenaClient()).Message);
+        Assert.Contains(
+            "WithMilenaClient", Assert.Throws<InvalidOperationException>(() => System.GetMilenaClient()).Message);
 
     [Fact]
     public async Task The_configuration_on_the_page_gives_a_client_and_settings()
@@ -48,18 +51,27 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
         var page = await File.ReadAllTextAsync(Checkout.PathOf("docs/develop/akka.md"), Deadline);
         // The address lies over the page's, as in a configuration that is merged from several files.
         using var system = ActorSystem.Create("configured", ConfigurationFactory
-            .ParseString($"milena.client.kafka-clients {{ \"bootstrap.servers\" = \"{Address}\", max.request.size = 1000 }}")
-            .WithFallback(page.Split("```hocon")[1].Split("```")[0]).WithFallback("milena.committer.max-interval = 1s"));
+            .ParseString(
+                $"milena.client.kafka-clients {{ \"bootstrap.servers\" = \"{Address}\", max.request.size = 1000 }}")
+            .WithFallback(page.Split("```hocon")[1].Split("```")[0])
+            .WithFallback("milena.committer.max-interval = 1s"));
         var usual = ConsumerSettings<string, string>.Create(system);
         var audit = ConsumerSettings<string, string>.Create(system, "audit-consumer");
-        Assert.Equal(("billing", false, TimeSpan.FromSeconds(2)), (usual.Group, usual.Options.ReadCommitted, usual.RevokeTimeout));
+        Assert.Equal(
+            ("billing", false, TimeSpan.FromSeconds(2)),
+            (usual.Group, usual.Options.ReadCommitted, usual.RevokeTimeout));
         Assert.Equal(("audit", true, 100), (audit.Group, audit.Options.ReadCommitted, audit.Options.MaxBatchRecords));
-        Assert.Equal(TimeSpan.FromMilliseconds(50), ProducerSettings<string, string>.Create(system).TransactionInterval);
-        Assert.Equal(new CommitterSettings { MaxBatch = 200, MaxInterval = TimeSpan.FromSeconds(1) }, CommitterSettings.Create(system));
+        Assert.Equal(
+            TimeSpan.FromMilliseconds(50), ProducerSettings<string, string>.Create(system).TransactionInterval);
+        Assert.Equal(
+            new CommitterSettings { MaxBatch = 200, MaxInterval = TimeSpan.FromSeconds(1) },
+            CommitterSettings.Create(system));
         await usual.Client.SendAsync("configured", "key", "value", Deadline);
-        await Assert.ThrowsAsync<ClientException>(async () => await usual.Client.SendAsync("configured", "key", new string('x', 2000), Deadline));
+        await Assert.ThrowsAsync<ClientException>(
+            async () => await usual.Client.SendAsync("configured", "key", new string('x', 2000), Deadline));
         await system.Terminate();
-        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await usual.Client.SendAsync("configured", "key", "value", Deadline));
+        await Assert.ThrowsAsync<ObjectDisposedException>(
+            async () => await usual.Client.SendAsync("configured", "key", "value", Deadline));
     }
 
     [Theory]
@@ -73,7 +85,8 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
         using var system = ActorSystem.Create("wrong", ConfigurationFactory.ParseString(setting)
             .WithFallback($"milena.client.kafka-clients.bootstrap.servers = \"{Address}\""));
         var error = Assert.Throws<ConfigurationException>(
-            () => ConsumerSettings<string, string>.Create(system, setting.StartsWith("mine", StringComparison.Ordinal) ? "mine" : null));
+            () => ConsumerSettings<string, string>.Create(
+                system, setting.StartsWith("mine", StringComparison.Ordinal) ? "mine" : null));
         Assert.Contains(named, error.Message, StringComparison.Ordinal);
     }
 
@@ -82,7 +95,8 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
         public Greeter()
         {
             var client = Context.System.GetMilenaClient();
-            Receive<string>(text => client.SendAsync("given", "key", text, CancellationToken.None).AsTask().PipeTo(Sender));
+            Receive<string>(
+                text => client.SendAsync("given", "key", text, CancellationToken.None).AsTask().PipeTo(Sender));
         }
     }
 }

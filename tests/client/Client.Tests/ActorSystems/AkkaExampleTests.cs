@@ -15,7 +15,8 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
     private int _orders;
 
     [Fact]
-    public void Each_example_of_the_page_is_code_of_this_file() => Assert.Empty(PageExamples.MissingHere("develop/akka"));
+    public void Each_example_of_the_page_is_code_of_this_file() =>
+        Assert.Empty(PageExamples.MissingHere("develop/akka"));
 
     [Fact]
     public async Task Records_are_processed_and_committed()
@@ -51,10 +52,13 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
         var orders = Subscriptions.Topics("orders-paid");
 
         var stream = MilenaConsumer.SourceWithOffsetContext(settings, orders)
-            .Select(order => ProducerMessage.Single(new ProducerRecord<string, string>("receipts", order.Key, $"Paid: {order.Value}")))
+            .Select(
+                order => ProducerMessage.Single(
+                    new ProducerRecord<string, string>("receipts", order.Key, $"Paid: {order.Value}")))
             .Via(MilenaProducer.FlowWithContext<string, string, ICommittable>(sending))
             .AsSource()
-            .ToMaterialized(Committer.SinkWithOffsetContext<ProducerResult<string, string, ICommittable>>(), DrainingControl.Create)
+            .ToMaterialized(
+                Committer.SinkWithOffsetContext<ProducerResult<string, string, ICommittable>>(), DrainingControl.Create)
             .Run(system.Materializer());
 
         await using var reader = Client.CreateConsumer<string, string>(["receipts"], group: null);
@@ -76,11 +80,14 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
 
         var stream = MilenaConsumer.TransactionalSource(settings, orders)
             .Select(message => ProducerMessage.Single(
-                new ProducerRecord<string, string>("books-charged", message.Record.Key, $"Charge {message.Record.Value}"), message.PartitionOffset))
+                new ProducerRecord<string, string>(
+                    "books-charged", message.Record.Key, $"Charge {message.Record.Value}"),
+                message.PartitionOffset))
             .ToMaterialized(MilenaProducer.TransactionalSink(sending), DrainingControl.Create)
             .Run(system.Materializer());
 
-        await using var reader = Client.CreateConsumer<string, string>(["books-charged"], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var reader = Client.CreateConsumer<string, string>(
+            ["books-charged"], group: null, new ConsumerOptions { ReadCommitted = true });
         Assert.Equal("Charge 1 apples", (await reader.NextAsync(Deadline)).Value);
         await reader.NextAsync(Deadline);
         await reader.NextAsync(Deadline);
@@ -99,7 +106,9 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
         var mails = new ProducerSettings<string, string>(settings.Client);
         var stream = MilenaConsumer.CommittableSource(settings, orders)
             .Select(message => ProducerMessage.Single(
-                new ProducerRecord<string, string>("mails", message.Record.Key, $"Thank you for {message.Record.Value}"), message.CommittableOffset))
+                new ProducerRecord<string, string>(
+                    "mails", message.Record.Key, $"Thank you for {message.Record.Value}"),
+                message.CommittableOffset))
             .ToMaterialized(MilenaProducer.CommittableSink(mails), DrainingControl.Create)
             .Run(system.Materializer());
 
@@ -152,7 +161,8 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
                         return message.CommittableOffset;
                     })
                     .Via(Committer.Flow()),
-                RestartSettings.Create(minBackoff: TimeSpan.FromSeconds(1), maxBackoff: TimeSpan.FromMinutes(1), randomFactor: 0.2))
+                RestartSettings.Create(
+                    minBackoff: TimeSpan.FromSeconds(1), maxBackoff: TimeSpan.FromMinutes(1), randomFactor: 0.2))
             .RunWith(Sink.Ignore<Done>(), system.Materializer());
 
         await _billed.Task.WaitAsync(Deadline);
@@ -186,13 +196,20 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
 
     private async Task SendOrdersAsync(string topic)
     {
-        for (var apples = 1; apples <= 3; apples++) await Client.SendAsync(topic, "alice", $"{apples} apples", Deadline);
+        for (var apples = 1; apples <= 3; apples++)
+        {
+            await Client.SendAsync(topic, "alice", $"{apples} apples", Deadline);
+        }
     }
 
     private Task BillAsync(ConsumedRecord<string, string> order)
     {
         Assert.EndsWith("apples", order.Value, StringComparison.Ordinal);
-        if (Interlocked.Increment(ref _orders) == 3) _billed.SetResult();
+        if (Interlocked.Increment(ref _orders) == 3)
+        {
+            _billed.SetResult();
+        }
+
         return Task.CompletedTask;
     }
 
@@ -204,7 +221,11 @@ public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
             Receive<List<ConsumedRecord<string, string>>>(batch =>
             {
                 orders += batch.Count;
-                if (orders == 3) billed.SetResult();
+                if (orders == 3)
+                {
+                    billed.SetResult();
+                }
+
                 Sender.Tell(Done.Instance);
             });
         }

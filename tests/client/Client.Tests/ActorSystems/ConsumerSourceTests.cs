@@ -28,7 +28,11 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             .Select(message =>
             {
                 processed.Enqueue(message.Record.Value);
-                if (processed.Count == 700) some.SetResult();
+                if (processed.Count == 700)
+                {
+                    some.SetResult();
+                }
+
                 return message.CommittableOffset;
             })
             .ToMaterialized(Committer.Sink(), DrainingControl.Create).Run(Materializer);
@@ -45,7 +49,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         var processed = new ConcurrentQueue<int>();
         var hasFailed = false;
         var source = RestartSource.OnFailuresWithBackoff(
-            () => MilenaConsumer.CommittableSource(Reading("failers"), Subscriptions.Topics("fail")).MapMaterializedValue(_ => NotUsed.Instance)
+            () => MilenaConsumer.CommittableSource(Reading("failers"), Subscriptions.Topics("fail"))
+                .MapMaterializedValue(_ => NotUsed.Instance)
                 .Select(message =>
                 {
                     if (message.Record.Value == 6 && !hasFailed)
@@ -59,7 +64,9 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
                 })
                 .Via(Committer.BatchFlow(new CommitterSettings { MaxInterval = TimeSpan.FromMilliseconds(20) })),
             RestartSettings.Create(TimeSpan.FromMilliseconds(10), TimeSpan.FromSeconds(1), 0.2));
-        await source.TakeWhile(_ => processed.Count < 10).RunWith(Sink.Ignore<ICommittable>(), Materializer).WaitAsync(Deadline);
+        await source.TakeWhile(_ => processed.Count < 10)
+            .RunWith(Sink.Ignore<ICommittable>(), Materializer)
+            .WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, 10), processed);
     }
 
@@ -74,7 +81,11 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         var drainSecond = RunEachPartition("sharers", "parts", second);
         await second.WhenAsync(() => second.Sources == 2);
         await first.WhenAsync(() => first.Sources == 2);
-        for (var partition = 0; partition < 4; partition++) await SendAsync("parts", partition, 100, 1);
+        for (var partition = 0; partition < 4; partition++)
+        {
+            await SendAsync("parts", partition, 100, 1);
+        }
+
         await first.WhenAsync(() => first.Values.Count(value => value == 100) == 2);
         await second.WhenAsync(() => second.Values.Count(value => value == 100) == 2);
         await drainFirst.DrainAndShutdownAsync().WaitAsync(Deadline);
@@ -124,7 +135,10 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         while (own.Count < 2999 || own[^1] != 2999)
         {
             var next = (await slow.Item2.PullAsync().WaitAsync(Deadline)).Value;
-            if (next.Record.Partition != record.Partition) own.Add(next.Record.Value);
+            if (next.Record.Partition != record.Partition)
+            {
+                own.Add(next.Record.Value);
+            }
         }
 
         Assert.Equal(Enumerable.Range(0, 3000), own.Distinct().Order());
@@ -160,7 +174,10 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     {
         await FillAsync("enough", 1, 100);
         var (control, done) = MilenaConsumer.CommittableSource(Reading("modest"), Subscriptions.Topics("enough"))
-            .Take(30).Select(message => message.CommittableOffset).ToMaterialized(Committer.Sink(), Keep.Both).Run(Materializer);
+            .Take(30)
+            .Select(message => message.CommittableOffset)
+            .ToMaterialized(Committer.Sink(), Keep.Both)
+            .Run(Materializer);
         await done.WaitAsync(Deadline);
         // Nothing is under way any more, and so it does not wait for its time-out.
         await control.IsShutdown.WaitAsync(Deadline);
@@ -176,7 +193,11 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         _ = MilenaConsumer.CommittableSource(Reading("enders"), Subscriptions.Topics("end"))
             .Select(message =>
             {
-                if (message.Record.Value == 4) all.SetResult();
+                if (message.Record.Value == 4)
+                {
+                    all.SetResult();
+                }
+
                 return message.CommittableOffset;
             })
             .RunWith(Committer.Sink(), system.Materializer());
@@ -194,7 +215,11 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         var sending = Task.Run(async () =>
         {
             var count = 0;
-            for (; !Volatile.Read(ref isOver); count += 100) await SendAsync("traffic", count / 100 % 5, count, 100);
+            for (; !Volatile.Read(ref isOver); count += 100)
+            {
+                await SendAsync("traffic", count / 100 % 5, count, 100);
+            }
+
             return count;
         });
         var shares = new List<Share>();
@@ -203,16 +228,26 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         {
             var share = new Share();
             shares.Add(share);
-            running.Enqueue(round % 2 == 0 ? RunAllPartitions("travellers", "traffic", share) : RunEachPartition("travellers", "traffic", share));
+            running.Enqueue(
+                round % 2 == 0
+                    ? RunAllPartitions("travellers", "traffic", share)
+                    : RunEachPartition("travellers", "traffic", share));
             await share.WhenAsync(() => share.Values.Count > 500);
-            if (round % 3 > 0) await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
+            if (round % 3 > 0)
+            {
+                await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
+            }
         }
 
         Volatile.Write(ref isOver, true);
         var count = await sending.WaitAsync(Deadline);
         var last = new Share();
         running.Enqueue(RunAllPartitions("travellers", "traffic", last));
-        while (running.Count > 1) await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
+        while (running.Count > 1)
+        {
+            await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
+        }
+
         var before = shares.Sum(share => share.Values.Count);
         await last.WhenAsync(() => before + last.Values.Count >= count);
         await running.Dequeue().DrainAndShutdownAsync().WaitAsync(Deadline);
@@ -223,10 +258,12 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     [Fact]
     public void A_committable_source_without_a_group_is_refused_when_it_runs()
     {
-        var source = MilenaConsumer.CommittableSource(new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("any"));
+        var source = MilenaConsumer.CommittableSource(
+            new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("any"));
         Assert.Contains(
             "group",
-            Assert.Throws<ArgumentException>(() => { _ = source.RunWith(Sink.Ignore<CommittableMessage<string, int>>(), Materializer); }).Message);
+            Assert.Throws<ArgumentException>(
+                () => { _ = source.RunWith(Sink.Ignore<CommittableMessage<string, int>>(), Materializer); }).Message);
     }
 
     private DrainingControl<Done> RunAllPartitions(string group, string topic, Share share) =>
@@ -239,7 +276,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(Committer.Sink(), DrainingControl.Create).Run(Materializer);
 
     /// <summary>Partitions go only when all that is under way is processed, however busy this machine is.</summary>
-    private ConsumerSettings<string, int> WithLongRevoke(string group) => Reading(group) with { RevokeTimeout = TimeSpan.FromMinutes(2) };
+    private ConsumerSettings<string, int> WithLongRevoke(string group) =>
+        Reading(group) with { RevokeTimeout = TimeSpan.FromMinutes(2) };
 
     private DrainingControl<Done> RunEachPartition(string group, string topic, Share share) =>
         MilenaConsumer.CommittablePartitionedSource(WithLongRevoke(group), Subscriptions.Topics(topic))
@@ -276,14 +314,16 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             _changed.Notify();
         }
 
-        public Task WhenAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) => _changed.WhenAsync(
-            () =>
-            {
-                lock (_lock)
+        public Task WhenAsync(
+            Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+                _changed.WhenAsync(
+                () =>
                 {
-                    return condition();
-                }
-            },
-            expected: expected);
+                    lock (_lock)
+                    {
+                        return condition();
+                    }
+                },
+                expected: expected);
     }
 }

@@ -16,9 +16,11 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
     public async Task Records_are_written_in_the_order_of_the_stream()
     {
         await Client.Admin.CreateTopicAsync("order", 1, cancellation: Deadline);
-        await Source.From(Enumerable.Range(0, 5000)).Select(number => new ProducerRecord<string, int>("order", "key", number))
+        await Source.From(Enumerable.Range(0, 5000))
+            .Select(number => new ProducerRecord<string, int>("order", "key", number))
             .RunWith(MilenaProducer.PlainSink(Writing), Materializer).WaitAsync(Deadline);
-        var values = await MilenaConsumer.PlainSource(new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("order"))
+        var values = await MilenaConsumer.PlainSource(
+            new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("order"))
             .Select(record => record.Value).Take(5000).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, 5000), values);
     }
@@ -33,10 +35,13 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
                 ProducerMessage.Multi([To(0, 2), To(1, 3)], "two"),
                 ProducerMessage.PassThrough<string, int, string>("none"),
             ])
-            .Via(MilenaProducer.FlexiFlow<string, int, string>(Writing)).RunWith(Sink.Seq<ProducerResult<string, int, string>>(), Materializer)
+            .Via(MilenaProducer.FlexiFlow<string, int, string>(Writing))
+            .RunWith(Sink.Seq<ProducerResult<string, int, string>>(), Materializer)
             .WaitAsync(Deadline);
         Assert.Equal(["one", "two", "none"], results.Select(result => result.PassThrough));
-        Assert.Equal([new("pass", 0, 0), new("pass", 0, 1), new RecordPosition("pass", 1, 0)], results.SelectMany(result => result.Positions));
+        Assert.Equal(
+            [new("pass", 0, 0), new("pass", 0, 1), new RecordPosition("pass", 1, 0)],
+            results.SelectMany(result => result.Positions));
     }
 
     [Fact]
@@ -47,10 +52,14 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
         var control = MilenaConsumer.CommittableSource(Reading("movers"), Subscriptions.Topics("from"))
             .Select(
                 message => ProducerMessage.Single(
-                    new ProducerRecord<string, int>("to", message.Record.Key, message.Record.Value), message.CommittableOffset))
-            .ToMaterialized(MilenaProducer.CommittableSink(Writing, new CommitterSettings { MaxBatch = 50 }), DrainingControl.Create)
+                    new ProducerRecord<string, int>("to", message.Record.Key, message.Record.Value),
+                    message.CommittableOffset))
+            .ToMaterialized(
+                MilenaProducer.CommittableSink(Writing, new CommitterSettings { MaxBatch = 50 }),
+                DrainingControl.Create)
             .Run(Materializer);
-        var arrived = await MilenaConsumer.PlainSource(new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("to"))
+        var arrived = await MilenaConsumer.PlainSource(
+            new ConsumerSettings<string, int>(Client, Group: null), Subscriptions.Topics("to"))
             .Select(record => record.Value).Take(400).RunWith(Sink.Seq<int>(), Materializer).WaitAsync(Deadline);
         await control.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, 200).SelectMany(number => new[] { number, number }), arrived.Order());

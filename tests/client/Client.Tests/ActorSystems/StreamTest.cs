@@ -11,7 +11,8 @@ namespace Milena.Client.Tests.ActorSystems;
 public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {
     /// <summary>The phases of a termination may take as long as any wait of a test.</summary>
-    protected static string SlowShutdown { get; } = $"akka.coordinated-shutdown.default-phase-timeout = {Wait.Timeout.TotalSeconds}s";
+    protected static string SlowShutdown { get; } =
+        $"akka.coordinated-shutdown.default-phase-timeout = {Wait.Timeout.TotalSeconds}s";
 
     protected NodeFixture Node => node;
 
@@ -50,14 +51,23 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
     protected Task SendAsync(string topic, int partition, int from, int count) =>
         Task.WhenAll(
             Enumerable.Range(from, count)
-                .Select(number => Client.SendAsync(topic, "key", number, partition: partition, cancellation: Deadline).AsTask()));
+                .Select(
+                    number =>
+                        Client.SendAsync(topic, "key", number, partition: partition, cancellation: Deadline).AsTask()));
 
     protected async Task<IEnumerable<long>> CommittedAsync(string group) =>
-        (await Client.Admin.ListGroupOffsetsAsync(group, Deadline)).OrderBy(pair => pair.Key.Partition).Select(pair => pair.Value.Offset);
+        (await Client.Admin.ListGroupOffsetsAsync(group, Deadline))
+            .OrderBy(pair => pair.Key.Partition)
+            .Select(pair => pair.Value.Offset);
 
-    /// <summary>Offsets of a transaction count when its marker has reached the group, which may be after the commit has returned.</summary>
+    /// <summary>
+    /// Offsets of a transaction count when its marker has reached the group, which may be after the commit has
+    /// returned.
+    /// </summary>
     protected Task<long> WhenCommittedAsync(string group, long atLeast) =>
-        Wait.WhenAsync(node.Broker.NextChangeAsync, async () => (await CommittedAsync(group)).Sum(), sum => sum >= atLeast);
+        Wait.WhenAsync(
+            node.Broker.NextChangeAsync, async () => (await CommittedAsync(group)).Sum(), sum => sum >= atLeast);
 
-    protected async Task<int> MembersAsync(string group) => (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count;
+    protected async Task<int> MembersAsync(string group) =>
+        (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count;
 }

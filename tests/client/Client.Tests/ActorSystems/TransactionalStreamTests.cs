@@ -23,7 +23,13 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     {
         await FillAsync(_name, partitions: 4, Count);
         var settings = Reading(_name) with { RevokeTimeout = TimeSpan.FromMilliseconds(20) };
-        settings = settings with { Options = settings.Options with { Assignors = [isCooperative ? Assignor.CooperativeSticky : Assignor.Range] } };
+        settings = settings with
+        {
+            Options = settings.Options with
+            {
+                Assignors = [isCooperative ? Assignor.CooperativeSticky : Assignor.Range],
+            },
+        };
         var allRead = CreateSignal();
         var moved = CreateSignal();
         var taken = 0;
@@ -46,7 +52,9 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
                 return message;
             }));
         await allRead.Task.WaitAsync(Deadline);
-        var second = Run(MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name)).Select(message => Note(message, moved)));
+        var second = Run(
+            MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name))
+                .Select(message => Note(message, moved)));
 
         await WhenCopiedAsync(4 * Count, first, second);
         await Task.WhenAll(first.DrainAndShutdownAsync(), second.DrainAndShutdownAsync()).WaitAsync(Deadline);
@@ -54,7 +62,8 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         Assert.Equal(4, written.Count);
         Assert.All(written, ofPartition => Assert.Equal(Enumerable.Range(0, Count), ofPartition));
 
-        static TransactionalMessage<string, int> Note(TransactionalMessage<string, int> message, TaskCompletionSource? signal)
+        static TransactionalMessage<string, int> Note(
+            TransactionalMessage<string, int> message, TaskCompletionSource? signal)
         {
             signal?.TrySetResult();
             return message;
@@ -77,7 +86,9 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             return ProducerMessage.Single(record, message.PartitionOffset);
         });
         var failing = messages
-            .Via(restartsFlow ? RestartFlow.OnFailuresWithBackoff(() => flow, RestartSettings.Create(soon, soon, 0)) : flow)
+            .Via(restartsFlow
+                ? RestartFlow.OnFailuresWithBackoff(() => flow, RestartSettings.Create(soon, soon, 0))
+                : flow)
             .ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create)
             .WithAttributes(ActorAttributes.CreateSupervisionStrategy(Deciders.ResumingDecider)).Run(Materializer);
         await Assert.ThrowsAsync<ClientException>(() => failing.StreamCompletion.WaitAsync(Deadline));
@@ -97,7 +108,8 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     public async Task No_commit_passes_a_record_that_has_not_reached_the_sink(string fault)
     {
         await FillAsync(_name, partitions: 1, Count);
-        var flow = MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client) { Parallelism = fault == "reorders" ? 1 : 10 });
+        var flow = MilenaProducer.TransactionalFlow(
+            new ProducerSettings<string, int>(Client) { Parallelism = fault == "reorders" ? 1 : 10 });
         var source = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name));
         var soon = TimeSpan.FromMilliseconds(10);
         var copying = Flow.Create<TransactionalMessage<string, int>>()
@@ -113,9 +125,11 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var failing = (fault switch
         {
             "reorders" => source.Grouped(2).SelectMany(pair => pair.Reverse()).Select(Copy).Via(flow),
-            "restarts" => source.Via(RestartFlow.OnFailuresWithBackoff(() => copying.Via(flow), RestartSettings.Create(soon, soon, 0))),
+            "restarts" => source.Via(
+                RestartFlow.OnFailuresWithBackoff(() => copying.Via(flow), RestartSettings.Create(soon, soon, 0))),
             _ => source.Where(message => message.Record.Value != 25).Select(Copy).Via(flow),
-        }).ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create).Run(Materializer);
+        }).ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create).Run(
+            Materializer);
         var error = await Assert.ThrowsAsync<InvalidOperationException>(() => WhenCopiedAsync(Count, failing));
         await failing.Control.IsShutdown.WaitAsync(Deadline);
 
@@ -133,17 +147,21 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     {
         await FillAsync(_name, partitions: 1, Count);
         var options = Reading(_name).Options with { InstanceId = "first" };
-        options = notices ? options : options with { HeartbeatInterval = TimeSpan.FromMinutes(4), SessionTimeout = TimeSpan.FromMinutes(20) };
+        options = notices
+            ? options
+            : options with { HeartbeatInterval = TimeSpan.FromMinutes(4), SessionTimeout = TimeSpan.FromMinutes(20) };
         var read = CreateSignal();
         var lost = CreateSignal();
         var goesOn = CreateSignal();
         var subscription = Subscriptions.Topics(_name) with { OnRevoke = _ => Task.FromResult(lost.TrySetResult()) };
-        var first = Run(MilenaConsumer.TransactionalSource(Reading(_name) with { Options = options }, subscription).SelectAsync(1, async message =>
-        {
-            read.TrySetResult();
-            await goesOn.Task;
-            return message;
-        }));
+        var first = Run(
+            MilenaConsumer.TransactionalSource(Reading(_name) with { Options = options }, subscription).SelectAsync(
+                1, async message =>
+                {
+                    read.TrySetResult();
+                    await goesOn.Task;
+                    return message;
+                }));
         await read.Task.WaitAsync(Deadline);
         Assert.Empty((await Client.Admin.RemoveMembersAsync(_name, ["first"], cancellation: Deadline)).Errors);
         var second = Run(MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name)));
@@ -190,7 +208,10 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         await FillAsync(_name, partitions: 1, 1);
         var stream = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name))
             .SelectMany(message => new[] { Copy(message), Copy(message) })
-            .RunWith(MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client) { Parallelism = ofTransaction }), Materializer);
+            .RunWith(
+                MilenaProducer.TransactionalSink(
+                    new ProducerSettings<string, int>(Client) { Parallelism = ofTransaction }),
+                Materializer);
         var error = await Assert.ThrowsAsync<InvalidOperationException>(() => stream.WaitAsync(Deadline));
         Assert.Contains("ProducerMessage.Multi", error.Message, StringComparison.Ordinal);
     }
@@ -198,27 +219,38 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     [Fact]
     public void Settings_that_cannot_keep_the_promise_are_refused()
     {
-        Assert.Throws<ArgumentException>(() => MilenaConsumer.TransactionalSource(Reading("g") with { Group = null }, Subscriptions.Topics("t")));
         Assert.Throws<ArgumentException>(
-            () => MilenaConsumer.TransactionalSource(Reading("g"), Subscriptions.Assignment(new TopicPartition("t", 0))));
+            () => MilenaConsumer.TransactionalSource(Reading("g") with { Group = null }, Subscriptions.Topics("t")));
         Assert.Throws<ArgumentException>(
-            () => MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client) { Producer = Client.Producer }));
+            () => MilenaConsumer.TransactionalSource(
+                Reading("g"), Subscriptions.Assignment(new TopicPartition("t", 0))));
+        Assert.Throws<ArgumentException>(
+            () => MilenaProducer.TransactionalSink(
+                new ProducerSettings<string, int>(Client) { Producer = Client.Producer }));
     }
 
     private static TaskCompletionSource CreateSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private ProducerMessage<string, int, PartitionOffset> Copy(TransactionalMessage<string, int> message) =>
-        ProducerMessage.Single(new ProducerRecord<string, int>(Output, $"{message.Record.Partition}", message.Record.Value), message.PartitionOffset);
+        ProducerMessage.Single(
+            new ProducerRecord<string, int>(Output, $"{message.Record.Partition}", message.Record.Value),
+            message.PartitionOffset);
 
-    private DrainingControl<Done> Run(Source<TransactionalMessage<string, int>, IConsumerControl> source) => source.Select(Copy)
-        .ToMaterialized(MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client)), DrainingControl.Create).Run(Materializer);
+    private DrainingControl<Done> Run(Source<TransactionalMessage<string, int>, IConsumerControl> source) =>
+        source.Select(Copy)
+            .ToMaterialized(
+                MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client)), DrainingControl.Create)
+            .Run(Materializer);
 
-    /// <summary>Waits until so many records are committed, and throws the error of a stream that fails before.</summary>
+    /// <summary>
+    /// Waits until so many records are committed, and throws the error of a stream that fails before.
+    /// </summary>
     private async Task WhenCopiedAsync(long count, params DrainingControl<Done>[] streams)
     {
         var ended = Task.WhenAny(streams.Select(stream => stream.StreamCompletion));
         await Wait.WhenAsync(
-            () => Task.WhenAny(Node.Broker.NextChangeAsync(), ended), async () => ended.IsCompleted || (await CommittedAsync(_name)).Sum() >= count);
+            () => Task.WhenAny(Node.Broker.NextChangeAsync(), ended),
+            async () => ended.IsCompleted || (await CommittedAsync(_name)).Sum() >= count);
         await (ended.IsCompleted ? await ended : Task.CompletedTask);
     }
 
@@ -226,7 +258,8 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     private async Task<ILookup<string?, int>> ReadCommittedOutputAsync()
     {
         await Client.SendAsync(Output, "end", 0, Deadline);
-        await using var reader = Client.CreateConsumer<string, int>([Output], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var reader = Client.CreateConsumer<string, int>(
+            [Output], group: null, new ConsumerOptions { ReadCommitted = true });
         var records = new List<ConsumedRecord<string, int>>();
         while (await reader.NextAsync(Deadline) is { Key: not "end" } record)
         {

@@ -25,13 +25,23 @@ public sealed class AdminRetryTests
 
                 return new CreateTopicsResponse
                 {
-                    Topics = [new() { Name = "orders", ErrorCode = ErrorCode.TopicAlreadyExists, ErrorMessage = "It is there." }]
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = "orders",
+                            ErrorCode = ErrorCode.TopicAlreadyExists,
+                            ErrorMessage = "It is there.",
+                        },
+                    ]
                 };
             },
         };
         var wasLost = isLost;
         var error = await Assert.ThrowsAsync<ClientException>(() => cluster.Connect().CreateTopicAsync("orders"));
-        Assert.Equal((ErrorCode.TopicAlreadyExists, wasLost), (error.Code, error.Message.Contains(Hint, StringComparison.Ordinal)));
+        Assert.Equal(
+            (ErrorCode.TopicAlreadyExists, wasLost),
+            (error.Code, error.Message.Contains(Hint, StringComparison.Ordinal)));
         Assert.StartsWith("Cannot create the topic 'orders': It is there.", error.Message, StringComparison.Ordinal);
     }
 
@@ -62,7 +72,11 @@ public sealed class AdminRetryTests
     [Fact]
     public async Task The_cluster_is_described_while_a_call_waits_for_the_controller()
     {
-        var cluster = new ScriptedCluster { Waits = request => request is CreateTopicsRequest, Script = (_, _) => new DescribeClusterResponse() };
+        var cluster = new ScriptedCluster
+        {
+            Waits = request => request is CreateTopicsRequest,
+            Script = (_, _) => new DescribeClusterResponse(),
+        };
         var admin = cluster.Connect();
         await admin.DescribeClusterAsync();
         using var giveUp = new CancellationTokenSource(Wait.Timeout);
@@ -87,7 +101,10 @@ public sealed class AdminRetryTests
                 cluster.Controller = 2;
                 return new CreateTopicsResponse
                 {
-                    Topics = [new() { Name = "orders", ErrorCode = broker == 2 ? ErrorCode.None : ErrorCode.NotController }]
+                    Topics =
+                    [
+                        new() { Name = "orders", ErrorCode = broker == 2 ? ErrorCode.None : ErrorCode.NotController },
+                    ]
                 };
             },
         };
@@ -103,15 +120,24 @@ public sealed class AdminRetryTests
         {
             Script = (broker, request) => request switch
             {
-                FindCoordinatorRequest => new FindCoordinatorResponse { Coordinators = [new() { Key = "readers", NodeId = coordinator }] },
+                FindCoordinatorRequest =>
+                    new FindCoordinatorResponse { Coordinators = [new() { Key = "readers", NodeId = coordinator }] },
                 _ => new DeleteGroupsResponse
                 {
-                    Results = [new() { GroupId = "readers", ErrorCode = broker == 2 ? ErrorCode.None : Moved(ref coordinator) }]
+                    Results =
+                    [
+                        new()
+                        {
+                            GroupId = "readers",
+                            ErrorCode = broker == 2 ? ErrorCode.None : Moved(ref coordinator),
+                        },
+                    ]
                 },
             },
         };
         await cluster.Connect().DeleteGroupAsync("readers");
-        Assert.Equal([1, 2], cluster.Asked.Where(entry => entry.Request is DeleteGroupsRequest).Select(entry => entry.Broker));
+        Assert.Equal(
+            [1, 2], cluster.Asked.Where(entry => entry.Request is DeleteGroupsRequest).Select(entry => entry.Broker));
 
         static ErrorCode Moved(ref int coordinator)
         {
@@ -132,7 +158,8 @@ public sealed class AdminRetryTests
                 {
                     MetadataResponse.MetadataResponsePartition[] leaders =
                     [
-                        new() { PartitionIndex = 0, LeaderId = 1 }, new() { PartitionIndex = 1, LeaderId = isFirst ? 1 : 2 }
+                        new() { PartitionIndex = 0, LeaderId = 1 },
+                        new() { PartitionIndex = 1, LeaderId = isFirst ? 1 : 2 }
                     ];
                     return new MetadataResponse { Topics = [new() { Name = "orders", Partitions = [.. leaders] }] };
                 }
@@ -142,19 +169,23 @@ public sealed class AdminRetryTests
                 {
                     PartitionIndex = partition.PartitionIndex,
                     LowWatermark = partition.Offset,
-                    ErrorCode = isFirst && partition.PartitionIndex == 1 ? ErrorCode.NotLeaderOrFollower : ErrorCode.None,
+                    ErrorCode = isFirst && partition.PartitionIndex == 1
+                        ? ErrorCode.NotLeaderOrFollower
+                        : ErrorCode.None,
                 });
                 isFirst = false;
                 return new DeleteRecordsResponse { Topics = [new() { Name = "orders", Partitions = result }] };
             },
         };
         var deleted = await cluster.Connect()
-            .DeleteRecordsAsync(new Dictionary<TopicPartition, long?> { [new("orders", 0)] = 5, [new("orders", 1)] = 6 });
+            .DeleteRecordsAsync(
+                new Dictionary<TopicPartition, long?> { [new("orders", 0)] = 5, [new("orders", 1)] = 6 });
         Assert.Equal((5, 6), (deleted[new("orders", 0)], deleted[new("orders", 1)]));
         Assert.Equal(
             ["1: 0 1", "2: 1"],
             cluster.Asked.Where(entry => entry.Request is DeleteRecordsRequest)
-                .Select(entry => $"{entry.Broker}: {string.Join(' ', ((DeleteRecordsRequest)entry.Request).Topics[0].Partitions.Select(partition => partition.PartitionIndex))}"));
+                .Select(
+                    entry => $"{entry.Broker}: {string.Join(' ', ((DeleteRecordsRequest)entry.Request).Topics[0].Partitions.Select(partition => partition.PartitionIndex))}"));
     }
 
     [Fact]
@@ -165,7 +196,15 @@ public sealed class AdminRetryTests
             ResponseTime = TimeSpan.FromSeconds(20),
             Script = (_, _) => new FindCoordinatorResponse
             {
-                Coordinators = [new() { Key = "readers", ErrorCode = ErrorCode.CoordinatorNotAvailable, ErrorMessage = "It starts." }]
+                Coordinators =
+                [
+                    new()
+                    {
+                        Key = "readers",
+                        ErrorCode = ErrorCode.CoordinatorNotAvailable,
+                        ErrorMessage = "It starts.",
+                    },
+                ]
             },
         };
         var error = await Assert.ThrowsAsync<ClientException>(() => cluster.Connect().DeleteGroupAsync("readers"));
@@ -199,7 +238,9 @@ public sealed class AdminRetryTests
         var admin = cluster.Connect();
         await admin.CreateTopicAsync("new");
         Assert.Equal("new", (await admin.DescribeTopicAsync("new")).Name);
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, (await Assert.ThrowsAsync<ClientException>(() => admin.DescribeTopicAsync("older"))).Code);
+        Assert.Equal(
+            ErrorCode.UnknownTopicOrPartition,
+            (await Assert.ThrowsAsync<ClientException>(() => admin.DescribeTopicAsync("older"))).Code);
         Assert.Equal(3, described);
     }
 
@@ -214,7 +255,10 @@ public sealed class AdminRetryTests
                     Topics = [new() { Name = "a", Partitions = [new()] }, new() { Name = "b", Partitions = [new()] }],
                     NextCursor = new() { TopicName = "b", PartitionIndex = 1 },
                 }
-                : new DescribeTopicPartitionsResponse { Topics = [new() { Name = "b", Partitions = [new() { PartitionIndex = 1 }] }] },
+                : new DescribeTopicPartitionsResponse
+                {
+                    Topics = [new() { Name = "b", Partitions = [new() { PartitionIndex = 1 }] }],
+                },
         };
         var described = await cluster.Connect().DescribeTopicsAsync(["b", "a"]);
         Assert.Equal((1, 2), (described["a"].Partitions.Count, described["b"].Partitions.Count));
@@ -223,7 +267,10 @@ public sealed class AdminRetryTests
     [Fact]
     public async Task What_a_response_does_not_mention_has_failed()
     {
-        var cluster = new ScriptedCluster { Script = (_, _) => new DeleteTopicsResponse { Responses = [new() { Name = "a" }] } };
+        var cluster = new ScriptedCluster
+        {
+            Script = (_, _) => new DeleteTopicsResponse { Responses = [new() { Name = "a" }] },
+        };
         var deleted = await cluster.Connect().DeleteTopicsAsync(["a", "b"]);
         Assert.Equal(["a"], deleted.Succeeded);
         Assert.Equal(ErrorCode.UnknownServerError, deleted.Errors["b"].Code);
@@ -238,10 +285,14 @@ public sealed class AdminRetryTests
             Script = (_, _) =>
             {
                 cancelling.Cancel();
-                return new CreateTopicsResponse { Topics = [new() { Name = "orders", ErrorCode = ErrorCode.NotController }] };
+                return new CreateTopicsResponse
+                {
+                    Topics = [new() { Name = "orders", ErrorCode = ErrorCode.NotController }],
+                };
             },
         };
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cluster.Connect().CreateTopicAsync("orders", cancellation: cancelling.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => cluster.Connect().CreateTopicAsync("orders", cancellation: cancelling.Token));
         Assert.Single(cluster.Asked);
     }
 }

@@ -4,7 +4,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.Client.Tests.Administration;
 
-/// <summary>What one broker alone cannot show: requests that only some of them serve, and what moves between them.</summary>
+/// <summary>
+/// What one broker alone cannot show: requests that only some of them serve, and what moves between them.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class AdminRoutingTests
 {
@@ -12,7 +14,11 @@ public sealed class AdminRoutingTests
     public async Task Calls_reach_the_leaders_coordinators_and_brokers_that_they_are_about()
     {
         await using var cluster = await InProcessCluster.StartedAsync(
-            3, ["--set", "offsets.topic.num.partitions=6", "--set", "group.initial.rebalance.delay.ms=0", .. StableCluster.Arguments]);
+            3,
+            [
+                "--set", "offsets.topic.num.partitions=6", "--set", "group.initial.rebalance.delay.ms=0",
+                .. StableCluster.Arguments,
+            ]);
         await using var client = MilenaClient.Connect(cluster.BootstrapServers);
         var admin = client.Admin;
 
@@ -25,14 +31,16 @@ public sealed class AdminRoutingTests
         Assert.Equal(6, (await admin.ListOffsetsAsync("spread", OffsetSpec.Latest)).Count);
         Assert.Equal(
             [1, 2, 3],
-            (await admin.DescribeLogDirectoriesAsync(partitions: [new("spread", 0), new("spread", 1), new("spread", 2)])).Succeeded.Order());
+            (await admin.DescribeLogDirectoriesAsync(
+                partitions: [new("spread", 0), new("spread", 1), new("spread", 2)])).Succeeded.Order());
 
         // Their ids belong to partitions of different leaders.
         var groups = Enumerable.Range(0, 12).Select(number => $"group-{number}").ToList();
         await Task.WhenAll(
             groups.Select(
                 async group =>
-                    (await admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, long> { [new("spread", 1)] = 1 })).ThrowIfFailed()));
+                    (await admin.AlterGroupOffsetsAsync(
+                        group, new Dictionary<TopicPartition, long> { [new("spread", 1)] = 1 })).ThrowIfFailed()));
         Assert.Equal(groups.Order(StringComparer.Ordinal), (await admin.ListGroupsAsync()).Select(group => group.Id));
         var groupsDescribed = await admin.DescribeGroupsAsync(groups);
         groupsDescribed.ThrowIfFailed();
@@ -46,7 +54,8 @@ public sealed class AdminRoutingTests
         int[] target = [Enumerable.Range(1, 3).Single(id => !replicas.Contains(id)), replicas[0]];
         await admin.ReassignPartitionAsync(partition, target);
         await cluster.WhenMetadataIsAppliedAsync();
-        await Wait.WhenAsync(cluster.NextChange, async () => !(await admin.ListReassignmentsAsync()).ContainsKey(partition));
+        await Wait.WhenAsync(
+            cluster.NextChange, async () => !(await admin.ListReassignmentsAsync()).ContainsKey(partition));
         (await admin.ElectLeadersAsync([partition])).ThrowIfFailed();
         async Task<bool> HasMoved()
         {
@@ -67,11 +76,13 @@ public sealed class AdminRoutingTests
         await cluster.StopAsync(voter.Id);
         await Wait.WhenAsync(
             cluster.NextChange,
-            async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Any(broker => broker.Id == voter.Id && broker.IsFenced),
+            async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Any(
+                broker => broker.Id == voter.Id && broker.IsFenced),
             expected: "the broker is fenced");
         await admin.UnregisterBrokerAsync(voter.Id);
         await Wait.WhenAsync(
             cluster.NextChange,
-            async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Count == 2, expected: "the broker is forgotten");
+            async () => (await admin.DescribeClusterAsync(includeFenced: true)).Brokers.Count == 2,
+            expected: "the broker is forgotten");
     }
 }

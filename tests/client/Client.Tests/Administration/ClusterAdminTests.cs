@@ -24,7 +24,8 @@ public abstract class ClusterAdminTests(IAdminServer server) : AdministrationTes
     {
         var cluster = await Admin.DescribeClusterAsync(includeFenced: true);
         var broker = Assert.Single(cluster.Brokers);
-        Assert.Equal((Address, false, broker.Id), ($"{broker.Host}:{broker.Port}", broker.IsFenced, cluster.Controller));
+        Assert.Equal(
+            (Address, false, broker.Id), ($"{broker.Host}:{broker.Port}", broker.IsFenced, cluster.Controller));
         Assert.NotEmpty(cluster.Id!);
 
         var quorum = await Admin.DescribeQuorumAsync();
@@ -35,7 +36,8 @@ public abstract class ClusterAdminTests(IAdminServer server) : AdministrationTes
 
         var features = await Admin.DescribeFeaturesAsync();
         var level = features.Finalized["metadata.version"].Highest;
-        Assert.InRange(level, features.Supported["metadata.version"].Lowest, features.Supported["metadata.version"].Highest);
+        Assert.InRange(
+            level, features.Supported["metadata.version"].Lowest, features.Supported["metadata.version"].Highest);
         Assert.NotNull(features.Epoch);
     }
 
@@ -43,7 +45,8 @@ public abstract class ClusterAdminTests(IAdminServer server) : AdministrationTes
     public async Task A_level_that_no_broker_knows_is_refused()
     {
         var rejected = await Assert.ThrowsAsync<ClientException>(
-            () => Admin.UpdateFeaturesAsync(new Dictionary<string, short> { ["metadata.version"] = 999 }, validateOnly: true));
+            () => Admin.UpdateFeaturesAsync(
+                new Dictionary<string, short> { ["metadata.version"] = 999 }, validateOnly: true));
         Assert.Equal(ErrorCode.InvalidUpdateVersion, rejected.Code);
         Assert.Contains("999", rejected.Message, StringComparison.Ordinal);
     }
@@ -60,7 +63,11 @@ public abstract class ClusterAdminTests(IAdminServer server) : AdministrationTes
     [SkippableFact]
     public async Task Brokers_and_voters_that_do_not_exist_cannot_be_removed()
     {
-        Assert.Equal(ErrorCode.BrokerIdNotRegistered, (await Assert.ThrowsAsync<ClientException>(() => Admin.UnregisterBrokerAsync(4711))).Code);
-        Assert.Equal(ErrorCode.VoterNotFound, (await Assert.ThrowsAsync<ClientException>(() => Admin.RemoveVoterAsync(4711, Guid.NewGuid()))).Code);
+        Assert.Equal(
+            ErrorCode.BrokerIdNotRegistered,
+            (await Assert.ThrowsAsync<ClientException>(() => Admin.UnregisterBrokerAsync(4711))).Code);
+        Assert.Equal(
+            ErrorCode.VoterNotFound,
+            (await Assert.ThrowsAsync<ClientException>(() => Admin.RemoveVoterAsync(4711, Guid.NewGuid()))).Code);
     }
 }

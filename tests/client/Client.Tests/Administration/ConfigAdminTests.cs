@@ -27,23 +27,29 @@ public abstract class ConfigAdminTests(IAdminServer server) : AdministrationTest
     public async Task One_setting_changes_and_the_others_stay()
     {
         var topic = ConfigResource.Topic("set");
-        await Admin.CreateTopicAsync("set", partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "5000" });
+        await Admin.CreateTopicAsync(
+            "set", partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "5000" });
         await Admin.AlterConfigAsync(topic, "retention.ms", "1234567");
         await Server.WhenAsync(
-            async () => (await Admin.DescribeConfigsAsync(topic))["retention.ms"].Value == "1234567", expected: "the setting has changed");
+            async () => (await Admin.DescribeConfigsAsync(topic))["retention.ms"].Value == "1234567",
+            expected: "the setting has changed");
         var settings = await Admin.DescribeConfigsAsync(topic);
         var retention = settings["retention.ms"];
         Assert.Equal(
-            ("1234567", ConfigSource.Topic, ConfigType.Long, false), (retention.Value, retention.Source, retention.Type, retention.IsDefault));
+            ("1234567", ConfigSource.Topic, ConfigType.Long, false),
+            (retention.Value, retention.Source, retention.Type, retention.IsDefault));
         Assert.Equal("5000", settings["max.message.bytes"].Value);
 
-        await Admin.AlterConfigsAsync(topic, [ConfigChange.Reset("retention.ms"), ConfigChange.Append("cleanup.policy", "compact")]);
+        await Admin.AlterConfigsAsync(
+            topic, [ConfigChange.Reset("retention.ms"), ConfigChange.Append("cleanup.policy", "compact")]);
         await Server.WhenAsync(
-            async () => (await Admin.DescribeConfigsAsync(topic))["retention.ms"].IsDefault, expected: "the setting is back at its default");
+            async () => (await Admin.DescribeConfigsAsync(topic))["retention.ms"].IsDefault,
+            expected: "the setting is back at its default");
         Assert.Equal("delete,compact", (await Admin.DescribeConfigsAsync(topic))["cleanup.policy"].Value);
         await Admin.AlterConfigsAsync(topic, [ConfigChange.Subtract("cleanup.policy", "delete")]);
         await Server.WhenAsync(
-            async () => (await Admin.DescribeConfigsAsync(topic))["cleanup.policy"].Value == "compact", expected: "the list is shorter");
+            async () => (await Admin.DescribeConfigsAsync(topic))["cleanup.policy"].Value == "compact",
+            expected: "the list is shorter");
     }
 
     [SkippableFact]
@@ -61,7 +67,9 @@ public abstract class ConfigAdminTests(IAdminServer server) : AdministrationTest
         Assert.Equal(ErrorCode.InvalidConfig, results.Errors[ConfigResource.Topic("wrong")].Code);
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, results.Errors[ConfigResource.Topic("absent")].Code);
         Assert.StartsWith(
-            "Cannot change the settings of the topic 'wrong': ", results.Errors[ConfigResource.Topic("wrong")].Message, StringComparison.Ordinal);
+            "Cannot change the settings of the topic 'wrong': ",
+            results.Errors[ConfigResource.Topic("wrong")].Message,
+            StringComparison.Ordinal);
     }
 
     [SkippableFact]
@@ -72,14 +80,16 @@ public abstract class ConfigAdminTests(IAdminServer server) : AdministrationTest
         await Admin.AlterConfigAsync(ConfigResource.AllBrokers, name, "14000");
         await Admin.AlterConfigAsync(broker, name, "13000");
         async Task<ConfigEntry> Read() =>
-            (await Admin.DescribeConfigsAsync([broker], [name], includeSynonyms: true, includeDocumentation: true))[broker][name];
+            (await Admin.DescribeConfigsAsync(
+                [broker], [name], includeSynonyms: true, includeDocumentation: true))[broker][name];
         await Server.WhenAsync(async () => (await Read()).Synonyms.Count >= 3, expected: "both values have arrived");
         var setting = await Read();
         Assert.Equal(("13000", ConfigSource.Broker), (setting.Value, setting.Source));
         Assert.Equal(["13000", "14000"], setting.Synonyms.Take(2).Select(synonym => synonym.Value));
         Assert.False(string.IsNullOrEmpty(setting.Documentation));
 
-        var absent = await Assert.ThrowsAsync<ClientException>(() => Admin.DescribeConfigsAsync(ConfigResource.Broker(4711)));
+        var absent =
+            await Assert.ThrowsAsync<ClientException>(() => Admin.DescribeConfigsAsync(ConfigResource.Broker(4711)));
         Assert.Equal(ErrorCode.BrokerNotAvailable, absent.Code);
     }
 
@@ -88,9 +98,11 @@ public abstract class ConfigAdminTests(IAdminServer server) : AdministrationTest
     {
         await Admin.CreateTopicAsync("configured", partitions: 1);
         await Server.WhenAsync(
-            async () => (await Admin.ListConfigResourcesAsync([ConfigResourceType.Topic])).Contains(ConfigResource.Topic("configured")),
+            async () => (await Admin.ListConfigResourcesAsync([ConfigResourceType.Topic]))
+                .Contains(ConfigResource.Topic("configured")),
             expected: "the topic is listed");
         Assert.All(
-            await Admin.ListConfigResourcesAsync([ConfigResourceType.Topic]), resource => Assert.Equal(ConfigResourceType.Topic, resource.Type));
+            await Admin.ListConfigResourcesAsync([ConfigResourceType.Topic]),
+            resource => Assert.Equal(ConfigResourceType.Topic, resource.Type));
     }
 }

@@ -25,15 +25,23 @@ public abstract class GroupAdminTests(IAdminServer server) : AdministrationTest(
                 (described.Id, described.State, described.Type, described.ProtocolType, described.Assignor));
             var member = Assert.Single(described.Members);
             Assert.Equal("milena-client", member.ClientId);
-            Assert.Equal([new("read", 0), new TopicPartition("read", 1)], member.Partitions.OrderBy(partition => partition.Partition));
+            Assert.Equal(
+                [new("read", 0), new TopicPartition("read", 1)],
+                member.Partitions.OrderBy(partition => partition.Partition));
             Assert.Contains(AclOperation.Delete, described.AuthorizedOperations!);
-            Assert.Contains(new GroupListing("readers", "Stable", "classic", "consumer"), await Admin.ListGroupsAsync());
-            Assert.DoesNotContain(await Admin.ListGroupsAsync(states: ["Empty"], types: ["classic"]), group => group.Id == "readers");
-            Assert.Equal(ErrorCode.NonEmptyGroup, (await Assert.ThrowsAsync<ClientException>(() => Admin.DeleteGroupAsync("readers"))).Code);
+            Assert.Contains(
+                new GroupListing("readers", "Stable", "classic", "consumer"), await Admin.ListGroupsAsync());
+            Assert.DoesNotContain(
+                await Admin.ListGroupsAsync(states: ["Empty"], types: ["classic"]), group => group.Id == "readers");
+            Assert.Equal(
+                ErrorCode.NonEmptyGroup,
+                (await Assert.ThrowsAsync<ClientException>(() => Admin.DeleteGroupAsync("readers"))).Code);
         }
 
         await Admin.DeleteGroupAsync("readers");
-        Assert.Equal(ErrorCode.GroupIdNotFound, (await Assert.ThrowsAsync<ClientException>(() => Admin.DescribeGroupAsync("readers"))).Code);
+        Assert.Equal(
+            ErrorCode.GroupIdNotFound,
+            (await Assert.ThrowsAsync<ClientException>(() => Admin.DescribeGroupAsync("readers"))).Code);
     }
 
     [SkippableFact]
@@ -42,13 +50,16 @@ public abstract class GroupAdminTests(IAdminServer server) : AdministrationTest(
         await Admin.CreateTopicAsync("offsets", partitions: 2);
         var first = new TopicPartition("offsets", 0);
         var second = new TopicPartition("offsets", 1);
-        (await Admin.AlterGroupOffsetsAsync("placed", new Dictionary<TopicPartition, long> { [first] = 7, [second] = 9 })).ThrowIfFailed();
-        (await Admin.AlterGroupOffsetsAsync("placed", new Dictionary<TopicPartition, CommittedOffset> { [second] = new(10, Metadata: "by hand") }))
+        (await Admin.AlterGroupOffsetsAsync(
+            "placed", new Dictionary<TopicPartition, long> { [first] = 7, [second] = 9 })).ThrowIfFailed();
+        (await Admin.AlterGroupOffsetsAsync(
+            "placed", new Dictionary<TopicPartition, CommittedOffset> { [second] = new(10, Metadata: "by hand") }))
             .ThrowIfFailed();
         var offsets = await Admin.ListGroupOffsetsAsync("placed");
         Assert.Equal(
             [(first, 7, ""), (second, 10L, "by hand")],
-            offsets.OrderBy(offset => offset.Key.Partition).Select(offset => (offset.Key, offset.Value.Offset, offset.Value.Metadata!)));
+            offsets.OrderBy(offset => offset.Key.Partition)
+                .Select(offset => (offset.Key, offset.Value.Offset, offset.Value.Metadata!)));
 
         (await Admin.DeleteGroupOffsetsAsync("placed", [first])).ThrowIfFailed();
         Assert.Equal([second], (await Admin.ListGroupOffsetsAsync("placed")).Keys);
@@ -74,7 +85,8 @@ public abstract class GroupAdminTests(IAdminServer server) : AdministrationTest(
         Assert.Equal(ErrorCode.UnknownMemberId, unknown.Errors["nobody"].Code);
         // The consumer still runs, and joins again under another id at its next heartbeat.
         await Server.WhenAsync(
-            async () => !(await Admin.DescribeGroupAsync("workers")).Members.Any(description => description.Id == member),
+            async () =>
+                !(await Admin.DescribeGroupAsync("workers")).Members.Any(description => description.Id == member),
             expected: "the member is removed");
     }
 
@@ -82,7 +94,8 @@ public abstract class GroupAdminTests(IAdminServer server) : AdministrationTest(
     public async Task Groups_that_do_not_exist_are_reported_beside_those_that_do()
     {
         await Admin.CreateTopicAsync("some", partitions: 1);
-        (await Admin.AlterGroupOffsetsAsync("existing", new Dictionary<TopicPartition, long> { [new("some", 0)] = 0 })).ThrowIfFailed();
+        (await Admin.AlterGroupOffsetsAsync("existing", new Dictionary<TopicPartition, long> { [new("some", 0)] = 0 }))
+            .ThrowIfFailed();
         var described = await Admin.DescribeGroupsAsync(["existing", "missing"]);
         Assert.Equal(("Empty", 0), (described["existing"].State, described["existing"].Members.Count));
         Assert.Equal(ErrorCode.GroupIdNotFound, described.Errors["missing"].Code);

@@ -49,7 +49,8 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
     [InlineData(int.MaxValue)]
     public async Task Each_call_works_in_versions_that_are_so_much_older(int age)
     {
-        await using var cluster = new ClusterLink(new OlderTransport(age), [new BrokerView(-1, "127.0.0.1", Server.Port)], new ClientOptions());
+        await using var cluster = new ClusterLink(
+            new OlderTransport(age), [new BrokerView(-1, "127.0.0.1", Server.Port)], new ClientOptions());
         var admin = new AdminClient(cluster);
         var topic = $"old-{age}";
         var group = $"old-group-{age}";
@@ -58,7 +59,8 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
         await admin.CreateTopicAsync(topic, partitions: 1, replicationFactor: 1);
         await admin.CreatePartitionsAsync(topic, total: 2);
         await Server.WhenAsync(
-            async () => (await admin.DescribeTopicAsync(topic, includeAuthorizedOperations: true)).Partitions.Count == 2,
+            async () =>
+                (await admin.DescribeTopicAsync(topic, includeAuthorizedOperations: true)).Partitions.Count == 2,
             expected: "the topic has two partitions");
         Assert.Contains(await admin.ListTopicsAsync(), listing => listing.Name == topic);
         var broker = Assert.Single((await admin.DescribeClusterAsync(includeAuthorizedOperations: true)).Brokers).Id;
@@ -72,14 +74,17 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
         (await admin.ElectLeadersAsync([partition])).ThrowIfFailed();
         await admin.ReassignPartitionAsync(partition, [broker]);
         Assert.Empty(await admin.ListReassignmentsAsync([partition]));
-        var home = (await admin.DescribeLogDirectoriesAsync(partitions: [partition]))[broker].Single(directory => directory.Replicas.Count > 0);
+        var home = (await admin.DescribeLogDirectoriesAsync(partitions: [partition]))[broker].Single(
+            directory => directory.Replicas.Count > 0);
         await admin.MoveReplicaAsync(new Replica(partition, broker), home.Path);
 
-        (await admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, long> { [partition] = 5 })).ThrowIfFailed();
+        (await admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, long> { [partition] = 5 }))
+            .ThrowIfFailed();
         Assert.Equal(5, (await admin.ListGroupOffsetsAsync(group))[partition].Offset);
         Assert.Contains(await admin.ListGroupsAsync(), listing => listing.Id == group);
         Assert.Equal("Empty", (await admin.DescribeGroupAsync(group, includeAuthorizedOperations: true)).State);
-        Assert.Equal(ErrorCode.UnknownMemberId, (await admin.RemoveMembersAsync(group, ["nobody"])).Errors["nobody"].Code);
+        Assert.Equal(
+            ErrorCode.UnknownMemberId, (await admin.RemoveMembersAsync(group, ["nobody"])).Errors["nobody"].Code);
         (await admin.DeleteGroupOffsetsAsync(group, [partition])).ThrowIfFailed();
         Assert.NotEmpty((await admin.DescribeFeaturesAsync()).Supported);
         await admin.DeleteTopicAsync(topic);
@@ -88,7 +93,8 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
     [SkippableFact]
     public async Task A_cluster_that_does_not_serve_newer_groups_is_named_as_the_reason()
     {
-        await using var client = MilenaClient.Connect(new OlderTransport(age: 0, absent: ApiKey.ConsumerGroupHeartbeat), Address);
+        await using var client = MilenaClient.Connect(
+            new OlderTransport(age: 0, absent: ApiKey.ConsumerGroupHeartbeat), Address);
         await client.Admin.CreateTopicAsync("old-and-new", partitions: 1, replicationFactor: 1);
         await using var consumer = client.CreateConsumer<string, int>(
             ["old-and-new"], "olds", new ConsumerOptions { GroupProtocol = GroupProtocol.Consumer });
@@ -101,7 +107,8 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
     {
         public bool RespondsInOrder => true;
 
-        public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+        public Task<IBrokerConnection> ConnectAsync(
+            string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
             Task.FromResult<IBrokerConnection>(new OlderConnection(age, absent, new WireClient(host, port)));
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
@@ -136,7 +143,8 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
             return (short)Math.Max(Oldest.GetValueOrDefault(key), newest - (long)_age);
         }
 
-        public Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public Task<Answer<T>> AskAsync<T>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
             lock (_client)
@@ -145,7 +153,8 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
             }
         }
 
-        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => throw new NotSupportedException();
+        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
+            throw new NotSupportedException();
 
         public ValueTask DisposeAsync()
         {

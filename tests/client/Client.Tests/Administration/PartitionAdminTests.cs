@@ -17,20 +17,29 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
     public async Task Offsets_are_found_by_time_and_at_both_ends()
     {
         await Admin.CreateTopicAsync("timed", partitions: 2);
-        var start = DateTimeOffset.FromUnixTimeMilliseconds(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()).AddMinutes(-10);
-        foreach (var minute in new[] { 1, 5, 3 }) await Client.Producer.SendAsync(
-            "timed", null, [1], partition: 1, timestamp: start.AddMinutes(minute));
+        var start = DateTimeOffset.FromUnixTimeMilliseconds(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+            .AddMinutes(-10);
+        foreach (var minute in new[] { 1, 5, 3 })
+        {
+            await Client.Producer.SendAsync(
+                "timed", null, [1], partition: 1, timestamp: start.AddMinutes(minute));
+        }
+
         var partition = new TopicPartition("timed", 1);
 
         async Task<FoundOffset> Find(OffsetSpec spec) =>
-            (await Admin.ListOffsetsAsync(new Dictionary<TopicPartition, OffsetSpec> { [partition] = spec }))[partition];
+            (await Admin.ListOffsetsAsync(
+                new Dictionary<TopicPartition, OffsetSpec> { [partition] = spec }))[partition];
 
         Assert.Equal(
             (1, start.AddMinutes(5)),
-            ((await Find(OffsetSpec.At(start.AddMinutes(2)))).Offset, (await Find(OffsetSpec.At(start.AddMinutes(2)))).Timestamp));
+            ((await Find(OffsetSpec.At(start.AddMinutes(2)))).Offset,
+                (await Find(OffsetSpec.At(start.AddMinutes(2)))).Timestamp));
         Assert.Null((await Find(OffsetSpec.At(start.AddMinutes(6)))).Offset);
         Assert.Equal(1, (await Find(OffsetSpec.MaxTimestamp)).Offset);
-        Assert.Equal([0, 0L], (await Admin.ListOffsetsAsync("timed", OffsetSpec.Earliest)).Values.Select(found => found.Offset!.Value));
+        Assert.Equal(
+            [0, 0L],
+            (await Admin.ListOffsetsAsync("timed", OffsetSpec.Earliest)).Values.Select(found => found.Offset!.Value));
         var ends = await Admin.ListOffsetsAsync("timed", OffsetSpec.Latest);
         Assert.Equal((0, 3), (ends[0].Offset, ends[1].Offset));
     }
@@ -39,7 +48,11 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
     public async Task Records_are_deleted_up_to_an_offset_or_all_of_them()
     {
         await Admin.CreateTopicAsync("shrinking", partitions: 1);
-        for (var number = 0; number < 4; number++) await Client.SendAsync("shrinking", "key", number);
+        for (var number = 0; number < 4; number++)
+        {
+            await Client.SendAsync("shrinking", "key", number);
+        }
+
         var partition = new TopicPartition("shrinking", 0);
         Assert.Equal(3, await Admin.DeleteRecordsAsync(partition, before: 3));
         Assert.Equal(3, (await Admin.ListOffsetsAsync("shrinking", OffsetSpec.Earliest))[0].Offset);
@@ -66,14 +79,16 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
     [SkippableFact]
     public async Task An_election_that_is_not_needed_is_a_success_and_one_of_nothing_is_not()
     {
-        // Another client creates it: the creator would take the unknown partition for one that is not known yet, and retry for seconds.
+        // Another client creates it: the creator would take the unknown partition for one that is not known yet, and
+        // retry for seconds.
         await using (var creator = MilenaClient.Connect(Address))
         {
             await creator.Admin.CreateTopicAsync("led", partitions: 2);
         }
 
         var elected = await Admin.ElectLeadersAsync([new("led", 0), new("led", 1), new("led", 7)]);
-        Assert.Equal([new("led", 0), new TopicPartition("led", 1)], elected.Succeeded.OrderBy(partition => partition.Partition));
+        Assert.Equal(
+            [new("led", 0), new TopicPartition("led", 1)], elected.Succeeded.OrderBy(partition => partition.Partition));
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, elected.Errors[new("led", 7)].Code);
         await Server.WhenAsync(
             async () => (await Admin.ElectLeadersAsync()).Succeeded.Contains(new TopicPartition("led", 1)),
@@ -89,8 +104,10 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
         await Admin.ReassignPartitionAsync(partition, [broker]);
         Assert.Equal(
             ErrorCode.InvalidReplicaAssignment,
-            (await Assert.ThrowsAsync<ClientException>(() => Admin.ReassignPartitionAsync(partition, [broker + 77]))).Code);
-        var cancelled = await Admin.ReassignPartitionsAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = null });
+            (await Assert.ThrowsAsync<ClientException>(() => Admin.ReassignPartitionAsync(partition, [broker + 77])))
+                .Code);
+        var cancelled = await Admin.ReassignPartitionsAsync(
+            new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = null });
         Assert.Equal(ErrorCode.NoReassignmentInProgress, cancelled.Errors[partition].Code);
         Assert.Empty(await Admin.ListReassignmentsAsync());
     }
@@ -112,13 +129,18 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
 
         var before = Assert.Single(await Homes());
         Assert.Equal((null, partition), (before.Error, before.Replicas.Single().Partition));
-        Assert.True(before.Replicas.Single().SizeBytes > 0 && before.UsableBytes > 0 && before.TotalBytes >= before.UsableBytes);
+        Assert.True(
+            before.Replicas.Single().SizeBytes > 0
+                && before.UsableBytes > 0
+                && before.TotalBytes >= before.UsableBytes);
         var target = Server.Directories.Single(path => path != before.Path);
         await Admin.MoveReplicaAsync(new Replica(partition, broker), target);
         // No broker signals that it has moved a log.
-        await Wait.UntilAsync(async () => await Homes() is [var home] && home.Path == target, expected: "the replica has moved");
+        await Wait.UntilAsync(
+            async () => await Homes() is [var home] && home.Path == target, expected: "the replica has moved");
 
-        var nowhere = await Assert.ThrowsAsync<ClientException>(() => Admin.MoveReplicaAsync(new Replica(partition, broker), "/no/such/directory"));
+        var nowhere = await Assert.ThrowsAsync<ClientException>(
+            () => Admin.MoveReplicaAsync(new Replica(partition, broker), "/no/such/directory"));
         Assert.Equal(ErrorCode.LogDirNotFound, nowhere.Code);
         var absent = await Admin.DescribeLogDirectoriesAsync([broker, broker + 77]);
         Assert.Equal(ErrorCode.BrokerNotAvailable, absent.Errors[broker + 77].Code);

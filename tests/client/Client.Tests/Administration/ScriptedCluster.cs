@@ -27,9 +27,15 @@ internal sealed class ScriptedCluster : ITransport
 
     public AdminClient Connect() => new(new ClusterLink(
         this, [new BrokerView(-1, "scripted", 1)],
-        new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1), CallTimeout = TimeSpan.FromSeconds(30), Time = Time }));
+        new ClientOptions
+        {
+            RetryBackoff = TimeSpan.FromMilliseconds(1),
+            CallTimeout = TimeSpan.FromSeconds(30),
+            Time = Time,
+        }));
 
-    public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+    public Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         Task.FromResult<IBrokerConnection>(new Connection(this, port));
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
@@ -41,7 +47,11 @@ internal sealed class ScriptedCluster : ITransport
             return new MetadataResponse
             {
                 ControllerId = Controller,
-                Brokers = [new() { NodeId = 1, Host = "scripted", Port = 1 }, new() { NodeId = 2, Host = "scripted", Port = 2 }]
+                Brokers =
+                [
+                    new() { NodeId = 1, Host = "scripted", Port = 1 },
+                    new() { NodeId = 2, Host = "scripted", Port = 2 },
+                ]
             };
         }
 
@@ -61,7 +71,8 @@ internal sealed class ScriptedCluster : ITransport
 
         public short VersionOf(ApiKey key) => ApiCatalog.Find((short)key)!.MaxVersion;
 
-        public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<Answer<T>> AskAsync<T>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
             _isHeldUp |= cluster.Waits(request);
@@ -74,7 +85,8 @@ internal sealed class ScriptedCluster : ITransport
             return new Answer<T>((T)cluster.Respond(broker, request));
         }
 
-        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => throw new NotSupportedException();
+        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
+            throw new NotSupportedException();
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }

@@ -12,13 +12,17 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     public async Task Rules_are_created_listed_and_deleted()
     {
         var read = new AclRule(AclResourceType.Topic, "secret", "User:alice", AclOperation.Read);
-        var write = new AclRule(AclResourceType.Topic, "sec", "User:bob", AclOperation.Write, Pattern: AclPattern.Prefixed);
+        var write =
+            new AclRule(AclResourceType.Topic, "sec", "User:bob", AclOperation.Write, Pattern: AclPattern.Prefixed);
         (await Admin.CreateAclsAsync([read, write])).ThrowIfFailed();
         var matching = new AclFilter(AclResourceType.Topic, "secret", Pattern: AclPattern.Match);
-        await Wait.UntilAsync(async () => (await Admin.DescribeAclsAsync(matching)).Count == 2, expected: "both rules are there");
+        await Wait.UntilAsync(
+            async () => (await Admin.DescribeAclsAsync(matching)).Count == 2, expected: "both rules are there");
         Assert.Equal([read], await Admin.DescribeAclsAsync(new AclFilter(Principal: "User:alice")));
-        Assert.Equal([write], (await Admin.DeleteAclsAsync([new AclFilter(Principal: "User:bob")])).Values.Single().Value);
-        await Wait.UntilAsync(async () => (await Admin.DescribeAclsAsync()).SequenceEqual([read]), expected: "one rule is left");
+        Assert.Equal(
+            [write], (await Admin.DeleteAclsAsync([new AclFilter(Principal: "User:bob")])).Values.Single().Value);
+        await Wait.UntilAsync(
+            async () => (await Admin.DescribeAclsAsync()).SequenceEqual([read]), expected: "one rule is left");
         var wrong = read with { ResourceName = "" };
         Assert.Equal(ErrorCode.InvalidRequest, (await Admin.CreateAclsAsync([wrong])).Errors[wrong].Code);
     }
@@ -27,11 +31,16 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     public async Task Users_get_passwords_and_lose_them()
     {
         await Admin.SetScramPasswordAsync("carol", "a long secret", ScramMechanism.Sha256, iterations: 5000);
-        await Wait.UntilAsync(async () => (await Admin.DescribeScramUsersAsync()).ContainsKey("carol"), expected: "the user is known");
-        Assert.Equal([new ScramCredential(ScramMechanism.Sha256, 5000)], (await Admin.DescribeScramUsersAsync())["carol"]);
+        await Wait.UntilAsync(
+            async () => (await Admin.DescribeScramUsersAsync()).ContainsKey("carol"), expected: "the user is known");
+        Assert.Equal(
+            [new ScramCredential(ScramMechanism.Sha256, 5000)], (await Admin.DescribeScramUsersAsync())["carol"]);
         await Admin.DeleteScramPasswordAsync("carol", ScramMechanism.Sha256);
-        await Wait.UntilAsync(async () => !(await Admin.DescribeScramUsersAsync()).ContainsKey("carol"), expected: "the user is gone");
-        Assert.Equal(ErrorCode.ResourceNotFound, (await Assert.ThrowsAsync<ClientException>(() => Admin.DeleteScramPasswordAsync("carol"))).Code);
+        await Wait.UntilAsync(
+            async () => !(await Admin.DescribeScramUsersAsync()).ContainsKey("carol"), expected: "the user is gone");
+        Assert.Equal(
+            ErrorCode.ResourceNotFound,
+            (await Assert.ThrowsAsync<ClientException>(() => Admin.DeleteScramPasswordAsync("carol"))).Code);
     }
 
     [SkippableFact]
@@ -39,28 +48,35 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     {
         var alice = new QuotaEntity(User: "alice", ClientId: "importer");
         var others = new QuotaEntity(User: QuotaEntity.Default);
-        await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["producer_byte_rate"] = 1000, ["consumer_byte_rate"] = 2000 });
+        await Admin.AlterQuotasAsync(
+            alice, new Dictionary<string, double?> { ["producer_byte_rate"] = 1000, ["consumer_byte_rate"] = 2000 });
         await Admin.AlterQuotasAsync(others, new Dictionary<string, double?> { ["producer_byte_rate"] = 10 });
         await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["consumer_byte_rate"] = null });
         await Wait.UntilAsync(
-            async () => await Admin.DescribeQuotasAsync() is { Count: 2 } all && all[alice].Count == 1, expected: "the quotas are set");
-        Assert.Equal([KeyValuePair.Create("producer_byte_rate", 1000d)], (await Admin.DescribeQuotasAsync(alice)).Single().Value);
+            async () => await Admin.DescribeQuotasAsync() is { Count: 2 } all && all[alice].Count == 1,
+            expected: "the quotas are set");
+        Assert.Equal(
+            [KeyValuePair.Create("producer_byte_rate", 1000d)],
+            (await Admin.DescribeQuotasAsync(alice)).Single().Value);
         Assert.Equal([others], (await Admin.DescribeQuotasAsync(others)).Keys);
 
         // The tests that share the broker would be held back by them.
         await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["producer_byte_rate"] = null });
         await Admin.AlterQuotasAsync(others, new Dictionary<string, double?> { ["producer_byte_rate"] = null });
-        await Wait.UntilAsync(async () => (await Admin.DescribeQuotasAsync()).Count == 0, expected: "the quotas are gone");
+        await Wait.UntilAsync(
+            async () => (await Admin.DescribeQuotasAsync()).Count == 0, expected: "the quotas are gone");
     }
 
     [SkippableFact]
     public async Task Transactional_producers_are_fenced_listed_and_described()
     {
         (await Admin.FenceProducersAsync(["payments"])).ThrowIfFailed();
-        var listed = Assert.Single(await Admin.ListTransactionsAsync(), transaction => transaction.TransactionalId == "payments");
+        var listed = Assert.Single(
+            await Admin.ListTransactionsAsync(), transaction => transaction.TransactionalId == "payments");
         var described = await Admin.DescribeTransactionsAsync(["payments", "none"]);
         Assert.Equal(
-            (listed.ProducerId, "Empty", null), (described["payments"].ProducerId, described["payments"].State, described["payments"].Started));
+            (listed.ProducerId, "Empty", null),
+            (described["payments"].ProducerId, described["payments"].State, described["payments"].Started));
         Assert.Equal(ErrorCode.TransactionalIdNotFound, described.Errors["none"].Code);
     }
 
@@ -77,7 +93,9 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     [SkippableFact]
     public async Task A_cluster_without_tokens_says_so()
     {
-        var rejected = await Assert.ThrowsAsync<ClientException>(() => Admin.CreateDelegationTokenAsync(["User:alice"]));
-        Assert.Contains(rejected.Code, new[] { ErrorCode.DelegationTokenAuthDisabled, ErrorCode.DelegationTokenRequestNotAllowed });
+        var rejected =
+            await Assert.ThrowsAsync<ClientException>(() => Admin.CreateDelegationTokenAsync(["User:alice"]));
+        Assert.Contains(
+            rejected.Code, new[] { ErrorCode.DelegationTokenAuthDisabled, ErrorCode.DelegationTokenRequestNotAllowed });
     }
 }

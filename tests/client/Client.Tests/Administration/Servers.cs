@@ -5,7 +5,8 @@ using Milena.Support.Nodes;
 namespace Milena.Client.Tests.Administration;
 
 /// <summary>
-/// One broker with two log directories. The tests of this folder run against Milena and, where its jars are there, against Apache Kafka.
+/// One broker with two log directories. The tests of this folder run against Milena and, where its jars are there,
+/// against Apache Kafka.
 /// </summary>
 public interface IAdminServer : IServer
 {
@@ -22,12 +23,15 @@ public sealed class MilenaServer : IAdminServer, IAsyncLifetime
 
     public int Port => _cluster[1].Bound[0].Port;
 
-    public IReadOnlyList<string> Directories => [Path.Combine(_folder.FullName, "a"), Path.Combine(_folder.FullName, "b")];
+    public IReadOnlyList<string> Directories =>
+        [Path.Combine(_folder.FullName, "a"), Path.Combine(_folder.FullName, "b")];
 
-    public Task WhenAsync(Func<Task<bool>> condition, string? expected) => Wait.WhenAsync(_cluster.NextChange, condition, expected: expected);
+    public Task WhenAsync(Func<Task<bool>> condition, string? expected) =>
+        Wait.WhenAsync(_cluster.NextChange, condition, expected: expected);
 
     public async Task InitializeAsync() => _cluster = await InProcessCluster.StartedAsync(
-        nodes: 1, "--data", string.Join(',', Directories), "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4");
+        nodes: 1, "--data", string.Join(',', Directories), "--set", "group.initial.rebalance.delay.ms=0", "--set",
+        "offsets.topic.num.partitions=4");
 
     public async Task DisposeAsync()
     {
@@ -47,9 +51,12 @@ public sealed class KafkaServer : IAdminServer, IDisposable
     {
         Directories = [Path.Combine(_folder.FullName, "a"), Path.Combine(_folder.FullName, "b")];
         _kafka = KafkaProcess.Libraries is null ? null : new KafkaProcess(
-            "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4", "transaction.state.log.replication.factor=1",
+            "group.initial.rebalance.delay.ms=0",
+            "offsets.topic.num.partitions=4",
+            "transaction.state.log.replication.factor=1",
             "transaction.state.log.min.isr=1",
-            "transaction.state.log.num.partitions=2", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "transaction.state.log.num.partitions=2",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users=User:ANONYMOUS",
             $"log.dirs={string.Join(',', Directories)}");
     }
@@ -58,7 +65,8 @@ public sealed class KafkaServer : IAdminServer, IDisposable
 
     public IReadOnlyList<string> Directories { get; }
 
-    public Task WhenAsync(Func<Task<bool>> condition, string? expected) => Wait.UntilAsync(condition, expected: expected);
+    public Task WhenAsync(Func<Task<bool>> condition, string? expected) =>
+        Wait.UntilAsync(condition, expected: expected);
 
     public void Dispose()
     {

@@ -14,11 +14,13 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
     [SkippableFact]
     public async Task A_topic_is_created_listed_described_and_deleted()
     {
-        var created = await Admin.CreateTopicAsync("orders", partitions: 3, configs: new Dictionary<string, string> { ["retention.ms"] = "3600000" });
+        var created = await Admin.CreateTopicAsync(
+            "orders", partitions: 3, configs: new Dictionary<string, string> { ["retention.ms"] = "3600000" });
         Assert.Equal(("orders", 3, 1), (created.Name, created.Partitions, created.ReplicationFactor));
         Assert.Equal("3600000", created.Configs!["retention.ms"]);
         await Server.WhenAsync(
-            async () => (await Admin.ListTopicsAsync()).Contains(new TopicListing("orders", created.Id, IsInternal: false)),
+            async () =>
+                (await Admin.ListTopicsAsync()).Contains(new TopicListing("orders", created.Id, IsInternal: false)),
             expected: "the topic is listed");
 
         var described = await Admin.DescribeTopicAsync("orders");
@@ -28,7 +30,9 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
         Assert.All(described.Partitions, partition => Assert.Equal([broker], partition.Replicas));
 
         await Admin.DeleteTopicAsync("orders");
-        await Server.WhenAsync(async () => (await Admin.ListTopicsAsync()).All(topic => topic.Name != "orders"), expected: "the topic is gone");
+        await Server.WhenAsync(
+            async () => (await Admin.ListTopicsAsync()).All(topic => topic.Name != "orders"),
+            expected: "the topic is gone");
         var gone = await Assert.ThrowsAsync<ClientException>(() => Admin.DescribeTopicAsync("orders"));
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, gone.Code);
     }
@@ -39,9 +43,12 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
         var first = await Admin.CreateTopicAsync("again", partitions: 1);
         await Admin.DeleteTopicAsync(first.Id);
         var second = await Admin.CreateTopicAsync("again", partitions: 1);
-        Assert.Equal(ErrorCode.UnknownTopicId, (await Assert.ThrowsAsync<ClientException>(() => Admin.DeleteTopicAsync(first.Id))).Code);
+        Assert.Equal(
+            ErrorCode.UnknownTopicId,
+            (await Assert.ThrowsAsync<ClientException>(() => Admin.DeleteTopicAsync(first.Id))).Code);
         await Server.WhenAsync(
-            async () => (await Admin.ListTopicsAsync()).Contains(new TopicListing("again", second.Id, IsInternal: false)),
+            async () =>
+                (await Admin.ListTopicsAsync()).Contains(new TopicListing("again", second.Id, IsInternal: false)),
             expected: "the second one is there");
     }
 
@@ -64,8 +71,12 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
                 ("there-already", ErrorCode.TopicAlreadyExists),
                 ("wide", ErrorCode.InvalidReplicationFactor)
             ],
-            created.Errors.Select(error => (error.Key, error.Value.Code)).OrderBy(error => error.Key, StringComparer.Ordinal));
-        Assert.StartsWith("Cannot create the topic 'there-already': ", created.Errors["there-already"].Message, StringComparison.Ordinal);
+            created.Errors.Select(error => (error.Key, error.Value.Code))
+                .OrderBy(error => error.Key, StringComparer.Ordinal));
+        Assert.StartsWith(
+            "Cannot create the topic 'there-already': ",
+            created.Errors["there-already"].Message,
+            StringComparison.Ordinal);
         var all = Assert.Throws<ClientException>(created.ThrowIfFailed);
         Assert.All(created.Errors.Keys, name => Assert.Contains($"'{name}'", all.Message, StringComparison.Ordinal));
 
@@ -93,7 +104,8 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
         await Admin.CreatePartitionsAsync("placed", total: 3);
         (await Admin.CreatePartitionsAsync([new NewPartitions("placed", 4) { Replicas = [[broker]] }])).ThrowIfFailed();
         await Server.WhenAsync(
-            async () => (await Admin.DescribeTopicAsync("placed")).Partitions.Count == 4, expected: "the topic has four partitions");
+            async () => (await Admin.DescribeTopicAsync("placed")).Partitions.Count == 4,
+            expected: "the topic has four partitions");
         var fewer = await Assert.ThrowsAsync<ClientException>(() => Admin.CreatePartitionsAsync("placed", total: 2));
         Assert.Equal(ErrorCode.InvalidPartitions, fewer.Code);
     }
@@ -102,16 +114,26 @@ public abstract class TopicAdminTests(IAdminServer server) : AdministrationTest(
     public async Task What_this_client_may_do_is_reported_on_request()
     {
         await Admin.CreateTopicAsync("allowed", partitions: 1);
-        var operations = (await Admin.DescribeTopicAsync("allowed", includeAuthorizedOperations: true)).AuthorizedOperations!;
+        var operations =
+            (await Admin.DescribeTopicAsync("allowed", includeAuthorizedOperations: true)).AuthorizedOperations!;
         Assert.Superset(
-            new HashSet<AclOperation> { AclOperation.Read, AclOperation.Write, AclOperation.Delete, AclOperation.AlterConfigs },
+            new HashSet<AclOperation>
+            {
+                AclOperation.Read,
+                AclOperation.Write,
+                AclOperation.Delete,
+                AclOperation.AlterConfigs,
+            },
             operations.ToHashSet());
         Assert.DoesNotContain(AclOperation.ClusterAction, operations);
-        Assert.Contains(AclOperation.ClusterAction, (await Admin.DescribeClusterAsync(includeAuthorizedOperations: true)).AuthorizedOperations!);
+        Assert.Contains(
+            AclOperation.ClusterAction,
+            (await Admin.DescribeClusterAsync(includeAuthorizedOperations: true)).AuthorizedOperations!);
         Assert.Null((await Admin.DescribeClusterAsync()).AuthorizedOperations);
     }
 
     [SkippableFact]
     public async Task A_topic_that_is_named_twice_is_a_mistake_of_the_caller() =>
-        await Assert.ThrowsAsync<ArgumentException>(() => Admin.CreateTopicsAsync([new NewTopic("twice", 1), new NewTopic("twice", 2)]));
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => Admin.CreateTopicsAsync([new NewTopic("twice", 1), new NewTopic("twice", 2)]));
 }

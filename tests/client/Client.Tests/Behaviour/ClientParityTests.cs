@@ -11,7 +11,8 @@ public sealed class ClustersFixture(KafkaFixture kafka) : IAsyncLifetime
     public MilenaTestBroker Broker { get; private set; } = null!;
 
     public async Task InitializeAsync() =>
-        Broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Settings = new Dictionary<string, string> { ["num.partitions"] = "4" } });
+        Broker = await MilenaTestBroker.StartAsync(
+            new TestBrokerOptions { Settings = new Dictionary<string, string> { ["num.partitions"] = "4" } });
 
     public async Task DisposeAsync() => await Broker.DisposeAsync();
 
@@ -20,13 +21,15 @@ public sealed class ClustersFixture(KafkaFixture kafka) : IAsyncLifetime
     {
         var producer = new ProducerOptions { MaxRequestBytes = 10_000_000 };
         var options = new ClientOptions { Producer = producer };
-        var address = way.EndsWith("Kafka", StringComparison.Ordinal) && way.StartsWith("Apache", StringComparison.Ordinal)
+        var address = way.EndsWith("Kafka", StringComparison.Ordinal)
+            && way.StartsWith("Apache", StringComparison.Ordinal)
             ? KafkaAddress()
             : Broker.BootstrapServers;
         await using (var client = MilenaClient.Connect(address))
         {
             // Some records have old timestamps, and a broker's check of retention may come at any moment.
-            await client.Admin.CreateTopicAsync(topic, partitions: 4, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+            await client.Admin.CreateTopicAsync(
+                topic, partitions: 4, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
         }
 
         return way switch
@@ -86,7 +89,9 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
         await using var client = await clusters.ConnectAsync(way, Topic("keys", way));
         var sent = await Task.WhenAll(
             Enumerable.Range(0, 400)
-                .Select(number => client.SendAsync(Topic("keys", way), new TestRecord($"key-{number % 20}", $"{number}"), keyed: true)));
+                .Select(
+                    number => client.SendAsync(
+                        Topic("keys", way), new TestRecord($"key-{number % 20}", $"{number}"), keyed: true)));
         for (var key = 0; key < 20; key++)
         {
             var places = Enumerable.Range(0, 20).Select(round => sent[(round * 20) + key]).ToList();
@@ -103,10 +108,15 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
     {
         var topic = Topic("committed", way);
         await using var client = await clusters.ConnectAsync(way, topic);
-        await Task.WhenAll(Enumerable.Range(0, 10).Select(number => client.SendAsync(topic, new TestRecord("key", $"{number}"))));
+        await Task.WhenAll(
+            Enumerable.Range(0, 10).Select(number => client.SendAsync(topic, new TestRecord("key", $"{number}"))));
         await using (var first = client.Read(topic, $"readers-{way}"))
         {
-            for (var i = 0; i < 4; i++) Assert.Equal(i, (await first.NextAsync(_deadline)).Offset);
+            for (var i = 0; i < 4; i++)
+            {
+                Assert.Equal(i, (await first.NextAsync(_deadline)).Offset);
+            }
+
             await first.CommitAsync();
             await first.NextAsync(_deadline);
         }
@@ -131,7 +141,11 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
         async Task CollectAsync(int total, params IReaderUnderTest[] readers)
         {
             using var enough = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
-            await Task.WhenAll([.. readers.Select(reader => ReadAsync(reader, seen, total, enough)), SendToAllAsync(client, topic, 25)]);
+            await Task.WhenAll(
+            [
+                .. readers.Select(reader => ReadAsync(reader, seen, total, enough)),
+                SendToAllAsync(client, topic, 25),
+            ]);
             Assert.Equal(total, seen.Count);
         }
     }
@@ -142,7 +156,8 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
     {
         var topic = Topic("large", way);
         await using var client = await clusters.ConnectAsync(way, topic);
-        var rejected = await Assert.ThrowsAsync<RejectedException>(() => client.SendAsync(topic, new TestRecord("key", new string('x', 2_000_000))));
+        var rejected = await Assert.ThrowsAsync<RejectedException>(
+            () => client.SendAsync(topic, new TestRecord("key", new string('x', 2_000_000))));
         Assert.Equal((int)ErrorCode.MessageTooLarge, rejected.Code);
         Assert.Equal((0, 0L), await client.SendAsync(topic, new TestRecord("key", "value")));
     }
@@ -150,11 +165,16 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
     private static string Topic(string name, string way) => $"{name}-{way.Replace(' ', '-')}";
 
     private static Task SendToAllAsync(IClientUnderTest client, string topic, int each) =>
-        Task.WhenAll(Enumerable.Range(0, 4 * each).Select(number => client.SendAsync(topic, new TestRecord("key", $"{number}", number % 4))));
+        Task.WhenAll(
+            Enumerable.Range(0, 4 * each)
+                .Select(number => client.SendAsync(topic, new TestRecord("key", $"{number}", number % 4))));
 
     /// <summary>The reader that completes the total ends the others.</summary>
     private static async Task ReadAsync(
-        IReaderUnderTest reader, ConcurrentDictionary<(int, long), bool> seen, int total, CancellationTokenSource enough)
+        IReaderUnderTest reader,
+        ConcurrentDictionary<(int, long), bool> seen,
+        int total,
+        CancellationTokenSource enough)
     {
         try
         {

@@ -5,11 +5,18 @@ using Librdkafka = Confluent.Kafka.Partitioner;
 
 namespace Milena.Client.Tests.Behaviour;
 
-/// <summary>The library that most .NET applications use with Kafka today: what it and Milena.Client do differently is a fault.</summary>
+/// <summary>
+/// The library that most .NET applications use with Kafka today: what it and Milena.Client do differently is a fault.
+/// </summary>
 internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
 {
     private readonly IProducer<string?, string?> _producer = new ProducerBuilder<string?, string?>(
-        new ProducerConfig { BootstrapServers = address, Partitioner = Librdkafka.Murmur2Random, MessageMaxBytes = 10_000_000 })
+        new ProducerConfig
+        {
+            BootstrapServers = address,
+            Partitioner = Librdkafka.Murmur2Random,
+            MessageMaxBytes = 10_000_000,
+        })
         .SetKeySerializer(Text.Instance).SetValueSerializer(Text.Instance).SetLogHandler((_, _) => { }).Build();
 
     public async Task<(int Partition, long Offset)> SendAsync(string topic, TestRecord record, bool keyed)
@@ -64,12 +71,17 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
                     HeartbeatIntervalMs = 100,
                     AutoOffsetReset = AutoOffsetReset.Earliest
                 })
-                .SetKeyDeserializer(Text.Instance).SetValueDeserializer(Text.Instance).SetLogHandler((_, _) => { }).Build();
+                .SetKeyDeserializer(Text.Instance)
+                .SetValueDeserializer(Text.Instance)
+                .SetLogHandler((_, _) => { })
+                .Build();
             if (group is null)
             {
                 using var admin = new DependentAdminClientBuilder(_consumer.Handle).Build();
                 var partitions = admin.GetMetadata(topic, Wait.Timeout).Topics[0].Partitions;
-                _consumer.Assign(partitions.Select(partition => new TopicPartitionOffset(topic, partition.PartitionId, Offset.Beginning)));
+                _consumer.Assign(
+                    partitions.Select(
+                        partition => new TopicPartitionOffset(topic, partition.PartitionId, Offset.Beginning)));
             }
             else
             {
@@ -84,9 +96,16 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
             var reading = Task.Run(() => _consumer.Consume(either.Token), CancellationToken.None);
             _reading = reading;
             var result = await reading;
-            var header = result.Message.Headers.Count > 0 ? Encoding.UTF8.GetString(result.Message.Headers[0].GetValueBytes()) : null;
+            var header = result.Message.Headers.Count > 0
+                ? Encoding.UTF8.GetString(result.Message.Headers[0].GetValueBytes())
+                : null;
             return new TestRecord(
-                result.Message.Key, result.Message.Value, result.Partition.Value, result.Offset.Value, header, result.Message.Timestamp.UtcDateTime);
+                result.Message.Key,
+                result.Message.Value,
+                result.Partition.Value,
+                result.Offset.Value,
+                header,
+                result.Message.Timestamp.UtcDateTime);
         }
 
         public Task CommitAsync() => Task.Run(() => _consumer.Commit());
@@ -111,7 +130,8 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
     {
         public static Text Instance { get; } = new();
 
-        public byte[] Serialize(string? data, SerializationContext context) => data is null ? null! : Encoding.UTF8.GetBytes(data);
+        public byte[] Serialize(string? data, SerializationContext context) =>
+            data is null ? null! : Encoding.UTF8.GetBytes(data);
 
         public string? Deserialize(ReadOnlySpan<byte> data, bool isNull, SerializationContext context) =>
             isNull ? null : Encoding.UTF8.GetString(data);

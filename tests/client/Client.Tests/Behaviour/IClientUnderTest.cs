@@ -1,7 +1,13 @@
 namespace Milena.Client.Tests.Behaviour;
 
 /// <summary>A record as the tests of behaviour see it, whatever library carries it.</summary>
-public sealed record TestRecord(string? Key, string? Value, int Partition = 0, long Offset = -1, string? Header = null, DateTimeOffset? Time = null);
+public sealed record TestRecord(
+    string? Key,
+    string? Value,
+    int Partition = 0,
+    long Offset = -1,
+    string? Header = null,
+    DateTimeOffset? Time = null);
 
 /// <summary>A client library and its way to a cluster, for tests that hold all of them to the same behaviour.</summary>
 public interface IClientUnderTest : IAsyncDisposable

@@ -8,8 +8,11 @@ internal sealed class MilenaUnderTest(MilenaClient client) : IClientUnderTest
     {
         try
         {
-            var headers = record.Header is null ? null : new KeyValuePair<string, byte[]?>[] { new("header", Encoding.UTF8.GetBytes(record.Header)) };
-            var position = await client.SendAsync(topic, record.Key, record.Value, headers, keyed ? null : record.Partition, record.Time);
+            var headers = record.Header is null
+                ? null
+                : new KeyValuePair<string, byte[]?>[] { new("header", Encoding.UTF8.GetBytes(record.Header)) };
+            var position = await client.SendAsync(
+                topic, record.Key, record.Value, headers, keyed ? null : record.Partition, record.Time);
             return (position.Partition, position.Offset);
         }
         catch (ClientException e)
@@ -20,7 +23,13 @@ internal sealed class MilenaUnderTest(MilenaClient client) : IClientUnderTest
 
     public IReaderUnderTest Read(string topic, string? group) =>
         new Reader(client.CreateConsumer<string, string>(
-            [topic], group, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, HeartbeatInterval = TimeSpan.FromMilliseconds(100) }));
+            [topic],
+            group,
+            new ConsumerOptions
+            {
+                AutoCommitInterval = TimeSpan.Zero,
+                HeartbeatInterval = TimeSpan.FromMilliseconds(100),
+            }));
 
     public ValueTask DisposeAsync() => client.DisposeAsync();
 

@@ -7,7 +7,8 @@ namespace Milena.Client.Tests.Consuming;
 public sealed partial class AssignorTests
 {
     private static readonly Dictionary<string, Assignor> Assignors =
-        new[] { Assignor.Range, Assignor.RoundRobin, Assignor.Sticky, Assignor.CooperativeSticky }.ToDictionary(assignor => assignor.Name);
+        new[] { Assignor.Range, Assignor.RoundRobin, Assignor.Sticky, Assignor.CooperativeSticky }.ToDictionary(
+            assignor => assignor.Name);
 
     private static readonly JsonSerializerOptions Format = new(JsonSerializerDefaults.Web);
 
@@ -18,9 +19,14 @@ public sealed partial class AssignorTests
     ];
 
     private sealed record Case(
-        string Assignor, Dictionary<string, int> Topics, Dictionary<string, string[]>? Racks, Member[] Members, Dictionary<string, string[]> Shares);
+        string Assignor,
+        Dictionary<string, int> Topics,
+        Dictionary<string, string[]>? Racks,
+        Member[] Members,
+        Dictionary<string, string[]> Shares);
 
-    private sealed record Member(string Id, string? Instance, string? Rack, string[] Topics, string[]? Assigned, int Generation, string? Data);
+    private sealed record Member(
+        string Id, string? Instance, string? Rack, string[] Topics, string[]? Assigned, int Generation, string? Data);
 
     [Theory]
     [InlineData("range")]
@@ -31,7 +37,8 @@ public sealed partial class AssignorTests
         Assert.True(cases.Count > 10, $"the file has {cases.Count} groups for {assignor}");
         foreach (var recorded in cases)
         {
-            var assignment = Assignors[assignor].Assign([.. recorded.Members.Select(CreateSubscription)], CreateTopics(recorded));
+            var assignment = Assignors[assignor].Assign(
+                [.. recorded.Members.Select(CreateSubscription)], CreateTopics(recorded));
             Assert.Equal(FormatAssignment(ParseAssignment(recorded)), FormatAssignment(assignment));
         }
     }
@@ -46,7 +53,13 @@ public sealed partial class AssignorTests
         foreach (var recorded in Cases.Where(recorded => recorded.Assignor == assignor))
         {
             var group = new Group(
-                [.. recorded.Members.Select(member => CreateSubscription(member) with { Owned = [.. (member.Assigned ?? []).Select(ParsePartition)] })],
+                [
+                    .. recorded.Members.Select(
+                        member => CreateSubscription(member) with
+                        {
+                            Owned = [.. (member.Assigned ?? []).Select(ParsePartition)],
+                        }),
+                ],
                 CreateTopics(recorded));
             var ours = RunRebalance(Assignors[assignor], group);
             var javas = ParseAssignment(recorded);
@@ -57,7 +70,9 @@ public sealed partial class AssignorTests
                 {
                     var our = part.CostOf(ours);
                     var java = part.CostOf(javas);
-                    Assert.True(assignor == "range" ? our.RemoteReads <= java.RemoteReads : our.CompareTo(java) <= 0, $"{our}, Java {java}");
+                    Assert.True(
+                        assignor == "range" ? our.RemoteReads <= java.RemoteReads : our.CompareTo(java) <= 0,
+                        $"{our}, Java {java}");
                 }
 
                 compared++;
@@ -74,7 +89,8 @@ public sealed partial class AssignorTests
     {
         foreach (var member in Cases.Where(item => item.Assignor == assignor).SelectMany(item => item.Members))
         {
-            var data = Assignors[assignor].UserData(member.Assigned?.Select(ParsePartition).ToList(), member.Generation);
+            var data = Assignors[assignor].UserData(
+                member.Assigned?.Select(ParsePartition).ToList(), member.Generation);
             Assert.Equal(member.Data, data is null ? null : Convert.ToHexStringLower(data));
         }
     }
@@ -100,12 +116,18 @@ public sealed partial class AssignorTests
         };
     }
 
-    private static Dictionary<string, AssignableTopic> CreateTopics(Case recorded) => recorded.Topics.Where(topic => topic.Value > 0).ToDictionary(topic => topic.Key, topic => new AssignableTopic(topic.Value)
-    {
-        Racks = recorded.Racks is null
-            ? null
-            : [.. Enumerable.Range(0, topic.Value).Select(partition => recorded.Racks[$"{topic.Key}-{partition}"].ToHashSet())],
-    });
+    private static Dictionary<string, AssignableTopic> CreateTopics(Case recorded) =>
+        recorded.Topics.Where(topic => topic.Value > 0).ToDictionary(
+            topic => topic.Key, topic => new AssignableTopic(topic.Value)
+            {
+                Racks = recorded.Racks is null
+                    ? null
+                    :
+                    [
+                        .. Enumerable.Range(0, topic.Value)
+                            .Select(partition => recorded.Racks[$"{topic.Key}-{partition}"].ToHashSet()),
+                    ],
+            });
 
     private static TopicPartition ParsePartition(string text)
     {

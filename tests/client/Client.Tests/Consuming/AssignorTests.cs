@@ -2,7 +2,10 @@ using Milena.Model;
 
 namespace Milena.Client.Tests.Consuming;
 
-/// <summary>The properties of KIP-54, KIP-429 and KIP-881, on seeded groups. Small groups are compared with all their assignments.</summary>
+/// <summary>
+/// The properties of KIP-54, KIP-429 and KIP-881, on seeded groups. Small groups are compared with all their
+/// assignments.
+/// </summary>
 public sealed partial class AssignorTests
 {
     private static readonly int Seeds = Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 20_000 : 600;
@@ -15,10 +18,12 @@ public sealed partial class AssignorTests
     {
         for (var seed = 0; seed < Seeds; seed++)
         {
-            var group = RandomGroup(Assignors[assignor], new Random(seed), maxMembers: 4, maxTopics: 3, maxPartitions: 2 + (seed % 2));
+            var group = RandomGroup(
+                Assignors[assignor], new Random(seed), maxMembers: 4, maxTopics: 3, maxPartitions: 2 + (seed % 2));
             if (group.Partitions.Count <= 7)
             {
-                var best = group.AllAssignments([.. group.Partitions.Select(partition => new[] { partition })]).Min(group.CostOf);
+                var best = group.AllAssignments([.. group.Partitions.Select(partition => new[] { partition })])
+                    .Min(group.CostOf);
                 Assert.Equal((seed, best), (seed, group.CostOf(RunRebalance(Assignors[assignor], group))));
             }
         }
@@ -33,8 +38,10 @@ public sealed partial class AssignorTests
             var assignment = RunRebalance(Assignor.Range, group);
             foreach (var part in group.CoPartitioned())
             {
-                var units = part.Partitions.GroupBy(partition => partition.Partition, (_, unit) => unit.ToArray()).ToList();
-                Assert.All(units, unit => Assert.Single(assignment.Values, partitions => unit.Any(partitions.Contains)));
+                var units = part.Partitions.GroupBy(partition => partition.Partition, (_, unit) => unit.ToArray())
+                    .ToList();
+                Assert.All(
+                    units, unit => Assert.Single(assignment.Values, partitions => unit.Any(partitions.Contains)));
                 var best = part.AllAssignments(units).Min(part.CostOf);
                 var cost = part.CostOf(assignment);
                 Assert.Equal((seed, best), (seed, cost));
@@ -56,8 +63,11 @@ public sealed partial class AssignorTests
             var reversed = new Group(
                 [.. group.Members.Select(member => member with { Topics = [.. member.Topics.Reverse()] }).Reverse()],
                 group.Topics.Reverse().ToDictionary());
-            Assert.Equal((seed, FormatAssignment(assignment)), (seed, FormatAssignment(RunRebalance(assignor, reversed))));
-            Assert.Equal((seed, FormatAssignment(assignment)), (seed, FormatAssignment(assignor.Assign(group.MembersAfter(assignor, assignment), group.Topics))));
+            Assert.Equal(
+                (seed, FormatAssignment(assignment)), (seed, FormatAssignment(RunRebalance(assignor, reversed))));
+            Assert.Equal(
+                (seed, FormatAssignment(assignment)),
+                (seed, FormatAssignment(assignor.Assign(group.MembersAfter(assignor, assignment), group.Topics))));
         }
     }
 
@@ -65,7 +75,8 @@ public sealed partial class AssignorTests
     [InlineData("same")]
     [InlineData("random")]
     [InlineData("chain")]
-    public void A_thousand_members_share_50000_partitions_evenly_and_a_new_one_moves_only_its_own_part(string subscriptions)
+    public void A_thousand_members_share_50000_partitions_evenly_and_a_new_one_moves_only_its_own_part(
+        string subscriptions)
     {
         var assignor = Assignor.CooperativeSticky;
         var random = new Random(1);
@@ -93,24 +104,37 @@ public sealed partial class AssignorTests
     {
         var topics = new Dictionary<string, AssignableTopic> { ["busy"] = new(12), ["quiet"] = new(12) };
         var group = new Group([new("a", [.. topics.Keys]), new("b", [.. topics.Keys])], topics);
-        var grown = new Group([.. group.MembersAfter(Assignor.Sticky, RunRebalance(Assignor.Sticky, group)), new("c", [.. topics.Keys])], topics);
-        Assert.All(RunRebalance(Assignor.Sticky, grown).Values, partitions => Assert.Equal(4, partitions.Count(partition => partition.Topic == "busy")));
+        var grown = new Group(
+            [.. group.MembersAfter(Assignor.Sticky, RunRebalance(Assignor.Sticky, group)), new("c", [.. topics.Keys])],
+            topics);
+        Assert.All(
+            RunRebalance(Assignor.Sticky, grown).Values,
+            partitions => Assert.Equal(4, partitions.Count(partition => partition.Topic == "busy")));
     }
 
     [Fact]
     public void The_generation_of_an_old_subscription_is_read_from_the_user_data_of_Java_and_of_librdkafka()
     {
         TopicPartition[] owned = [new("t", 0)];
-        var java = new MemberSubscription("java", ["t"]) { Owned = owned, UserData = Assignor.CooperativeSticky.UserData(owned, 5) };
+        var java = new MemberSubscription("java", ["t"])
+        {
+            Owned = owned,
+            UserData = Assignor.CooperativeSticky.UserData(owned, 5),
+        };
         foreach (var (generation, winner) in new[] { (4, "java"), (6, "librdkafka") })
         {
-            var librdkafka = java with { MemberId = "librdkafka", UserData = Assignor.Sticky.UserData(owned, generation) };
-            var assignment = Assignor.CooperativeSticky.Assign([java, librdkafka], new Dictionary<string, AssignableTopic> { ["t"] = new(1) });
+            var librdkafka =
+                java with { MemberId = "librdkafka", UserData = Assignor.Sticky.UserData(owned, generation) };
+            var assignment = Assignor.CooperativeSticky.Assign(
+                [java, librdkafka], new Dictionary<string, AssignableTopic> { ["t"] = new(1) });
             Assert.Equal(owned, assignment[winner]);
         }
     }
 
-    /// <summary>Runs a rebalance, in two rounds if it is cooperative, and checks that every partition ends at exactly one subscriber.</summary>
+    /// <summary>
+    /// Runs a rebalance, in two rounds if it is cooperative, and checks that every partition ends at exactly one
+    /// subscriber.
+    /// </summary>
     private static Dictionary<string, List<TopicPartition>> RunRebalance(Assignor assignor, Group group)
     {
         var assignment = assignor.Assign(group.Members, group.Topics);
@@ -118,7 +142,9 @@ public sealed partial class AssignorTests
         {
             var first = assignment;
             Assert.DoesNotContain(
-                first, member => member.Value.Exists(partition => group.IsClaimed(partition) && group.OwnerOf(partition) != member.Key));
+                first,
+                member => member.Value.Exists(
+                    partition => group.IsClaimed(partition) && group.OwnerOf(partition) != member.Key));
             assignment = assignor.Assign(group.MembersAfter(assignor, first), group.Topics);
             Assert.DoesNotContain(first, member => member.Value.Except(assignment[member.Key]).Any());
         }
@@ -128,18 +154,25 @@ public sealed partial class AssignorTests
         Assert.Empty(group.Partitions.Except(assigned));
         foreach (var members in group.Members.GroupBy(member => member.Topics))
         {
-            Assert.Empty(members.SelectMany(member => assignment[member.MemberId]).Select(partition => partition.Topic).Except(members.Key));
+            Assert.Empty(
+                members.SelectMany(member => assignment[member.MemberId])
+                    .Select(partition => partition.Topic)
+                    .Except(members.Key));
         }
 
         return assignment;
     }
 
-    /// <summary>Claims overlap, come from several generations, and name partitions and topics that are gone or no longer subscribed.</summary>
+    /// <summary>
+    /// Claims overlap, come from several generations, and name partitions and topics that are gone or no longer
+    /// subscribed.
+    /// </summary>
     private static Group RandomGroup(Assignor assignor, Random random, int maxMembers, int maxTopics, int maxPartitions)
     {
         var hasRacks = random.Next(2) == 0;
         var isUniform = random.Next(3) == 0;
-        var topics = Enumerable.Range(0, random.Next(maxTopics) + 1).ToDictionary(topic => $"t{topic}", _ => RandomTopic());
+        var topics = Enumerable.Range(0, random.Next(maxTopics) + 1)
+            .ToDictionary(topic => $"t{topic}", _ => RandomTopic());
         List<string> names = [.. topics.Keys, "deleted"];
         var count = random.Next(maxMembers) + 1;
         return new Group([.. Enumerable.Range(0, count).Select(RandomMember)], topics);
@@ -153,15 +186,23 @@ public sealed partial class AssignorTests
 
         MemberSubscription RandomMember(int number)
         {
-            var claimed = names.SelectMany(_ => Enumerable.Range(0, maxPartitions), (topic, partition) => new TopicPartition(topic, partition))
+            var claimed = names.SelectMany(
+                _ => Enumerable.Range(0, maxPartitions), (topic, partition) => new TopicPartition(topic, partition))
                 .Where(_ => assignor != Assignor.Range && random.Next(count) == 0).ToList();
             var member = new MemberSubscription($"m{number}", [.. names.Where(_ => isUniform || random.Next(2) == 0)]);
-            return WithOwnedPartitions(assignor, member with { Rack = Racks[random.Next(Racks.Length)] }, claimed, random.Next(3));
+            return WithOwnedPartitions(
+                assignor, member with { Rack = Racks[random.Next(Racks.Length)] }, claimed, random.Next(3));
         }
     }
 
-    private static MemberSubscription WithOwnedPartitions(Assignor assignor, MemberSubscription member, List<TopicPartition> partitions, int generation) =>
-        member with { Owned = partitions, Generation = generation, UserData = assignor.UserData(partitions, generation) };
+    private static MemberSubscription WithOwnedPartitions(
+        Assignor assignor, MemberSubscription member, List<TopicPartition> partitions, int generation) =>
+        member with
+        {
+            Owned = partitions,
+            Generation = generation,
+            UserData = assignor.UserData(partitions, generation),
+        };
 
     private static string FormatAssignment(Dictionary<string, List<TopicPartition>> assignment) =>
         string.Join('\n', assignment.OrderBy(member => member.Key, StringComparer.Ordinal).Select(
@@ -170,7 +211,9 @@ public sealed partial class AssignorTests
     /// <summary>The model: what an assignment costs, worked out from the definitions.</summary>
     private sealed class Group(List<MemberSubscription> members, Dictionary<string, AssignableTopic> topics)
     {
-        /// <summary>For each claimed partition, the only member with the latest claim; null if there are several.</summary>
+        /// <summary>
+        /// For each claimed partition, the only member with the latest claim; null if there are several.
+        /// </summary>
         private readonly Dictionary<TopicPartition, (int Generation, string? Member)> _owners = FindOwners(members);
 
         private HashSet<string>? _racks;
@@ -182,20 +225,28 @@ public sealed partial class AssignorTests
         public List<TopicPartition> Partitions { get; } =
         [
             .. members.Select(member => member.Topics).Distinct().SelectMany(names => names).Intersect(topics.Keys)
-                .SelectMany(topic => Enumerable.Range(0, topics[topic].Partitions), (topic, partition) => new TopicPartition(topic, partition)),
+                .SelectMany(
+                    topic => Enumerable.Range(0, topics[topic].Partitions),
+                    (topic, partition) => new TopicPartition(topic, partition)),
         ];
 
         public bool IsClaimed(TopicPartition partition) => _owners.ContainsKey(partition);
 
         public string? OwnerOf(TopicPartition partition) => _owners.GetValueOrDefault(partition).Member;
 
-        public List<MemberSubscription> MembersAfter(Assignor assignor, Dictionary<string, List<TopicPartition>> assignment) =>
-            members.ConvertAll(member => WithOwnedPartitions(assignor, member, assignment[member.MemberId], generation: 100));
+        public List<MemberSubscription> MembersAfter(
+            Assignor assignor, Dictionary<string, List<TopicPartition>> assignment) =>
+            members.ConvertAll(
+                member => WithOwnedPartitions(assignor, member, assignment[member.MemberId], generation: 100));
 
         public IEnumerable<Group> CoPartitioned() => topics.GroupBy(
-            topic => (topic.Value.Partitions, string.Join(' ', SubscribersOf(topic.Key))), (_, alike) => new Group(members, alike.ToDictionary()));
+            topic => (topic.Value.Partitions, string.Join(' ', SubscribersOf(topic.Key))),
+            (_, alike) => new Group(members, alike.ToDictionary()));
 
-        /// <summary>The sum of the squared loads is smallest for the most even assignment. Partitions of other topics do not count.</summary>
+        /// <summary>
+        /// The sum of the squared loads is smallest for the most even assignment. Partitions of other topics do not
+        /// count.
+        /// </summary>
         public (int Imbalance, int RemoteReads, int Moves) CostOf(Dictionary<string, List<TopicPartition>> assignment)
         {
             _racks ??= [.. Partitions.SelectMany(RacksOf)];
@@ -209,7 +260,8 @@ public sealed partial class AssignorTests
                 moves += partitions.Count(partition => OwnerOf(partition) is { } owner && owner != member.MemberId);
                 if (member.Rack is { } rack && _racks.Contains(rack))
                 {
-                    remoteReads += partitions.Select(RacksOf).Count(replicas => replicas.Any() && !replicas.Contains(rack));
+                    remoteReads += partitions.Select(RacksOf)
+                        .Count(replicas => replicas.Any() && !replicas.Contains(rack));
                 }
             }
 
@@ -230,14 +282,16 @@ public sealed partial class AssignorTests
                 select new Dictionary<string, List<TopicPartition>>(rest) { [member] = [.. rest[member], .. units[0]] };
         }
 
-        private static Dictionary<TopicPartition, (int Generation, string? Member)> FindOwners(List<MemberSubscription> members)
+        private static Dictionary<TopicPartition, (int Generation, string? Member)> FindOwners(
+            List<MemberSubscription> members)
         {
             var owners = new Dictionary<TopicPartition, (int Generation, string? Member)>();
             foreach (var member in members.OrderBy(member => member.Generation))
             {
                 foreach (var partition in member.Owned)
                 {
-                    var isDisputed = owners.TryGetValue(partition, out var rival) && rival.Generation == member.Generation;
+                    var isDisputed = owners.TryGetValue(partition, out var rival)
+                        && rival.Generation == member.Generation;
                     owners[partition] = (member.Generation, isDisputed ? null : member.MemberId);
                 }
             }

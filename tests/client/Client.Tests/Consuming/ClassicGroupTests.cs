@@ -41,7 +41,11 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         CreateTopic("once", 6);
         var first = Client.CreateConsumer<string, int>(["once"], "oncers", Quick);
         await using var second = Client.CreateConsumer<string, int>(["once"], "oncers", Quick);
-        for (var partition = 0; partition < 6; partition++) await SendAsync("once", partition, partition * 100, 100);
+        for (var partition = 0; partition < 6; partition++)
+        {
+            await SendAsync("once", partition, partition * 100, 100);
+        }
+
         var early = ReadToAsync(second, () => second.Assignment.Count == 3, "three partitions");
         var values = (await ReadToAsync(first, () => first.Assignment.Count == 3, "both members", after: early))
             .Select(record => record.Value).ToList();
@@ -49,7 +53,9 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         await first.CommitAsync(Deadline);
         await first.DisposeAsync();
         var rest = await ReadToAsync(
-            second, () => second.Assignment is { Count: 6 } all && all.All(partition => second.Position(partition) == 100), "the rest");
+            second,
+            () => second.Assignment is { Count: 6 } all && all.All(partition => second.Position(partition) == 100),
+            "the rest");
         values.AddRange(rest.Select(record => record.Value));
         Assert.Equal(Enumerable.Range(0, 600), values.Order());
     }
@@ -141,7 +147,8 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         CreateTopic("slow", 1);
         await SendAsync("slow", 0, 0, 3);
         await using var slow = Client.CreateConsumer<string, int>(
-            "sloths", Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(400), AutoCommitInterval = TimeSpan.Zero });
+            "sloths",
+            Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(400), AutoCommitInterval = TimeSpan.Zero });
         slow.Subscribe(["slow"], CreateRecordingCallbacks("slow"));
         var record = await slow.NextAsync(Deadline);
         // A stall may cost it its place at other moments too.
@@ -169,11 +176,13 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         other.Subscribe(["names"], CreateRecordingCallbacks("other"));
         var member = Client.CreateConsumer<string, int>(["names"], "named", options with { InstanceId = "one" });
         var joining = ReadToAsync(member, () => member.Assignment.Count == 1, "one partition");
-        await ReadToAsync(other, () => _events.LastOrDefault() == "other assigned 1", "the other partition", after: joining);
+        await ReadToAsync(
+            other, () => _events.LastOrDefault() == "other assigned 1", "the other partition", after: joining);
         var before = member.Assignment;
         var events = _events.Count;
         await member.DisposeAsync();
-        await using var back = Client.CreateConsumer<string, int>(["names"], "named", options with { InstanceId = "one" });
+        await using var back = Client.CreateConsumer<string, int>(
+            ["names"], "named", options with { InstanceId = "one" });
         await ReadToAsync(back, () => back.Assignment.Count == 1, "its partition");
         Assert.Equal(before, back.Assignment);
         Assert.Equal(events, _events.Count);
@@ -183,9 +192,11 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     public async Task Two_consumers_of_one_name_do_not_share_it()
     {
         CreateTopic("fence", 1);
-        await using var old = Client.CreateConsumer<string, int>(["fence"], "fenced", Quick with { InstanceId = "one" });
+        await using var old = Client.CreateConsumer<string, int>(
+            ["fence"], "fenced", Quick with { InstanceId = "one" });
         await ReadToAsync(old, () => old.Assignment.Count == 1, "its partition");
-        await using var young = Client.CreateConsumer<string, int>(["fence"], "fenced", Quick with { InstanceId = "one" });
+        await using var young = Client.CreateConsumer<string, int>(
+            ["fence"], "fenced", Quick with { InstanceId = "one" });
         await ReadToAsync(young, () => young.Assignment.Count == 1, "its partition");
         var failure = await Assert.ThrowsAsync<ClientException>(async () => await old.NextAsync(Deadline));
         Assert.Equal(ErrorCode.FencedInstanceId, failure.Code);
@@ -213,14 +224,18 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         await SendAsync("notes", 0, 0, 5);
         var partition = new TopicPartition("notes", 0);
         var other = new TopicPartition("notes", 1);
-        await using var consumer = Client.CreateConsumer<string, int>("noters", Quick with { AutoCommitInterval = TimeSpan.Zero });
+        await using var consumer = Client.CreateConsumer<string, int>(
+            "noters", Quick with { AutoCommitInterval = TimeSpan.Zero });
         consumer.Assign(partition);
         await consumer.NextAsync(Deadline);
         var second = await consumer.NextAsync(Deadline);
         Assert.Empty(await consumer.CommittedAsync([partition, other], Deadline));
         await consumer.CommitAsync(second, Deadline);
-        Assert.Equal(new CommittedOffset(2, "", second.LeaderEpoch), (await consumer.CommittedAsync([partition, other], Deadline))[partition]);
-        await consumer.CommitAsync(new Dictionary<TopicPartition, CommittedOffset> { [other] = new(0, "begun") }, Deadline);
+        Assert.Equal(
+            new CommittedOffset(2, "", second.LeaderEpoch),
+            (await consumer.CommittedAsync([partition, other], Deadline))[partition]);
+        await consumer.CommitAsync(
+            new Dictionary<TopicPartition, CommittedOffset> { [other] = new(0, "begun") }, Deadline);
         Assert.Equal(new CommittedOffset(0, "begun"), (await consumer.CommittedAsync([other], Deadline))[other]);
         await using var next = Client.CreateConsumer<string, int>("noters", Quick);
         next.Assign(partition);
@@ -237,7 +252,8 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         Assert.Equal([0, 1, 2], await ReadAsync(consumer, 3));
         var partition = new TopicPartition("auto", 0);
         await using var observer = Client.CreateConsumer<string, int>("autos");
-        async Task<long> CommittedAsync() => (await observer.CommittedAsync([partition], Deadline)).GetValueOrDefault(partition).Offset;
+        async Task<long> CommittedAsync() =>
+            (await observer.CommittedAsync([partition], Deadline)).GetValueOrDefault(partition).Offset;
         await ReadDuringAsync(consumer, Server.WhenAsync(async () => await CommittedAsync() >= 3), "the commit");
         Assert.Equal(3, await CommittedAsync());
     }
@@ -246,9 +262,11 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     public async Task A_group_with_a_consumer_of_another_assignor_says_why_it_cannot_be_joined()
     {
         CreateTopic("odd", 1);
-        await using var first = Client.CreateConsumer<string, int>(["odd"], "odds", Quick with { Assignors = [Assignor.RoundRobin] });
+        await using var first = Client.CreateConsumer<string, int>(
+            ["odd"], "odds", Quick with { Assignors = [Assignor.RoundRobin] });
         await ReadToAsync(first, () => first.Assignment.Count == 1, "its partition");
-        await using var second = Client.CreateConsumer<string, int>(["odd"], "odds", Quick with { Assignors = [Assignor.Sticky] });
+        await using var second = Client.CreateConsumer<string, int>(
+            ["odd"], "odds", Quick with { Assignors = [Assignor.Sticky] });
         var failure = await Assert.ThrowsAsync<ClientException>(async () => await second.NextAsync(Deadline));
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, failure.Code);
     }
@@ -275,13 +293,16 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         CreateTopic(kept, 1);
         CreateTopic(dropped, 1);
         await using var consumer = Client.CreateConsumer<string, int>(
-            [kept, dropped], group, Cooperative with { GroupProtocol = protocol, MaxPollInterval = TimeSpan.FromSeconds(2) });
+            [kept, dropped],
+            group,
+            Cooperative with { GroupProtocol = protocol, MaxPollInterval = TimeSpan.FromSeconds(2) });
         await ReadToAsync(consumer, () => consumer.Assignment.Count == 2, "both partitions");
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
         consumer.Subscribe([kept], new RebalanceCallbacks
         {
             Revoked = _ => Server.WhenAsync(
-                async () => _events.Count > 0 || (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count == 0),
+                async () => _events.Count > 0
+                    || (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count == 0),
             Lost = partitions => RecordEvent($"lost {partitions.Count(partition => partition.Topic == kept)}"),
             Shared = () => Task.WhenAll(RecordEvent("shared"), reading.CancelAsync()),
         });
@@ -302,7 +323,9 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         return Task.CompletedTask;
     }
 
-    /// <summary>Holds a closing consumer where it disposes its timer, which is before it leaves its group and drops its records.</summary>
+    /// <summary>
+    /// Holds a closing consumer where it disposes its timer, which is before it leaves its group and drops its records.
+    /// </summary>
     private sealed class HeldTimers : TimeProvider
     {
         private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);

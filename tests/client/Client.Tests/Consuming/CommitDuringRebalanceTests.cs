@@ -5,7 +5,10 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
-/// <summary>A member begins to join while its commit is on the way, and hears the group's rejection before it hears of its new generation.</summary>
+/// <summary>
+/// A member begins to join while its commit is on the way, and hears the group's rejection before it hears of its new
+/// generation.
+/// </summary>
 public sealed class CommitDuringRebalanceTests
 {
     private static readonly TopicPartition Partition = new(ModelBrokers.Topic, 0);
@@ -21,7 +24,8 @@ public sealed class CommitDuringRebalanceTests
     private readonly TaskCompletionSource _joinsAgain = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _commits = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // The client goes on within the calls that complete these two, so that it hears the responses in the order of the calls.
+    // The client goes on within the calls that complete these two, so that it hears the responses in the order of the
+    // calls.
     private readonly TaskCompletionSource _error = new();
     private readonly TaskCompletionSource _newGeneration = new();
     private int _joins;
@@ -33,7 +37,8 @@ public sealed class CommitDuringRebalanceTests
     [InlineData(true)]
     public async Task They_are_made_again_for_the_partitions_that_the_member_keeps(bool inTransaction)
     {
-        await using var client = MilenaClient.Connect(new ModelBrokers(partitions: 1) { Other = Respond, Pause = Pause }, "model:1");
+        await using var client = MilenaClient.Connect(
+            new ModelBrokers(partitions: 1) { Other = Respond, Pause = Pause }, "model:1");
         await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id" });
         await using var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group", Options);
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
@@ -56,11 +61,13 @@ public sealed class CommitDuringRebalanceTests
     [Fact]
     public async Task So_is_the_last_commit_of_a_member_that_closes()
     {
-        await using var client = MilenaClient.Connect(new ModelBrokers(partitions: 1) { Other = Respond, Pause = Pause }, "model:1");
+        await using var client = MilenaClient.Connect(
+            new ModelBrokers(partitions: 1) { Other = Respond, Pause = Pause }, "model:1");
         await using var consumer = client.CreateConsumer<string, int>("group", Options);
         consumer.Subscribe([ModelBrokers.Topic], new RebalanceCallbacks
         {
-            Revoked = _ => consumer.CommitAsync(new Dictionary<TopicPartition, CommittedOffset> { [Partition] = new(5) }),
+            Revoked = _ =>
+                consumer.CommitAsync(new Dictionary<TopicPartition, CommittedOffset> { [Partition] = new(5) }),
         });
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
         var next = consumer.NextBatchAsync(reading.Token).AsTask();
@@ -106,8 +113,14 @@ public sealed class CommitDuringRebalanceTests
     private IResponseMessage? Respond(IRequestMessage request) => request switch
     {
         ApiVersionsRequest =>
-            new ApiVersionsResponse { FinalizedFeatures = [new() { Name = "transaction.version", MaxVersionLevel = 2, MinVersionLevel = 2 }] },
-        FindCoordinatorRequest => new FindCoordinatorResponse { Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }] },
+            new ApiVersionsResponse
+            {
+                FinalizedFeatures = [new() { Name = "transaction.version", MaxVersionLevel = 2, MinVersionLevel = 2 }],
+            },
+        FindCoordinatorRequest => new FindCoordinatorResponse
+        {
+            Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }],
+        },
         InitProducerIdRequest => new InitProducerIdResponse { ProducerId = 1 },
         EndTxnRequest => new EndTxnResponse { ProducerId = 2 },
         JoinGroupRequest => new JoinGroupResponse
@@ -119,12 +132,21 @@ public sealed class CommitDuringRebalanceTests
         },
         SyncGroupRequest => new SyncGroupResponse { Assignment = GroupMessages.EncodeAssignment([Partition]) },
         HeartbeatRequest beat =>
-            new HeartbeatResponse { ErrorCode = _isRebalancing && beat.GenerationId == 1 ? ErrorCode.RebalanceInProgress : ErrorCode.None },
+            new HeartbeatResponse
+            {
+                ErrorCode = _isRebalancing && beat.GenerationId == 1 ? ErrorCode.RebalanceInProgress : ErrorCode.None,
+            },
         OffsetFetchRequest => new OffsetFetchResponse(),
         OffsetCommitRequest commit =>
-            new OffsetCommitResponse { Topics = [new() { Partitions = [new() { ErrorCode = Commit(commit.GenerationIdOrMemberEpoch) }] }] },
+            new OffsetCommitResponse
+            {
+                Topics = [new() { Partitions = [new() { ErrorCode = Commit(commit.GenerationIdOrMemberEpoch) }] }],
+            },
         TxnOffsetCommitRequest commit =>
-            new TxnOffsetCommitResponse { Topics = [new() { Partitions = [new() { ErrorCode = Commit(commit.GenerationId) }] }] },
+            new TxnOffsetCommitResponse
+            {
+                Topics = [new() { Partitions = [new() { ErrorCode = Commit(commit.GenerationId) }] }],
+            },
         LeaveGroupRequest => new LeaveGroupResponse(),
         _ => null,
     };

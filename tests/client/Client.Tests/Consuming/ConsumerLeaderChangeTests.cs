@@ -7,7 +7,9 @@ using Milena.Wire;
 
 namespace Milena.Client.Tests.Consuming;
 
-/// <summary>What a consumer does when replicas respond differently, with two brokers that respond by the book.</summary>
+/// <summary>
+/// What a consumer does when replicas respond differently, with two brokers that respond by the book.
+/// </summary>
 public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
 {
     private const int Leader = 1;
@@ -21,7 +23,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     private readonly CancellationToken _deadline = Wait.Token();
 
     public ConsumerLeaderChangeTests() =>
-        _cluster = new ClusterLink(_brokers, [new BrokerView(-1, "one", 1)], new ClientOptions { MetadataMaxAge = TimeSpan.FromMinutes(5) });
+        _cluster = new ClusterLink(
+            _brokers, [new BrokerView(-1, "one", 1)], new ClientOptions { MetadataMaxAge = TimeSpan.FromMinutes(5) });
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -41,7 +44,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, (await consumer.NextAsync(_deadline)).Value);
         Assert.Equal(1, (await consumer.NextAsync(_deadline)).Value);
-        Assert.Equal(["broker 1 from 0", "broker 2 from 0", "broker 2 from 1", "broker 1 from 1"], _brokers.Fetches.Take(4));
+        Assert.Equal(
+            ["broker 1 from 0", "broker 2 from 0", "broker 2 from 1", "broker 1 from 1"], _brokers.Fetches.Take(4));
     }
 
     [Fact]
@@ -55,7 +59,11 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         _brokers.EndOf = asked => asked == 1 ? 2 : -1;
         await using var consumer = CreateConsumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
-        for (var offset = 0; offset < 3; offset++) Assert.Equal(offset, (await consumer.NextAsync(_deadline)).Offset);
+        for (var offset = 0; offset < 3; offset++)
+        {
+            Assert.Equal(offset, (await consumer.NextAsync(_deadline)).Offset);
+        }
+
         epoch = 2;
         var next = await consumer.NextAsync(_deadline);
         Assert.Equal((2L, 2), (next.Offset, next.LeaderEpoch));
@@ -76,14 +84,19 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
                 return new() { Records = CreateBatch(offset, epoch: offset < 3 ? 1 : 2), HighWatermark = 9 };
             }
 
-            return offset == 0 ? new() { Records = CreateBatches(0, 1, 2, 3, 4), HighWatermark = 5 } : new() { HighWatermark = 5 };
+            return offset == 0
+                ? new() { Records = CreateBatches(0, 1, 2, 3, 4), HighWatermark = 5 }
+                : new() { HighWatermark = 5 };
         };
         await using var consumer = CreateConsumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, (await consumer.NextAsync(_deadline)).Offset);
         Volatile.Write(ref epoch, 2);
         await isCut.Task.WaitAsync(_deadline);
-        for (var offset = 1; offset < 5; offset++) Assert.Equal(offset, (await consumer.NextAsync(_deadline)).Offset);
+        for (var offset = 1; offset < 5; offset++)
+        {
+            Assert.Equal(offset, (await consumer.NextAsync(_deadline)).Offset);
+        }
     }
 
     [Fact]
@@ -95,7 +108,11 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         var hasMoved = false;
         _brokers.EndOf = _ =>
         {
-            if (!hasMoved) consumer.Seek(Partition, 1);
+            if (!hasMoved)
+            {
+                consumer.Seek(Partition, 1);
+            }
+
             hasMoved = true;
             return 5;
         };
@@ -135,8 +152,10 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     [Fact]
     public async Task A_record_that_cannot_be_read_is_not_committed_before_the_application_hears_of_it()
     {
-        _brokers.OnFetch = (_, offset, _) => offset == 0 ? new() { Records = CreateBatches(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
-        await using var consumer = CreateConsumer(new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero }, group: "g");
+        _brokers.OnFetch = (_, offset, _) =>
+            offset == 0 ? new() { Records = CreateBatches(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
+        await using var consumer = CreateConsumer(
+            new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero }, group: "g");
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_deadline)).Offset);
         await consumer.CommitAsync(_deadline);
@@ -145,7 +164,9 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         Assert.Equal([1, 2], _brokers.Commits);
     }
 
-    /// <param name="isLeft">Whether the application goes elsewhere before it hears of the error, which is old then.</param>
+    /// <param name="isLeft">
+    /// Whether the application goes elsewhere before it hears of the error, which is old then.
+    /// </param>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -156,19 +177,33 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         var isNoted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _brokers.OnFetch = (_, offset, _) =>
         {
-            if (offset == 0) return new() { Records = CreateBatches(0, 1, 2), HighWatermark = 3 };
-            if (!Volatile.Read(ref isRead)) return new() { HighWatermark = 3 };
+            if (offset == 0)
+            {
+                return new() { Records = CreateBatches(0, 1, 2), HighWatermark = 3 };
+            }
+
+            if (!Volatile.Read(ref isRead))
+            {
+                return new() { HighWatermark = 3 };
+            }
+
             Volatile.Write(ref isRejected, true);
             return new() { ErrorCode = ErrorCode.TopicAuthorizationFailed };
         };
         _brokers.Epoch = () =>
         {
             // This client asks for the leaders after each response: by then it has noted the rejection.
-            if (Volatile.Read(ref isRejected)) isNoted.TrySetResult();
+            if (Volatile.Read(ref isRejected))
+            {
+                isNoted.TrySetResult();
+            }
+
             return 1;
         };
-        await using var cluster = new ClusterLink(_brokers, [new BrokerView(-1, "one", 1)], new ClientOptions { MetadataMaxAge = TimeSpan.Zero });
-        await using var consumer = new Consumer<string, int>(cluster, null, new ConsumerOptions(), Serdes.For<string>(), Serdes.For<int>());
+        await using var cluster = new ClusterLink(
+            _brokers, [new BrokerView(-1, "one", 1)], new ClientOptions { MetadataMaxAge = TimeSpan.Zero });
+        await using var consumer =
+            new Consumer<string, int>(cluster, null, new ConsumerOptions(), Serdes.For<string>(), Serdes.For<int>());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, (await consumer.NextAsync(_deadline)).Value);
         Volatile.Write(ref isRead, true);
@@ -188,16 +223,23 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// A batch that is full leaves the rest of a response for the next one, so that the application may never come to the end of all that was
-    /// fetched.
+    /// A batch that is full leaves the rest of a response for the next one, so that the application may never come to
+    /// the end of all that was fetched.
     /// </summary>
     [Fact]
     public async Task A_partition_that_cannot_be_read_is_notified_of_though_records_of_others_always_lie_ready()
     {
-        await using var fetcher = new Fetcher(_cluster, new ConsumerOptions(), lane: 0, committed: null, news: () => { });
+        await using var fetcher =
+            new Fetcher(_cluster, new ConsumerOptions(), lane: 0, committed: null, news: () => { });
         var ready = PartitionPosition.At(new TopicPartition("t", 1), new CommittedOffset(0));
-        Assert.True(fetcher.TryAdd(new FetchedRecords(ready, ReadOnlyMemory<byte>.Empty, 0, aborted: null, checkCrcs: false, () => { }), 1, 1));
-        fetcher.Fail([PartitionPosition.At(Partition, new CommittedOffset(0))], new ClientException(ErrorCode.TopicAuthorizationFailed, "refused"));
+        Assert.True(
+            fetcher.TryAdd(
+                new FetchedRecords(ready, ReadOnlyMemory<byte>.Empty, 0, aborted: null, checkCrcs: false, () => { }),
+                1,
+                1));
+        fetcher.Fail(
+            [PartitionPosition.At(Partition, new CommittedOffset(0))],
+            new ClientException(ErrorCode.TopicAuthorizationFailed, "refused"));
         Assert.Null(fetcher.Take(tellsFailures: false));
         Assert.Throws<ClientException>(() => fetcher.Take(tellsFailures: true));
         Assert.Same(ready, fetcher.Take(tellsFailures: false)?.Position);
@@ -206,7 +248,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     [Fact]
     public async Task A_record_that_cannot_be_read_is_not_notified_of_when_the_application_has_gone_elsewhere()
     {
-        _brokers.OnFetch = (_, offset, _) => offset == 0 ? new() { Records = CreateBatches(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
+        _brokers.OnFetch = (_, offset, _) =>
+            offset == 0 ? new() { Records = CreateBatches(0, -1, 2), HighWatermark = 3 } : new() { HighWatermark = 3 };
         await using var consumer = CreateConsumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, Assert.Single(await consumer.NextBatchAsync(_deadline)).Offset);
@@ -246,12 +289,16 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     [Fact]
     public async Task A_damaged_batch_is_asked_for_again_until_the_application_leaves_it_out()
     {
-        _brokers.OnFetch = (_, offset, _) => new() { Records = CreateBatch(offset, epoch: 1, isDamaged: offset == 0), HighWatermark = 2 };
+        _brokers.OnFetch = (_, offset, _) =>
+            new() { Records = CreateBatch(offset, epoch: 1, isDamaged: offset == 0), HighWatermark = 2 };
         await using var consumer = CreateConsumer(new ConsumerOptions());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline));
-        var damaged = await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline));
-        Assert.Equal((ErrorCode.CorruptMessage, Partition, 0L, 1L), (damaged.Code, damaged.Partition, damaged.Offset, damaged.NextOffset));
+        var damaged =
+            await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline));
+        Assert.Equal(
+            (ErrorCode.CorruptMessage, Partition, 0L, 1L),
+            (damaged.Code, damaged.Partition, damaged.Offset, damaged.NextOffset));
         consumer.Seek(damaged.Partition, damaged.NextOffset);
         Assert.Equal(1, (await consumer.NextAsync(_deadline)).Offset);
     }
@@ -271,7 +318,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// One batch for each record from offset 0 on. Below zero: -1 for a value that is no number, -2 for a damaged batch, which lies at offset 1.
+    /// One batch for each record from offset 0 on. Below zero: -1 for a value that is no number, -2 for a damaged
+    /// batch, which lies at offset 1.
     /// </summary>
     private static Records CreateBatches(params int[] numbers)
     {
@@ -311,7 +359,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
 
         public bool RespondsInOrder => true;
 
-        public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+        public Task<IBrokerConnection> ConnectAsync(
+            string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
             Task.FromResult<IBrokerConnection>(new Connection(this, port));
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
@@ -320,25 +369,48 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         {
             MetadataRequest => new MetadataResponse
             {
-                Brokers = [new() { NodeId = Leader, Host = "one", Port = 1 }, new() { NodeId = Follower, Host = "two", Port = 2 }],
-                Topics = [new() { Name = "t", TopicId = Id, Partitions = [new() { LeaderId = Leader, LeaderEpoch = Epoch() }] }],
+                Brokers =
+                [
+                    new() { NodeId = Leader, Host = "one", Port = 1 },
+                    new() { NodeId = Follower, Host = "two", Port = 2 },
+                ],
+                Topics =
+                [
+                    new()
+                    {
+                        Name = "t",
+                        TopicId = Id,
+                        Partitions = [new() { LeaderId = Leader, LeaderEpoch = Epoch() }],
+                    },
+                ],
             },
             OffsetForLeaderEpochRequest ends => new OffsetForLeaderEpochResponse
             {
                 Topics =
                 [
-                    new() { Topic = "t", Partitions = [new() { EndOffset = EndOf(ends.Topics[0].Partitions[0].LeaderEpoch), LeaderEpoch = 1 }] }
+                    new()
+                    {
+                        Topic = "t",
+                        Partitions =
+                        [
+                            new() { EndOffset = EndOf(ends.Topics[0].Partitions[0].LeaderEpoch), LeaderEpoch = 1 },
+                        ],
+                    }
                 ],
             },
             FetchRequest fetch => Fetch(broker, fetch),
-            ListOffsetsRequest => new ListOffsetsResponse { Topics = [new() { Name = "t", Partitions = [new() { Offset = 0 }] }] },
+            ListOffsetsRequest =>
+                new ListOffsetsResponse { Topics = [new() { Name = "t", Partitions = [new() { Offset = 0 }] }] },
             FindCoordinatorRequest => new FindCoordinatorResponse { Coordinators = [new() { NodeId = Leader }] },
             OffsetCommitRequest commit => Commit(commit),
             _ => throw new NotSupportedException(request.GetType().Name),
         };
 
-        /// <summary>Completes when records from an offset on were asked for, so that those before it have come.</summary>
-        public Task Asked(long offset) => _asked.GetOrAdd(offset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        /// <summary>
+        /// Completes when records from an offset on were asked for, so that those before it have come.
+        /// </summary>
+        public Task Asked(long offset) =>
+            _asked.GetOrAdd(offset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
         private OffsetCommitResponse Commit(OffsetCommitRequest commit)
         {
@@ -351,7 +423,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         {
             var wanted = fetch.Topics[0].Partitions[0];
             Fetches.Enqueue($"broker {broker} from {wanted.FetchOffset}");
-            _asked.GetOrAdd(wanted.FetchOffset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).TrySetResult();
+            _asked.GetOrAdd(wanted.FetchOffset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously))
+                .TrySetResult();
             var response = wanted.CurrentLeaderEpoch < Epoch()
                 ? new() { ErrorCode = ErrorCode.FencedLeaderEpoch }
                 : OnFetch(broker, wanted.FetchOffset, fetch.RackId);
@@ -364,10 +437,12 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
 
             public short VersionOf(ApiKey key) => 1;
 
-            public Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+            public Task<Answer<T>> AskAsync<T>(
+                ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
                 where T : IResponseMessage => Task.FromResult(new Answer<T>((T)brokers.Respond(broker, request)));
 
-            public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => Task.CompletedTask;
+            public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
+                Task.CompletedTask;
 
             public ValueTask DisposeAsync() => ValueTask.CompletedTask;
         }

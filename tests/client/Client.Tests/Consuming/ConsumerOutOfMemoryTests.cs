@@ -15,7 +15,8 @@ public sealed class ConsumerOutOfMemoryTests(MilenaFixture milena) : IClassFixtu
         var client = milena.Broker.Client;
         var topic = $"memory-{unlucky}";
         await Task.WhenAll(Enumerable.Range(1, 3).Select(number => client.SendAsync(topic, "key", number).AsTask()));
-        await using var consumer = client.CreateConsumer([topic], group: null, keys: Serdes.For<string>(), values: new Numbers(unlucky));
+        await using var consumer = client.CreateConsumer(
+            [topic], group: null, keys: Serdes.For<string>(), values: new Numbers(unlucky));
         var read = new List<int>();
         var failures = 0;
 

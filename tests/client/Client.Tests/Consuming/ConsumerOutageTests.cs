@@ -28,7 +28,8 @@ public sealed class ConsumerOutageTests
     public async Task Without_a_cluster_a_consumer_can_be_cancelled_and_disposed()
     {
         var address = $"127.0.0.1:{Support.FreePorts.One()}";
-        await using (var shortTimeout = MilenaClient.Connect(address, new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(300) }))
+        await using (var shortTimeout = MilenaClient.Connect(
+            address, new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(300) }))
         {
             await using var failing = shortTimeout.CreateConsumer<string, int>(["nowhere"], "nobodies");
             var failure = await Assert.ThrowsAsync<ClientException>(async () => await failing.NextAsync());

@@ -22,8 +22,12 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     {
         var partition = new TopicPartition("seek", 0);
         CreateTopic("seek", 1, ("retention.ms", "-1"));
-        for (var hour = 0; hour < 5; hour++) await Client.SendAsync<string, int>(
-            "seek", null, hour, timestamp: Noon.AddHours(hour), cancellation: Deadline);
+        for (var hour = 0; hour < 5; hour++)
+        {
+            await Client.SendAsync<string, int>(
+                "seek", null, hour, timestamp: Noon.AddHours(hour), cancellation: Deadline);
+        }
+
         await using var consumer = Client.CreateConsumer<string, int>();
         consumer.Assign(partition);
         Assert.Equal([0, 1], await ReadAsync(consumer, 2));
@@ -65,8 +69,12 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     {
         var topic = $"early-{group}";
         CreateTopic(topic, 1, ("retention.ms", "-1"));
-        for (var hour = 0; hour < 5; hour++) await Client.SendAsync<string, int>(
-            topic, null, hour, timestamp: Noon.AddHours(hour), cancellation: Deadline);
+        for (var hour = 0; hour < 5; hour++)
+        {
+            await Client.SendAsync<string, int>(
+                topic, null, hour, timestamp: Noon.AddHours(hour), cancellation: Deadline);
+        }
+
         await using var consumer = Client.CreateConsumer<string, int>([topic], group);
         consumer.SeekToTime(Noon.AddHours(3));
         Assert.Equal([3], await ReadAsync(consumer, 1));
@@ -83,13 +91,25 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     {
         var partitions = new[] { new TopicPartition("ask", 0), new TopicPartition("ask", 1) };
         CreateTopic("ask", 2, ("retention.ms", "-1"));
-        for (var hour = 0; hour < 3; hour++) await Client.Producer.SendAsync(
-            "ask", null, [1], partition: 0, timestamp: Noon.AddHours(hour), cancellation: Deadline);
+        for (var hour = 0; hour < 3; hour++)
+        {
+            await Client.Producer.SendAsync(
+                "ask", null, [1], partition: 0, timestamp: Noon.AddHours(hour), cancellation: Deadline);
+        }
+
         await using var consumer = Client.CreateConsumer<string, int>();
         Assert.Equal(
-            [0L, 0L], (await consumer.BeginningOffsetsAsync(partitions, Deadline)).OrderBy(pair => pair.Key.Partition).Select(pair => pair.Value));
-        Assert.Equal([3L, 0L], (await consumer.EndOffsetsAsync(partitions, Deadline)).OrderBy(pair => pair.Key.Partition).Select(pair => pair.Value));
-        var found = await consumer.OffsetsForTimesAsync(partitions.ToDictionary(partition => partition, _ => Noon.AddMinutes(30)), Deadline);
+            [0L, 0L],
+            (await consumer.BeginningOffsetsAsync(partitions, Deadline))
+                .OrderBy(pair => pair.Key.Partition)
+                .Select(pair => pair.Value));
+        Assert.Equal(
+            [3L, 0L],
+            (await consumer.EndOffsetsAsync(partitions, Deadline))
+                .OrderBy(pair => pair.Key.Partition)
+                .Select(pair => pair.Value));
+        var found = await consumer.OffsetsForTimesAsync(
+            partitions.ToDictionary(partition => partition, _ => Noon.AddMinutes(30)), Deadline);
         Assert.Equal(new TimedOffset(1, Noon.AddHours(1)), Assert.Single(found).Value);
     }
 
@@ -99,14 +119,19 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
         CreateTopic("reset", 1, ("retention.ms", "-1"));
         var partition = new TopicPartition("reset", 0);
         var now = DateTimeOffset.UtcNow;
-        for (var hours = 3; hours > 0; hours--) await Client.SendAsync<string, int>(
-            "reset", null, hours, timestamp: now.AddHours(-hours), cancellation: Deadline);
+        for (var hours = 3; hours > 0; hours--)
+        {
+            await Client.SendAsync<string, int>(
+                "reset", null, hours, timestamp: now.AddHours(-hours), cancellation: Deadline);
+        }
+
         Assert.Equal(3, await FirstAsync(OffsetReset.Earliest));
         Assert.Equal(2, await FirstAsync(OffsetReset.ByDuration(TimeSpan.FromMinutes(150))));
         var lost = await Assert.ThrowsAsync<OffsetLostException>(() => FirstAsync(OffsetReset.None));
         Assert.Equal((partition, (long?)77), (lost.Partition, lost.Offset));
 
-        await using var latest = Client.CreateConsumer<string, int>(options: new ConsumerOptions { OffsetReset = OffsetReset.Latest });
+        await using var latest = Client.CreateConsumer<string, int>(
+            options: new ConsumerOptions { OffsetReset = OffsetReset.Latest });
         latest.Assign(partition);
         await ReadToAsync(latest, () => latest.Position(partition) == 3, "the end");
         await SendAsync("reset", 0, 0, 1);
@@ -114,7 +139,8 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
 
         async Task<int> FirstAsync(OffsetReset reset)
         {
-            await using var consumer = Client.CreateConsumer<string, int>(options: new ConsumerOptions { OffsetReset = reset });
+            await using var consumer = Client.CreateConsumer<string, int>(
+                options: new ConsumerOptions { OffsetReset = reset });
             consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = 77 });
             return (await ReadAsync(consumer, 1))[0];
         }
@@ -132,7 +158,8 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
 
         AddPartitions(Topic, 2);
         await SendAsync(Topic, 1, 10, 3);
-        var records = await ReadToAsync(consumer, () => HasReached(partition: 1, offset: 3), "the end of the added partition");
+        var records =
+            await ReadToAsync(consumer, () => HasReached(partition: 1, offset: 3), "the end of the added partition");
         Assert.Equal([10, 11, 12], records.Select(record => record.Value));
 
         bool HasReached(int partition, long offset) =>
@@ -186,15 +213,22 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     {
         CreateTopic("text", 1, ("retention.ms", "-1"));
         await SendAsync("text", 0, 1, 1);
-        await Client.Producer.SendAsync("text", null, "seven"u8.ToArray(), headers: [new("trace", [7])], timestamp: Noon, cancellation: Deadline);
+        await Client.Producer.SendAsync(
+            "text", null, "seven"u8.ToArray(), headers: [new("trace", [7])], timestamp: Noon, cancellation: Deadline);
         await SendAsync("text", 0, 2, 2);
         await using var consumer = Client.CreateConsumer<string, int>(["text"], group: null);
         var batch = new List<ConsumedRecord<string, int>>();
-        while (batch.Count == 0) batch.AddRange(await consumer.NextBatchAsync(Deadline));
+        while (batch.Count == 0)
+        {
+            batch.AddRange(await consumer.NextBatchAsync(Deadline));
+        }
+
         Assert.Equal([1], batch.Select(record => record.Value));
-        var unreadable = await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(Deadline));
+        var unreadable =
+            await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(Deadline));
         Assert.Equal(
-            (new TopicPartition("text", 0), 1L, "seven"), (unreadable.Partition, unreadable.Offset, Encoding.UTF8.GetString(unreadable.Value!)));
+            (new TopicPartition("text", 0), 1L, "seven"),
+            (unreadable.Partition, unreadable.Offset, Encoding.UTF8.GetString(unreadable.Value!)));
         Assert.Equal(("trace", Noon), (Assert.Single(unreadable.Headers).Key, unreadable.Timestamp));
         Assert.Equal([2, 3], await ReadAsync(consumer, 2));
     }
@@ -203,9 +237,21 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
     public async Task Records_larger_than_the_limits_arrive_and_batches_have_a_size()
     {
         CreateTopic("large", 2);
-        for (var i = 0; i < 4; i++) await Client.Producer.SendAsync("large", null, new byte[50_000], partition: i % 2, cancellation: Deadline);
+        for (var i = 0; i < 4; i++)
+        {
+            await Client.Producer.SendAsync("large", null, new byte[50_000], partition: i % 2, cancellation: Deadline);
+        }
+
         await using var consumer = Client.CreateConsumer<string, byte[]>(
-            ["large"], group: null, new ConsumerOptions { MaxPartitionBytes = 1000, MaxBytes = 2000, MaxWaitingBytes = 1000, MaxBatchRecords = 3 });
+            ["large"],
+            group: null,
+            new ConsumerOptions
+            {
+                MaxPartitionBytes = 1000,
+                MaxBytes = 2000,
+                MaxWaitingBytes = 1000,
+                MaxBatchRecords = 3,
+            });
         var sizes = new List<int>();
         while (sizes.Sum() < 4)
         {
@@ -222,7 +268,8 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
         CreateTopic("money", 1);
         WriteTransaction("money", "aborted", commit: false);
         WriteTransaction("money", "committed", commit: true);
-        await using var committed = Client.CreateConsumer<byte[], string>(["money"], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var committed = Client.CreateConsumer<byte[], string>(
+            ["money"], group: null, new ConsumerOptions { ReadCommitted = true });
         Assert.Equal("committed", (await committed.NextAsync(Deadline)).Value);
         await using var all = Client.CreateConsumer<byte[], string>(["money"], group: null);
         Assert.Equal("aborted", (await all.NextAsync(Deadline)).Value);
@@ -231,11 +278,16 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
 
     private void WriteTransaction(string topic, string value, bool commit)
     {
-        var find = Ask<FindCoordinatorResponse>(ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["payer"] });
+        var find = Ask<FindCoordinatorResponse>(
+            ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["payer"] });
         Assert.NotEqual(ErrorCode.TransactionalIdAuthorizationFailed, find.Coordinators[0].ErrorCode);
         InitProducerIdResponse producer = null!;
         Wait.Until(
-            () => (producer = Ask<InitProducerIdResponse>(ApiKey.InitProducerId, 4, new InitProducerIdRequest { TransactionalId = "payer", TransactionTimeoutMs = 60_000 })).ErrorCode == ErrorCode.None,
+            () => (producer = Ask<InitProducerIdResponse>(
+                ApiKey.InitProducerId,
+                4,
+                new InitProducerIdRequest { TransactionalId = "payer", TransactionTimeoutMs = 60_000 })).ErrorCode
+                == ErrorCode.None,
             () => $"a producer id: {producer.ErrorCode}, coordinator {find.Coordinators[0].ErrorCode}");
         var added = Ask<AddPartitionsToTxnResponse>(ApiKey.AddPartitionsToTxn, 3, new AddPartitionsToTxnRequest
         {
@@ -258,7 +310,10 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
             TransactionalId = "payer",
             Acks = -1,
             TimeoutMs = 30_000,
-            TopicData = [new() { Name = topic, PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }] }],
+            TopicData =
+            [
+                new() { Name = topic, PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }] },
+            ],
         });
         Assert.Equal(ErrorCode.None, written.Responses[0].PartitionResponses[0].ErrorCode);
         var end = new EndTxnRequest

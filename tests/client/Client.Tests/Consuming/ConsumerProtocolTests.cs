@@ -20,14 +20,23 @@ public abstract class ConsumerProtocolTests(IServer server) : ConsumerTest(serve
         CreateTopic("newer", 4);
         var events = new List<string>();
         var first = Client.CreateConsumer<string, int>("newcomers", Newer);
-        first.Subscribe(["newer"], new RebalanceCallbacks { Revoked = partitions => Task.Run(() => events.Add($"revoked {partitions.Count}")) });
+        first.Subscribe(
+            ["newer"],
+            new RebalanceCallbacks
+            {
+                Revoked = partitions => Task.Run(() => events.Add($"revoked {partitions.Count}")),
+            });
         await ReadToAsync(first, () => first.Assignment.Count == 4, "all partitions");
         await using var second = Client.CreateConsumer<string, int>(["newer"], "newcomers", Newer);
         var reading = ReadToAsync(second, () => second.Assignment.Count == 2, "half of the partitions");
         await ReadDuringAsync(first, reading, "the second member");
         Assert.Equal(4, first.Assignment.Concat(second.Assignment).Distinct().Count());
         Assert.Equal(["revoked 2"], events);
-        for (var partition = 0; partition < 4; partition++) await SendAsync("newer", partition, partition, 1);
+        for (var partition = 0; partition < 4; partition++)
+        {
+            await SendAsync("newer", partition, partition, 1);
+        }
+
         var values = await ReadAsync(first, 2);
         await first.CommitAsync(Deadline);
         await first.DisposeAsync();
@@ -58,7 +67,8 @@ public abstract class ConsumerProtocolTests(IServer server) : ConsumerTest(serve
         await ReadToAsync(first, () => first.Assignment.Count == 2, "all partitions");
         await using var second = Client.CreateConsumer<string, int>(["failing"], "failers", Newer);
         var reading = ReadToAsync(second, () => second.Assignment.Count == 1, "the partition that goes");
-        await Assert.ThrowsAsync<InvalidOperationException>(() => ReadToAsync(first, () => false, "the callback's failure"));
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => ReadToAsync(first, () => false, "the callback's failure"));
         await ReadDuringAsync(first, reading, "the second member");
     }
 }

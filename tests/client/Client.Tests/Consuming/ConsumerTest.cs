@@ -52,7 +52,12 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
                     ReplicationFactor = 1,
                     Configs =
                     [
-                        .. settings.Select(setting => new CreateTopicsRequest.CreatableTopicConfig { Name = setting.Name, Value = setting.Value })
+                        .. settings.Select(
+                            setting => new CreateTopicsRequest.CreatableTopicConfig
+                            {
+                                Name = setting.Name,
+                                Value = setting.Value,
+                            })
                     ]
                 }
             ],
@@ -63,8 +68,13 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
 
     protected void AddPartitions(string topic, int count)
     {
-        var request = new CreatePartitionsRequest { Topics = [new() { Name = topic, Count = count, Assignments = null }], TimeoutMs = 60_000 };
-        Assert.Equal(ErrorCode.None, Ask<CreatePartitionsResponse>(ApiKey.CreatePartitions, 3, request).Results[0].ErrorCode);
+        var request = new CreatePartitionsRequest
+        {
+            Topics = [new() { Name = topic, Count = count, Assignments = null }],
+            TimeoutMs = 60_000,
+        };
+        Assert.Equal(
+            ErrorCode.None, Ask<CreatePartitionsResponse>(ApiKey.CreatePartitions, 3, request).Results[0].ErrorCode);
         AwaitPartitions(topic, count);
     }
 
@@ -82,14 +92,20 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
                     Partitions =
                     [
                         .. Enumerable.Range(0, count).Select(
-                            index => new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = index, CurrentLeaderEpoch = -1, Timestamp = -1 })
+                            index => new ListOffsetsRequest.ListOffsetsPartition
+                            {
+                                PartitionIndex = index,
+                                CurrentLeaderEpoch = -1,
+                                Timestamp = -1,
+                            })
                     ]
                 }
             ]
         };
         Wait.Until(
             () =>
-                Ask<ListOffsetsResponse>(ApiKey.ListOffsets, 7, request).Topics[0].Partitions.All(partition => partition.ErrorCode == ErrorCode.None),
+                Ask<ListOffsetsResponse>(ApiKey.ListOffsets, 7, request).Topics[0].Partitions.All(
+                    partition => partition.ErrorCode == ErrorCode.None),
             expected: $"the partitions of {topic}");
     }
 
@@ -103,10 +119,14 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
     /// <summary>Sends numbers from <paramref name="from"/> on to one partition.</summary>
     protected async Task SendAsync(string topic, int partition, int from, int count) => await Task.WhenAll(
         Enumerable.Range(from, count)
-            .Select(number => Client.SendAsync<string, int>(topic, null, number, partition: partition, cancellation: Deadline).AsTask()));
+            .Select(
+                number => Client.SendAsync<string, int>(
+                    topic, null, number, partition: partition, cancellation: Deadline).AsTask()));
 
     /// <summary>Reads until the condition holds, so that the group can go on meanwhile.</summary>
-    /// <param name="condition">On the consumer's assignment, positions or lag, or on what its rebalance callbacks have done.</param>
+    /// <param name="condition">
+    /// On the consumer's assignment, positions or lag, or on what its rebalance callbacks have done.
+    /// </param>
     /// <param name="after">Must have completed too, such as the wait of another member.</param>
     protected async Task<List<ConsumedRecord<string, int>>> ReadToAsync(
         Consumer<string, int> consumer, Func<bool> condition, string what, Task? after = null)
@@ -137,7 +157,8 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
     }
 
     /// <summary>Reads until a task has completed, so that the group can go on meanwhile.</summary>
-    protected Task ReadDuringAsync(Consumer<string, int> consumer, Task task, string what) => ReadToAsync(consumer, () => true, what, task);
+    protected Task ReadDuringAsync(Consumer<string, int> consumer, Task task, string what) =>
+        ReadToAsync(consumer, () => true, what, task);
 
     protected async Task<List<int>> ReadAsync(Consumer<string, int> consumer, int count)
     {

@@ -81,15 +81,21 @@ public sealed class FetchSessionTests
                 {
                     Name = "t",
                     TopicId = id,
-                    Partitions = [new() { PartitionIndex = 0, LeaderEpoch = 1 }, new() { PartitionIndex = 1, LeaderEpoch = 1 }]
+                    Partitions =
+                    [
+                        new() { PartitionIndex = 0, LeaderEpoch = 1 },
+                        new() { PartitionIndex = 1, LeaderEpoch = 1 },
+                    ]
                 }
             ],
         });
         var request = new FetchRequest();
         _session.FillRequest(request, wanted, view, MaxBytes);
         var named = request.Topics.SelectMany(
-            topic => topic.Partitions.Select(partition => $" {topic.Topic}-{partition.Partition}@{partition.FetchOffset}"));
-        var forgotten = request.ForgottenTopicsData.SelectMany(topic => topic.Partitions.Select(partition => $" without {topic.Topic}-{partition}"));
+            topic =>
+                topic.Partitions.Select(partition => $" {topic.Topic}-{partition.Partition}@{partition.FetchOffset}"));
+        var forgotten = request.ForgottenTopicsData.SelectMany(
+            topic => topic.Partitions.Select(partition => $" without {topic.Topic}-{partition}"));
         return $"session {request.SessionId} epoch {request.SessionEpoch}:{string.Concat(named)}{string.Concat(forgotten)}";
     }
 }

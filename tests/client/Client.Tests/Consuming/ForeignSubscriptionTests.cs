@@ -7,7 +7,10 @@ namespace Milena.Client.Tests.Consuming;
 
 public sealed class ForeignSubscriptionTests
 {
-    /// <summary>Version 1 without its field, as segmentio/kafka-go and programs with kafkajs write it: the topic "t", and no user data.</summary>
+    /// <summary>
+    /// Version 1 without its field, as segmentio/kafka-go and programs with kafkajs write it: the topic "t", and no
+    /// user data.
+    /// </summary>
     private static readonly byte[] Incomplete = [0, 1, 0, 0, 0, 1, 0, 1, (byte)'t', 0, 0, 0, 0];
 
     private static readonly byte[] Damaged = [0, 1, 0, 0, 0, 9];
@@ -25,7 +28,10 @@ public sealed class ForeignSubscriptionTests
                 switch (request)
                 {
                     case FindCoordinatorRequest:
-                        return new FindCoordinatorResponse { Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }] };
+                        return new FindCoordinatorResponse
+                        {
+                            Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }],
+                        };
                     case JoinGroupRequest join:
                         Interlocked.Increment(ref joined);
                         return new JoinGroupResponse
@@ -57,7 +63,8 @@ public sealed class ForeignSubscriptionTests
         await using var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group");
         var reading = consumer.NextBatchAsync(stopping.Token).AsTask();
         var shares = (await shared.Task.WaitAsync(stopping.Token)).Assignments.ToDictionary(
-            assignment => assignment.MemberId, assignment => GroupMessages.DecodeAssignment(assignment.Assignment).Count);
+            assignment => assignment.MemberId,
+            assignment => GroupMessages.DecodeAssignment(assignment.Assignment).Count);
         Assert.Equal((1, 1, 0), (shares["leader"], shares["incomplete"], shares.GetValueOrDefault("damaged")));
         Assert.Equal(1, joined);
         await stopping.CancelAsync();

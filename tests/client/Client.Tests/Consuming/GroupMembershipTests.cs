@@ -49,7 +49,8 @@ public sealed class GroupMembershipTests
     [Theory]
     [InlineData(GroupProtocol.Classic)]
     [InlineData(GroupProtocol.Consumer)]
-    public async Task A_consumer_that_is_closed_before_its_join_completes_leaves_no_member_behind(GroupProtocol protocol)
+    public async Task A_consumer_that_is_closed_before_its_join_completes_leaves_no_member_behind(
+        GroupProtocol protocol)
     {
         // This group puts no member out: its response may come before the consumer has given the request up.
         _heartbeats = 1;
@@ -65,7 +66,8 @@ public sealed class GroupMembershipTests
             asked.TrySetResult();
             return responded.Task;
         });
-        var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group", new ConsumerOptions { GroupProtocol = protocol });
+        var consumer = client.CreateConsumer<string, int>(
+            [ModelBrokers.Topic], "group", new ConsumerOptions { GroupProtocol = protocol });
         var next = consumer.NextBatchAsync(_deadline).AsTask();
         await asked.Task.WaitAsync(_deadline);
         var began = Stopwatch.StartNew();
@@ -75,7 +77,9 @@ public sealed class GroupMembershipTests
         await closing;
         await Assert.ThrowsAnyAsync<Exception>(() => next);
         // Where the machine stood still for so long, the consumer was right to give up.
-        Assert.True(Volatile.Read(ref _goodbyes) == 1 || began.Elapsed >= CoordinatorConnection.ResponseTimeout, $"{_goodbyes} goodbyes");
+        Assert.True(
+            Volatile.Read(ref _goodbyes) == 1 || began.Elapsed >= CoordinatorConnection.ResponseTimeout,
+            $"{_goodbyes} goodbyes");
     }
 
     [Fact]
@@ -87,10 +91,13 @@ public sealed class GroupMembershipTests
         await consumer.DisposeAsync();
     }
 
-    private async Task<Consumer<string, int>> JoinAsync(MilenaClient client, GroupProtocol protocol = GroupProtocol.Classic)
+    private async Task<Consumer<string, int>> JoinAsync(
+        MilenaClient client, GroupProtocol protocol = GroupProtocol.Classic)
     {
         var consumer = client.CreateConsumer<string, int>(
-            [ModelBrokers.Topic], "group", new ConsumerOptions { GroupProtocol = protocol, HeartbeatInterval = TimeSpan.FromMilliseconds(20) });
+            [ModelBrokers.Topic],
+            "group",
+            new ConsumerOptions { GroupProtocol = protocol, HeartbeatInterval = TimeSpan.FromMilliseconds(20) });
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
         var next = consumer.NextBatchAsync(reading.Token).AsTask();
         await Wait.WhenAsync(consumer.NextChange, () => consumer.GroupMetadata?.MemberId == "member");
@@ -102,7 +109,8 @@ public sealed class GroupMembershipTests
     private MilenaClient Connect(Func<IRequestMessage, Task>? pause = null)
     {
         var brokers = new ModelBrokers(partitions: 1) { Other = Respond, Pause = pause ?? (_ => Task.CompletedTask) };
-        return MilenaClient.Connect(brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1) });
+        return MilenaClient.Connect(
+            brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1) });
     }
 
     private IResponseMessage? Respond(IRequestMessage request)
@@ -110,22 +118,40 @@ public sealed class GroupMembershipTests
         switch (request)
         {
             case FindCoordinatorRequest:
-                return new FindCoordinatorResponse { Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }] };
+                return new FindCoordinatorResponse
+                {
+                    Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }],
+                };
             case JoinGroupRequest:
-                return new JoinGroupResponse { MemberId = "member", Leader = "leader", GenerationId = 3, ProtocolName = "range" };
+                return new JoinGroupResponse
+                {
+                    MemberId = "member",
+                    Leader = "leader",
+                    GenerationId = 3,
+                    ProtocolName = "range",
+                };
             case SyncGroupRequest:
                 return new SyncGroupResponse();
             case HeartbeatRequest:
                 Interlocked.Increment(ref _heartbeats);
                 _heartbeat.Notify();
-                return new HeartbeatResponse { ErrorCode = Volatile.Read(ref _isForgotten) ? ErrorCode.UnknownMemberId : ErrorCode.None };
+                return new HeartbeatResponse
+                {
+                    ErrorCode = Volatile.Read(ref _isForgotten) ? ErrorCode.UnknownMemberId : ErrorCode.None,
+                };
             case ConsumerGroupHeartbeatRequest { MemberEpoch: < 0 }:
                 Interlocked.Increment(ref _goodbyes);
                 return new ConsumerGroupHeartbeatResponse();
             case ConsumerGroupHeartbeatRequest { MemberEpoch: 0 } when Interlocked.Increment(ref _heartbeats) == 1:
                 return new ConsumerGroupHeartbeatResponse { ErrorCode = ErrorCode.FencedMemberEpoch };
             case ConsumerGroupHeartbeatRequest:
-                return new ConsumerGroupHeartbeatResponse { MemberId = "member", MemberEpoch = 7, HeartbeatIntervalMs = 20, Assignment = new() };
+                return new ConsumerGroupHeartbeatResponse
+                {
+                    MemberId = "member",
+                    MemberEpoch = 7,
+                    HeartbeatIntervalMs = 20,
+                    Assignment = new(),
+                };
             case LeaveGroupRequest:
                 Interlocked.Increment(ref _goodbyes);
                 return new LeaveGroupResponse();

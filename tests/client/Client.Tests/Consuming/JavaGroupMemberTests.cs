@@ -17,7 +17,8 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node)
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
         var topic = $"java-{assignor}";
         CreateTopic(topic, 4);
-        var offered = new[] { Assignor.Range, Assignor.Sticky, Assignor.CooperativeSticky }.Single(candidate => candidate.Name == assignor);
+        var offered = new[] { Assignor.Range, Assignor.Sticky, Assignor.CooperativeSticky }.Single(
+            candidate => candidate.Name == assignor);
         var options = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100), Assignors = [offered] };
         await using var consumer = Client.CreateConsumer<string, int>([topic], $"mixed-{assignor}", options);
         await ReadToAsync(consumer, () => consumer.Assignment.Count == 4, "all partitions");
@@ -25,11 +26,19 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node)
         try
         {
             await ReadToAsync(consumer, () => consumer.Assignment.Count == 2, "the Java consumer");
-            for (var partition = 0; partition < 4; partition++) await Client.Producer.SendAsync(
-                topic, null, "1234"u8.ToArray(), partition: partition, cancellation: Deadline);
+            for (var partition = 0; partition < 4; partition++)
+            {
+                await Client.Producer.SendAsync(
+                    topic, null, "1234"u8.ToArray(), partition: partition, cancellation: Deadline);
+            }
+
             await ReadAsync(consumer, 2);
             Assert.Equal(
-                ["1234", "1234"], [await java.StandardOutput.ReadLineAsync(Deadline) ?? "", await java.StandardOutput.ReadLineAsync(Deadline) ?? ""]);
+                ["1234", "1234"],
+                [
+                    await java.StandardOutput.ReadLineAsync(Deadline) ?? "",
+                    await java.StandardOutput.ReadLineAsync(Deadline) ?? "",
+                ]);
             // Then it leaves the group; after a kill, its session would have to end first.
             using var ending = Process.Start("kill", ["-TERM", $"{java.Id}"]);
             await ReadToAsync(consumer, () => consumer.Assignment.Count == 4, "the partitions of the Java consumer");
@@ -42,15 +51,22 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node)
 
     private Process StartJava(string topic, string assignor)
     {
-        var name = assignor switch { "range" => "RangeAssignor", "sticky" => "StickyAssignor", _ => "CooperativeStickyAssignor" };
+        var name = assignor switch
+        {
+            "range" => "RangeAssignor",
+            "sticky" => "StickyAssignor",
+            _ => "CooperativeStickyAssignor",
+        };
         string[] arguments =
         [
-            .. QuickJava.ClientOptions, "-Xmx256M", "-cp", $"{KafkaProcess.Libraries}/*", "org.apache.kafka.tools.consumer.ConsoleConsumer",
+            .. QuickJava.ClientOptions, "-Xmx256M", "-cp", $"{KafkaProcess.Libraries}/*",
+            "org.apache.kafka.tools.consumer.ConsoleConsumer",
             "--bootstrap-server", Address, "--topic", topic, "--group", $"mixed-{assignor}",
             "--command-property", $"partition.assignment.strategy=org.apache.kafka.clients.consumer.{name}",
             "--command-property", "heartbeat.interval.ms=200",
         ];
-        var process = Process.Start(new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        var process = Process.Start(
+            new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         // Its log goes nowhere: the pipe's reader throws the lines away.
         process.ErrorDataReceived += (_, _) => { };
         process.BeginErrorReadLine();

@@ -6,7 +6,9 @@ using Milena.Wire;
 
 namespace Milena.Client.Tests.Consuming;
 
-/// <summary>Partitions that a consumer begins to read while the broker holds its fetch. The test serves each fetch itself.</summary>
+/// <summary>
+/// Partitions that a consumer begins to read while the broker holds its fetch. The test serves each fetch itself.
+/// </summary>
 public sealed class PauseAndResumeTests : IAsyncLifetime
 {
     private const int MaxWaitMs = 500;
@@ -115,9 +117,11 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
 
     private sealed record Fetch(FetchRequest Request, Connection Connection)
     {
-        public TaskCompletionSource<IResponseMessage> Response { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<IResponseMessage> Response { get; } =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public IEnumerable<int> Partitions => Request.Topics[0].Partitions.Select(partition => partition.Partition).Order();
+        public IEnumerable<int> Partitions =>
+            Request.Topics[0].Partitions.Select(partition => partition.Partition).Order();
 
         /// <summary>Without a session, so that each request names all its partitions.</summary>
         public void Respond() => Response.SetResult(new FetchResponse());
@@ -127,7 +131,12 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
             using var builder = new RecordBatchBuilder();
             var batch = builder.Add(0, null, [1]).Build();
             RecordBatchHeader.SetBaseOffset(batch, offset);
-            FetchResponse.PartitionData data = new() { PartitionIndex = partition.Partition, Records = new Records(batch), HighWatermark = 9 };
+            FetchResponse.PartitionData data = new()
+            {
+                PartitionIndex = partition.Partition,
+                Records = new Records(batch),
+                HighWatermark = 9,
+            };
             Response.SetResult(new FetchResponse { Responses = [new() { TopicId = Id, Partitions = [data] }] });
         }
     }
@@ -138,7 +147,8 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
 
         public bool RespondsInOrder => true;
 
-        public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+        public Task<IBrokerConnection> ConnectAsync(
+            string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
             Task.FromResult<IBrokerConnection>(new Connection(this));
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
@@ -150,7 +160,8 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
 
         public short VersionOf(ApiKey key) => 1;
 
-        public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<Answer<T>> AskAsync<T>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
             if (request is FetchRequest asked)
@@ -163,11 +174,20 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
             return new Answer<T>((T)(IResponseMessage)new MetadataResponse
             {
                 Brokers = [new() { NodeId = 1, Host = "one", Port = 1 }],
-                Topics = [new() { Name = "t", TopicId = Id, Partitions = [new() { LeaderId = 1 }, new() { PartitionIndex = 1, LeaderId = 1 }] }],
+                Topics =
+                [
+                    new()
+                    {
+                        Name = "t",
+                        TopicId = Id,
+                        Partitions = [new() { LeaderId = 1 }, new() { PartitionIndex = 1, LeaderId = 1 }],
+                    },
+                ],
             });
         }
 
-        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => Task.CompletedTask;
+        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
+            Task.CompletedTask;
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }

@@ -19,13 +19,18 @@ public sealed class PendingOffsetTests
             Other = request => request switch
             {
                 FindCoordinatorRequest =>
-                    new FindCoordinatorResponse { Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }] },
+                    new FindCoordinatorResponse
+                    {
+                        Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }],
+                    },
                 OffsetFetchRequest fetch => Respond(FetchOffset(fetch.RequireStable)),
                 _ => null,
             },
         };
-        await using var client = MilenaClient.Connect(brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1) });
-        await using var consumer = client.CreateConsumer<string, int>("group", new ConsumerOptions { ReadCommitted = readCommitted });
+        await using var client = MilenaClient.Connect(
+            brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1) });
+        await using var consumer = client.CreateConsumer<string, int>(
+            "group", new ConsumerOptions { ReadCommitted = readCommitted });
         var partition = new TopicPartition(ModelBrokers.Topic, 0);
         Assert.Equal(5, (await consumer.CommittedAsync([partition], deadline))[partition].Offset);
 
@@ -49,7 +54,11 @@ public sealed class PendingOffsetTests
                     GroupId = "group",
                     Topics =
                     [
-                        new() { Name = ModelBrokers.Topic, Partitions = [new() { CommittedOffset = partition.Offset, ErrorCode = partition.Error }] }
+                        new()
+                        {
+                            Name = ModelBrokers.Topic,
+                            Partitions = [new() { CommittedOffset = partition.Offset, ErrorCode = partition.Error }],
+                        }
                     ]
                 }
             ],

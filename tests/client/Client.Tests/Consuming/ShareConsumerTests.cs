@@ -7,7 +7,11 @@ namespace Milena.Client.Tests.Consuming;
 /// <summary>Share groups (KIP-932): records go to one member each, and come back until one accepts them.</summary>
 public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
 {
-    protected static readonly ShareConsumerOptions ByHand = new() { AcceptsByItself = false, MaxWait = TimeSpan.FromMilliseconds(100) };
+    protected static readonly ShareConsumerOptions ByHand = new()
+    {
+        AcceptsByItself = false,
+        MaxWait = TimeSpan.FromMilliseconds(100),
+    };
 
     [SkippableFact]
     public async Task Members_share_the_records_of_one_partition()
@@ -25,7 +29,9 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
 
         // On a slow machine a member's time may be up, and its records are delivered again.
         Assert.True(
-            (await theirs).DeliveryCount > 1 || (await mine).DeliveryCount > 1 || (await mine).Value != (await theirs).Value,
+            (await theirs).DeliveryCount > 1
+                || (await mine).DeliveryCount > 1
+                || (await mine).Value != (await theirs).Value,
             "Two members have one record in hand.");
     }
 
@@ -59,7 +65,9 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
 
         // The first member has left with two records in hand.
         await using var second = Client.CreateShareConsumer<string, int>(["answered"], "answered");
-        Assert.Equal([(2, 3), (3, 2)], (await ReadAsync(second, 2)).Select(record => (record.Value, record.DeliveryCount)).Order());
+        Assert.Equal(
+            [(2, 3), (3, 2)],
+            (await ReadAsync(second, 2)).Select(record => (record.Value, record.DeliveryCount)).Order());
         await second.CommitAsync(Deadline);
     }
 
@@ -68,18 +76,22 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
     public Task A_commit_reports_an_acceptance_that_was_lost_before_it() =>
         Task.WhenAll(CheckLostAcceptanceAsync(acceptsFirst: false), CheckLostAcceptanceAsync(acceptsFirst: true));
 
-    /// <param name="acceptsFirst">The connection breaks with the acceptance on its way; otherwise before the record is accepted.</param>
+    /// <param name="acceptsFirst">
+    /// The connection breaks with the acceptance on its way; otherwise before the record is accepted.
+    /// </param>
     private async Task CheckLostAcceptanceAsync(bool acceptsFirst)
     {
         var name = $"lost-acceptance-{acceptsFirst}";
         // The broker's minimum. A much shorter lock could also expire before the last commit on a busy machine.
-        await Client.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.record.lock.duration.ms", "15000", Deadline);
+        await Client.Admin.AlterConfigAsync(
+            ConfigResource.Group(name), "share.record.lock.duration.ms", "15000", Deadline);
         await PrepareAsync(name, 1);
         await SendAsync(name, 0, 0, 1);
         var inHand = NewEvent();
         var broken = NewEvent();
         var restarted = NewEvent();
-        await using var client = MilenaClient.Connect(new WatchedTransport { Asking = BreakOnce }, Address, new ClientOptions());
+        await using var client = MilenaClient.Connect(
+            new WatchedTransport { Asking = BreakOnce }, Address, new ClientOptions());
         await using var consumer = client.CreateShareConsumer<string, int>([name], name, ByHand);
         var record = await consumer.NextAsync(Deadline);
         inHand.SetResult();
@@ -107,7 +119,8 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
                 return;
             }
 
-            var accepts = fetch.Topics.Exists(topic => topic.Partitions.Exists(partition => partition.AcknowledgementBatches.Count > 0));
+            var accepts = fetch.Topics.Exists(
+                topic => topic.Partitions.Exists(partition => partition.AcknowledgementBatches.Count > 0));
             if (accepts == acceptsFirst && broken.TrySetResult())
             {
                 throw new IOException("The connection is lost.");
@@ -130,13 +143,17 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
         await producer.FlushAsync(Deadline);
         await using var consumer = Client.CreateShareConsumer<string, int>(["text-shared"], "text-shared");
         Assert.Equal([7], (await consumer.NextBatchAsync(Deadline)).Select(record => record.Value));
-        Assert.Equal(1, (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(Deadline))).Offset);
+        Assert.Equal(
+            1,
+            (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextBatchAsync(Deadline)))
+                .Offset);
     }
 
     /// <summary>A group that begins at the first record.</summary>
     protected async Task PrepareAsync(string name, int partitions)
     {
-        await Client.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.auto.offset.reset", "earliest", Deadline);
+        await Client.Admin.AlterConfigAsync(
+            ConfigResource.Group(name), "share.auto.offset.reset", "earliest", Deadline);
         // Later, so that a broker that knows the topic knows where the group begins.
         CreateTopic(name, partitions);
     }
@@ -163,8 +180,10 @@ public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumer
     {
         await PrepareAsync("bad", 1);
         CreateTopic("dlq.bad", 1, ("errors.deadletterqueue.group.enable", "true"));
-        await Client.Admin.AlterConfigAsync(ConfigResource.Group("bad"), "errors.deadletterqueue.topic.name", "dlq.bad", Deadline);
-        await Client.Admin.AlterConfigAsync(ConfigResource.Group("bad"), "errors.deadletterqueue.copy.record.enable", "true", Deadline);
+        await Client.Admin.AlterConfigAsync(
+            ConfigResource.Group("bad"), "errors.deadletterqueue.topic.name", "dlq.bad", Deadline);
+        await Client.Admin.AlterConfigAsync(
+            ConfigResource.Group("bad"), "errors.deadletterqueue.copy.record.enable", "true", Deadline);
         await SendAsync("bad", 0, 0, 6);
         await using var consumer = Client.CreateShareConsumer<string, int>(["bad"], "bad", ByHand);
         foreach (var record in await ReadAsync(consumer, 6))
@@ -177,10 +196,12 @@ public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumer
         foreach (var number in (int[])[0, 2, 4])
         {
             var letter = await reader.NextAsync(Deadline);
-            var headers = letter.Headers.ToDictionary(header => header.Key, header => System.Text.Encoding.UTF8.GetString(header.Value!));
+            var headers = letter.Headers.ToDictionary(
+                header => header.Key, header => System.Text.Encoding.UTF8.GetString(header.Value!));
             Assert.Equal(
                 (number, "bad", "bad", "1"),
-                (letter.Value, headers["__dlq.errors.topic"], headers["__dlq.errors.group"], headers["__dlq.errors.delivery.count"]));
+                (letter.Value, headers["__dlq.errors.topic"], headers["__dlq.errors.group"],
+                    headers["__dlq.errors.delivery.count"]));
         }
     }
 

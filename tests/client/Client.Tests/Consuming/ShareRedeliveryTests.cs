@@ -9,12 +9,14 @@ public sealed class ShareRedeliveryTests(NodeFixture node) : ConsumerTest(node)
     public async Task Accepted_records_between_released_ones_of_a_batch_are_not_delivered_again()
     {
         const string Name = "partly-released";
-        await Client.Admin.AlterConfigAsync(ConfigResource.Group(Name), "share.auto.offset.reset", "earliest", Deadline);
+        await Client.Admin.AlterConfigAsync(
+            ConfigResource.Group(Name), "share.auto.offset.reset", "earliest", Deadline);
         CreateTopic(Name, 1);
         await using var producer = Client.CreateProducer(new ProducerOptions { Linger = TimeSpan.FromMinutes(1) });
         for (var number = 0; number < 5; number++)
         {
-            await producer.PostAsync(Name, null, number, Serdes.For<string>(), Serdes.For<int>(), cancellation: Deadline);
+            await producer.PostAsync(
+                Name, null, number, Serdes.For<string>(), Serdes.For<int>(), cancellation: Deadline);
         }
 
         await producer.FlushAsync(Deadline);

@@ -20,12 +20,16 @@ public sealed class FlowControlTests
     {
         var random = new Random(seed);
         var outgoing = new OutgoingPieces(Send, int.MaxValue);
-        var frames = Enumerable.Range(0, 50).Select(_ => CreateFrame(random, random.Next(4) == 0 ? random.Next(4, 3_000_000) : random.Next(4, 2000)))
+        var frames = Enumerable.Range(0, 50)
+            .Select(_ => CreateFrame(random, random.Next(4) == 0 ? random.Next(4, 3_000_000) : random.Next(4, 2000)))
             .ToList();
         foreach (var frame in frames)
         {
             await outgoing.WriteAsync(frame);
-            if (random.Next(2) == 0) await outgoing.FlushAsync();
+            if (random.Next(2) == 0)
+            {
+                await outgoing.FlushAsync();
+            }
         }
 
         await outgoing.FlushAsync();
@@ -53,7 +57,8 @@ public sealed class FlowControlTests
             Assert.InRange(_sent.Sum(piece => (long)piece.Body.Length) - taken, 1, window);
             var before = _sent.Count;
             outgoing.Taken(taken + _sent[^1].Body.Length);
-            await Wait.WhenAsync(() => Task.WhenAny(_sending.Next(), writing), () => _sent.Count > before || writing.IsCompleted);
+            await Wait.WhenAsync(
+                () => Task.WhenAny(_sending.Next(), writing), () => _sent.Count > before || writing.IsCompleted);
         }
 
         await writing;
@@ -83,7 +88,10 @@ public sealed class FlowControlTests
     {
         var credit = new IncomingCredit(1000);
         Assert.Null(credit.WhyRefused(Piece.Of(0, new byte[Piece.HeaderBytes + 10])));
-        Assert.Contains("a piece is missing", credit.WhyRefused(Piece.Of(20, new byte[Piece.HeaderBytes + 10])), StringComparison.Ordinal);
+        Assert.Contains(
+            "a piece is missing",
+            credit.WhyRefused(Piece.Of(20, new byte[Piece.HeaderBytes + 10])),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -92,7 +100,9 @@ public sealed class FlowControlTests
         var credit = new IncomingCredit(1000);
         Assert.Null(credit.WhyRefused(Piece.Of(0, new byte[Piece.MaxBytes])));
         Assert.Contains(
-            "without waiting", credit.WhyRefused(Piece.Of(Piece.MaxBytes - Piece.HeaderBytes, new byte[Piece.MaxBytes])), StringComparison.Ordinal);
+            "without waiting",
+            credit.WhyRefused(Piece.Of(Piece.MaxBytes - Piece.HeaderBytes, new byte[Piece.MaxBytes])),
+            StringComparison.Ordinal);
     }
 
     [Theory]

@@ -11,7 +11,10 @@ using Milena.Wire;
 
 namespace Milena.Client.Tests.Gateways;
 
-/// <summary>A gateway in an actor system of its own, in front of handlers that the test gives, and a client that reaches it over loopback.</summary>
+/// <summary>
+/// A gateway in an actor system of its own, in front of handlers that the test gives, and a client that reaches it over
+/// loopback.
+/// </summary>
 internal sealed class GatewayInTest : IAsyncDisposable
 {
     private readonly RemotingTransport _transport;
@@ -19,13 +22,18 @@ internal sealed class GatewayInTest : IAsyncDisposable
     /// <param name="gateway">What stands at the gateway's address; null for nothing.</param>
     public GatewayInTest(Props? gateway, SessionSettings? client = null)
     {
-        System = ActorSystem.Create("milena", QuietSystem.With("akka.actor.provider = remote").WithFallback(SessionSerializer.Settings));
+        System = ActorSystem.Create(
+            "milena", QuietSystem.With("akka.actor.provider = remote").WithFallback(SessionSerializer.Settings));
         Gateway = gateway is null ? ActorRefs.Nobody : System.ActorOf(gateway, SessionSettings.GatewayName);
         _transport = new RemotingTransport(settings: client ?? LongTimeouts);
     }
 
     /// <summary>For a client that no stall of the machine makes give up.</summary>
-    public static SessionSettings LongTimeouts { get; } = new() { OpenTimeout = Wait.Timeout, MaxSilence = Wait.Timeout };
+    public static SessionSettings LongTimeouts { get; } = new()
+    {
+        OpenTimeout = Wait.Timeout,
+        MaxSilence = Wait.Timeout,
+    };
 
     public ActorSystem System { get; }
 
@@ -34,15 +42,18 @@ internal sealed class GatewayInTest : IAsyncDisposable
     public int Port => ((ExtendedActorSystem)System).Provider.DefaultAddress.Port!.Value;
 
     public static GatewayInTest With(
-        Func<RequestContext, IRequestMessage, ValueTask<IResponseMessage?>> handle, Func<GatewayServices, GatewayServices>? change = null,
+        Func<RequestContext, IRequestMessage, ValueTask<IResponseMessage?>> handle,
+        Func<GatewayServices, GatewayServices>? change = null,
         SessionSettings? client = null) =>
         new(PropsOf(handle, change), client);
 
     public static Props PropsOf(
-        Func<RequestContext, IRequestMessage, ValueTask<IResponseMessage?>> handle, Func<GatewayServices, GatewayServices>? change = null)
+        Func<RequestContext, IRequestMessage, ValueTask<IResponseMessage?>> handle,
+        Func<GatewayServices, GatewayServices>? change = null)
     {
         var services = new GatewayServices(
-            new Dispatcher(handle), "CLUSTER", new NetworkSettings { MaxRequestBytes = 1_000_000 }, new ByteBudget(64 << 20), Task.Run,
+            new Dispatcher(handle), "CLUSTER", new NetworkSettings { MaxRequestBytes = 1_000_000 },
+            new ByteBudget(64 << 20), Task.Run,
             TimeProvider.System, NullLogger.Instance);
         return GatewayActor.Props(change is null ? services : change(services));
     }
@@ -56,25 +67,33 @@ internal sealed class GatewayInTest : IAsyncDisposable
         await System.Terminate();
     }
 
-    private sealed class Dispatcher(Func<RequestContext, IRequestMessage, ValueTask<IResponseMessage?>> handle) : IRequestDispatcher
+    private sealed class Dispatcher(Func<RequestContext, IRequestMessage, ValueTask<IResponseMessage?>> handle)
+        : IRequestDispatcher
     {
         public bool Serves(short apiKey, short apiVersion) =>
             ApiCatalog.Find(apiKey) is { } api && apiVersion >= api.MinVersion && apiVersion <= api.MaxVersion;
 
         public bool MayOverlap(short earlierApiKey, short laterApiKey) => false;
 
-        public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request) => request is ApiVersionsRequest
-            ? ValueTask.FromResult<IResponseMessage?>(
-                new ApiVersionsResponse
-                {
-                    ApiKeys =
-                    [
-                        .. ApiCatalog.All.Select(
-                            api => new ApiVersionsResponse.ApiVersion { ApiKey = api.Key, MinVersion = api.MinVersion, MaxVersion = api.MaxVersion })
-                    ]
-                })
-            : handle(context, request);
+        public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request) =>
+            request is ApiVersionsRequest
+                ? ValueTask.FromResult<IResponseMessage?>(
+                    new ApiVersionsResponse
+                    {
+                        ApiKeys =
+                        [
+                            .. ApiCatalog.All.Select(
+                                api => new ApiVersionsResponse.ApiVersion
+                                {
+                                    ApiKey = api.Key,
+                                    MinVersion = api.MinVersion,
+                                    MaxVersion = api.MaxVersion,
+                                })
+                        ]
+                    })
+                : handle(context, request);
 
-        public IResponseMessage UnsupportedApiVersions() => new ApiVersionsResponse { ErrorCode = ErrorCode.UnsupportedVersion };
+        public IResponseMessage UnsupportedApiVersions() =>
+            new ApiVersionsResponse { ErrorCode = ErrorCode.UnsupportedVersion };
     }
 }

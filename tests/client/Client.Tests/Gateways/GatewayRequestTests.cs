@@ -10,7 +10,8 @@ namespace Milena.Client.Tests.Gateways;
 /// <summary>How a gateway treats the requests of a client, whatever they mean.</summary>
 public sealed class GatewayRequestTests
 {
-    private readonly TaskCompletionSource<CancellationToken> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<CancellationToken> _started =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     [Fact]
@@ -41,14 +42,26 @@ public sealed class GatewayRequestTests
         await using var connection = await gateway.ConnectAsync();
         var batch = new byte[100_000];
         var responses =
-            await Task.WhenAll(Enumerable.Range(0, 200).Select(number => RequestAsync<ProduceResponse>(connection, ApiKey.Produce, new ProduceRequest
-            {
-                TimeoutMs = number,
-                TopicData =
-            [
-                new() { Name = "t", PartitionData = [new() { Records = new Records(batch.AsMemory(0, number % 10 == 0 ? batch.Length : 10)) }] }
-            ],
-            })));
+            await Task.WhenAll(
+                Enumerable.Range(0, 200).Select(
+                    number => RequestAsync<ProduceResponse>(connection, ApiKey.Produce, new ProduceRequest
+                    {
+                        TimeoutMs = number,
+                        TopicData =
+                    [
+                        new()
+                        {
+                            Name = "t",
+                            PartitionData =
+                            [
+                                new()
+                                {
+                                    Records = new Records(batch.AsMemory(0, number % 10 == 0 ? batch.Length : 10)),
+                                },
+                            ],
+                        }
+                    ],
+                    })));
         Assert.Equal(Enumerable.Range(0, 200), seen);
         Assert.Equal(200, responses.Length);
     }
@@ -61,14 +74,24 @@ public sealed class GatewayRequestTests
         {
             Responses =
             [
-                new() { Topic = "t", Partitions = [new() { PartitionIndex = 7, Records = new Records(records) }, new() { PartitionIndex = 8 }] }
+                new()
+                {
+                    Topic = "t",
+                    Partitions =
+                    [
+                        new() { PartitionIndex = 7, Records = new Records(records) },
+                        new() { PartitionIndex = 8 },
+                    ],
+                }
             ],
         }));
         await using var connection = await gateway.ConnectAsync();
         using var response = await RequestAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest());
         var partitions = response.Message.Responses[0].Partitions;
         Assert.Equal([7, 8], partitions.Select(partition => partition.PartitionIndex));
-        Assert.Equal(Enumerable.Range(0, 300_000).Select(position => (byte)(position * 7)), partitions[0].Records.Memory.ToArray());
+        Assert.Equal(
+            Enumerable.Range(0, 300_000).Select(position => (byte)(position * 7)),
+            partitions[0].Records.Memory.ToArray());
         await records.Disposed.Task.InTime();
     }
 
@@ -77,10 +100,18 @@ public sealed class GatewayRequestTests
     {
         await using var gateway = GatewayInTest.With((_, _) => ValueTask.FromResult<IResponseMessage?>(new FetchResponse
         {
-            Responses = [new() { Topic = "t", Partitions = [new() { Records = new Records(new RecordsOnDisk(300_000) { End = 100_000 }) }] }],
+            Responses =
+            [
+                new()
+                {
+                    Topic = "t",
+                    Partitions = [new() { Records = new Records(new RecordsOnDisk(300_000) { End = 100_000 }) }],
+                },
+            ],
         }));
         await using var connection = await gateway.ConnectAsync();
-        var error = await Assert.ThrowsAsync<IOException>(() => RequestAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest()));
+        var error = await Assert.ThrowsAsync<IOException>(
+            () => RequestAsync<FetchResponse>(connection, ApiKey.Fetch, new FetchRequest()));
         Assert.Contains("a segment ended", error.Message, StringComparison.Ordinal);
     }
 
@@ -89,10 +120,14 @@ public sealed class GatewayRequestTests
     {
         await using var gateway = GatewayInTest.With(HandleAsync);
         await using var connection = await gateway.ConnectAsync();
-        var error = await Assert.ThrowsAsync<IOException>(() => RequestAsync<ProduceResponse>(connection, ApiKey.Produce, new ProduceRequest
-        {
-            TopicData = [new() { Name = "t", PartitionData = [new() { Records = new Records(new byte[5_000_000]) }] }],
-        }));
+        var error = await Assert.ThrowsAsync<IOException>(
+            () => RequestAsync<ProduceResponse>(connection, ApiKey.Produce, new ProduceRequest
+            {
+                TopicData =
+                [
+                    new() { Name = "t", PartitionData = [new() { Records = new Records(new byte[5_000_000]) }] },
+                ],
+            }));
         Assert.Contains("outside the limits of 8 and 1000000", error.Message, StringComparison.Ordinal);
         Assert.True(connection.IsClosed);
         await using var next = await gateway.ConnectAsync();
@@ -110,7 +145,8 @@ public sealed class GatewayRequestTests
         await using var connection = await gateway.ConnectAsync();
         await using var other = await gateway.ConnectAsync();
         var underWay = RequestAsync<FetchResponse>(other, ApiKey.Fetch, new FetchRequest());
-        var error = await Assert.ThrowsAsync<IOException>(() => RequestAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest()));
+        var error = await Assert.ThrowsAsync<IOException>(
+            () => RequestAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest()));
         Assert.Contains("failed to handle Metadata", error.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("a bug", error.Message, StringComparison.Ordinal);
         _end.SetResult();
@@ -123,7 +159,11 @@ public sealed class GatewayRequestTests
         var reported = new TaskCompletionSource<short>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var gateway = GatewayInTest.With((context, request) =>
         {
-            if (request is not ProduceRequest produce) return HandleAsync(context, request);
+            if (request is not ProduceRequest produce)
+            {
+                return HandleAsync(context, request);
+            }
+
             reported.SetResult(produce.Acks);
             return ValueTask.FromResult<IResponseMessage?>(null);
         });
@@ -153,7 +193,8 @@ public sealed class GatewayRequestTests
         await using var gateway = GatewayInTest.With(HandleAsync);
         await using var connection = await gateway.ConnectAsync();
         using var cancelling = new CancellationTokenSource();
-        var fetch = connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), Wait.Timeout, cancelling.Token);
+        var fetch = connection.AskAsync<FetchResponse>(
+            ApiKey.Fetch, new FetchRequest(), Wait.Timeout, cancelling.Token);
         await _started.Task.InTime();
         await cancelling.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => fetch);
@@ -168,7 +209,8 @@ public sealed class GatewayRequestTests
         await using var gateway = GatewayInTest.With(HandleAsync);
         await using var connection = await gateway.ConnectAsync();
         await Assert.ThrowsAsync<TimeoutException>(
-            () => connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), TimeSpan.FromMilliseconds(1), CancellationToken.None));
+            () => connection.AskAsync<FetchResponse>(
+                ApiKey.Fetch, new FetchRequest(), TimeSpan.FromMilliseconds(1), CancellationToken.None));
         using var response = await RequestAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest());
     }
 
@@ -177,7 +219,10 @@ public sealed class GatewayRequestTests
     {
         await using var gateway = GatewayInTest.With(HandleAsync, services => services with { MaxSessions = 1 });
         await using var connection = await gateway.ConnectAsync();
-        Assert.Contains("1 sessions", (await Assert.ThrowsAsync<IOException>(() => gateway.ConnectAsync())).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "1 sessions",
+            (await Assert.ThrowsAsync<IOException>(() => gateway.ConnectAsync())).Message,
+            StringComparison.Ordinal);
     }
 
     private static Task<Answer<T>> RequestAsync<T>(IBrokerConnection connection, ApiKey key, IRequestMessage request)
@@ -186,7 +231,11 @@ public sealed class GatewayRequestTests
     /// <summary>Fetches wait until the test ends them, or their client is gone; others are served at once.</summary>
     private async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, IRequestMessage request)
     {
-        if (request is not FetchRequest) return new MetadataResponse();
+        if (request is not FetchRequest)
+        {
+            return new MetadataResponse();
+        }
+
         _started.TrySetResult(context.Connection.Closed);
         await _end.Task.WaitAsync(context.Connection.Closed);
         return new FetchResponse();
@@ -209,7 +258,11 @@ public sealed class GatewayRequestTests
         public int Read(int position, Span<byte> destination)
         {
             var read = Math.Max(0, Math.Min(destination.Length, (End ?? length) - position));
-            for (var i = 0; i < read; i++) destination[i] = (byte)((position + i) * 7);
+            for (var i = 0; i < read; i++)
+            {
+                destination[i] = (byte)((position + i) * 7);
+            }
+
             return read;
         }
 

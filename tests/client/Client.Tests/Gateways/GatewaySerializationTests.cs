@@ -27,26 +27,34 @@ public sealed class GatewaySerializationTests : IDisposable
     [MemberData(nameof(Messages))]
     public void Each_message_has_its_manifest_and_its_bytes(ISessionMessage message, string manifest, string bytes)
     {
-        Assert.Equal((manifest, bytes), (_serializer.Manifest(message), Convert.ToHexString(_serializer.ToBinary(message))));
-        Assert.Equal(bytes, Convert.ToHexString(_serializer.ToBinary(_serializer.FromBinary(Convert.FromHexString(bytes), manifest))));
+        Assert.Equal(
+            (manifest, bytes), (_serializer.Manifest(message), Convert.ToHexString(_serializer.ToBinary(message))));
+        Assert.Equal(
+            bytes,
+            Convert.ToHexString(_serializer.ToBinary(_serializer.FromBinary(Convert.FromHexString(bytes), manifest))));
     }
 
     [Theory]
     [MemberData(nameof(Messages))]
     public void What_a_later_version_adds_is_passed_over(ISessionMessage message, string manifest, string bytes)
     {
-        if (message is not Piece) Assert.Equal(message, _serializer.FromBinary(Convert.FromHexString(bytes + "0102030405"), manifest));
+        if (message is not Piece)
+        {
+            Assert.Equal(message, _serializer.FromBinary(Convert.FromHexString(bytes + "0102030405"), manifest));
+        }
     }
 
     [Fact]
     public void A_piece_may_get_a_longer_header()
     {
-        var piece = Assert.IsType<Piece>(_serializer.FromBinary(Convert.FromHexString("0B0000000000000102" + "7777" + "AABB"), "p"));
+        var piece = Assert.IsType<Piece>(
+            _serializer.FromBinary(Convert.FromHexString("0B0000000000000102" + "7777" + "AABB"), "p"));
         Assert.Equal((258, "AABB"), (piece.Position, Convert.ToHexString(piece.Body.Span)));
     }
 
     [Fact]
-    public void A_message_of_a_later_version_is_known_as_such() => Assert.Equal(new UnknownMessage("zz"), _serializer.FromBinary([1, 2, 3], "zz"));
+    public void A_message_of_a_later_version_is_known_as_such() =>
+        Assert.Equal(new UnknownMessage("zz"), _serializer.FromBinary([1, 2, 3], "zz"));
 
     [Theory]
     [InlineData("o", "00")]

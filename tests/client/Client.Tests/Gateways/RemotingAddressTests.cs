@@ -20,7 +20,9 @@ public sealed class RemotingAddressTests
     [InlineData("akka://milena@localhost:4053")]
     public void An_address_that_lacks_something_is_notified_of_what_one_looks_like(string text) =>
         Assert.Contains(
-            "akka.tcp://milena@localhost:4053", Assert.Throws<FormatException>(() => MilenaClient.Connect(text)).Message, StringComparison.Ordinal);
+            "akka.tcp://milena@localhost:4053",
+            Assert.Throws<FormatException>(() => MilenaClient.Connect(text)).Message,
+            StringComparison.Ordinal);
 
     [Theory]
     [InlineData("akka.tcp://milena@localhost:4053,localhost:9092", "mixes")]
@@ -28,5 +30,6 @@ public sealed class RemotingAddressTests
     [InlineData("akka.tcp://milena@a:1,akka.tcp://other@b:1", "different names")]
     [InlineData(" , ", "no address")]
     public void Addresses_that_do_not_belong_together_are_refused(string text, string reason) =>
-        Assert.Contains(reason, Assert.Throws<FormatException>(() => MilenaClient.Connect(text)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            reason, Assert.Throws<FormatException>(() => MilenaClient.Connect(text)).Message, StringComparison.Ordinal);
 }

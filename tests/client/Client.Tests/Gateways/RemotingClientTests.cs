@@ -13,12 +13,15 @@ public sealed class ClusterFixture : IAsyncLifetime
     public InProcessCluster Cluster { get; private set; } = null!;
 
     /// <summary>The address of every node, by Akka remoting.</summary>
-    public string Address => string.Join(',', Enumerable.Range(1, 3).Select(id => $"akka.tcp://milena@127.0.0.1:{Cluster.ClusterPortOf(id)}"));
+    public string Address =>
+        string.Join(
+            ',', Enumerable.Range(1, 3).Select(id => $"akka.tcp://milena@127.0.0.1:{Cluster.ClusterPortOf(id)}"));
 
     public async Task InitializeAsync() => Cluster = await InProcessCluster.StartedAsync(
         nodes: 3,
         [
-            "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4", "--set", "offsets.topic.replication.factor=3",
+            "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=4", "--set",
+            "offsets.topic.replication.factor=3",
             "--set", "default.replication.factor=3", .. StableCluster.Arguments,
         ]);
 
@@ -51,10 +54,17 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     public async Task Records_that_are_sent_without_waiting_come_in_their_order()
     {
         const int count = 20_000;
-        var sent = Enumerable.Range(0, count).Select(number => _client.SendAsync("numbers", "key", number, _deadline).AsTask()).ToList();
-        Assert.Equal(Enumerable.Range(0, count).Select(number => (long)number), (await Task.WhenAll(sent)).Select(position => position.Offset));
+        var sent = Enumerable.Range(0, count)
+            .Select(number => _client.SendAsync("numbers", "key", number, _deadline).AsTask())
+            .ToList();
+        Assert.Equal(
+            Enumerable.Range(0, count).Select(number => (long)number),
+            (await Task.WhenAll(sent)).Select(position => position.Offset));
         await using var consumer = _client.CreateConsumer<string, int>(["numbers"], group: null);
-        for (var number = 0; number < count; number++) Assert.Equal(number, (await consumer.NextAsync(_deadline)).Value);
+        for (var number = 0; number < count; number++)
+        {
+            Assert.Equal(number, (await consumer.NextAsync(_deadline)).Value);
+        }
     }
 
     [Fact]
@@ -63,7 +73,11 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
         var random = new Random(1);
         var values = Enumerable.Range(0, 20).Select(_ => new byte[500_000]).ToList();
         values.ForEach(random.NextBytes);
-        foreach (var value in values) await _client.SendAsync("images", "key", value, _deadline);
+        foreach (var value in values)
+        {
+            await _client.SendAsync("images", "key", value, _deadline);
+        }
+
         await using var consumer = _client.CreateConsumer<string, byte[]>(["images"], group: null);
         foreach (var value in values)
         {
@@ -86,16 +100,19 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     {
         var ports = Enumerable.Range(1, 3).Select(nodes.Cluster.ClusterPortOf).ToList();
         await using var transport = new RemotingTransport(settings: GatewayInTest.LongTimeouts);
-        await using var connection = await transport.ConnectAsync("localhost", ports[0], "test", Wait.Timeout, _deadline);
+        await using var connection =
+            await transport.ConnectAsync("localhost", ports[0], "test", Wait.Timeout, _deadline);
         using var metadata = await RequestAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest { Topics = [] });
         Assert.Equal(ports, metadata.Message.Brokers.OrderBy(broker => broker.NodeId).Select(broker => broker.Port));
-        using var cluster = await RequestAsync<DescribeClusterResponse>(ApiKey.DescribeCluster, new DescribeClusterRequest());
+        using var cluster =
+            await RequestAsync<DescribeClusterResponse>(ApiKey.DescribeCluster, new DescribeClusterRequest());
         Assert.Equal(ports, cluster.Message.Brokers.OrderBy(broker => broker.BrokerId).Select(broker => broker.Port));
         // The first call about a group creates the offsets topic.
         await _client.Admin.ListGroupOffsetsAsync("group", _deadline);
         await nodes.Cluster.WhenMetadataIsAppliedAsync();
         using var found =
-            await RequestAsync<FindCoordinatorResponse>(ApiKey.FindCoordinator, new FindCoordinatorRequest { CoordinatorKeys = ["group"] });
+            await RequestAsync<FindCoordinatorResponse>(
+                ApiKey.FindCoordinator, new FindCoordinatorRequest { CoordinatorKeys = ["group"] });
         var coordinator = found.Message.Coordinators[0];
         Assert.Equal(ports[coordinator.NodeId - 1], coordinator.Port);
 
@@ -109,7 +126,8 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
         var client = MilenaClient.Connect(nodes.Address);
         await client.SendAsync("orders-2", "key", "value", _deadline);
         await client.DisposeAsync();
-        await Assert.ThrowsAnyAsync<ObjectDisposedException>(async () => await client.SendAsync("orders-2", "key", "value", _deadline));
+        await Assert.ThrowsAnyAsync<ObjectDisposedException>(
+            async () => await client.SendAsync("orders-2", "key", "value", _deadline));
     }
 
     [Fact]
@@ -117,7 +135,8 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
     {
         using var system = ActorSystem.Create(
             "application", QuietSystem.With("akka.actor.provider = remote").WithFallback(SessionSerializer.Settings));
-        await using (var client = MilenaClient.Connect(new RemotingTransport(system), $"127.0.0.1:{nodes.Cluster.ClusterPortOf(2)}"))
+        await using (var client = MilenaClient.Connect(
+            new RemotingTransport(system), $"127.0.0.1:{nodes.Cluster.ClusterPortOf(2)}"))
         {
             Assert.Equal(0, (await client.SendAsync("orders-3", "key", "value", _deadline)).Offset);
         }

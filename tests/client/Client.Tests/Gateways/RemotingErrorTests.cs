@@ -6,7 +6,10 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Gateways;
 
-/// <summary>Each way in which a node may be missing, wrong or broken is an exception with a reason, and never a wait without end.</summary>
+/// <summary>
+/// Each way in which a node may be missing, wrong or broken is an exception with a reason, and never a wait without
+/// end.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class RemotingErrorTests
 {
@@ -34,13 +37,17 @@ public sealed class RemotingErrorTests
     public async Task A_node_without_a_gateway()
     {
         await using var node = new GatewayInTest(gateway: null);
-        Assert.Contains("accepts no clients", (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "accepts no clients",
+            (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_node_that_is_reached_by_another_name_of_its_host()
     {
-        await using var node = GatewayInTest.With((_, _) => ValueTask.FromResult<IResponseMessage?>(new MetadataResponse()));
+        await using var node = GatewayInTest.With(
+            (_, _) => ValueTask.FromResult<IResponseMessage?>(new MetadataResponse()));
         await using var connection = await node.ConnectAsync("localhost");
         Assert.False(connection.IsClosed);
     }
@@ -49,9 +56,13 @@ public sealed class RemotingErrorTests
     public async Task A_node_of_another_version()
     {
         await using var node = new GatewayInTest(
-            Props.Create(() => new Scripted((message, session) => message is OpenSession ? new SessionEnded("the client is too old") : null)));
+            Props.Create(
+                () => new Scripted(
+                    (message, session) => message is OpenSession ? new SessionEnded("the client is too old") : null)));
         Assert.Contains(
-            "the client is too old", (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message, StringComparison.Ordinal);
+            "the client is too old",
+            (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -59,7 +70,11 @@ public sealed class RemotingErrorTests
     {
         await using var node = GatewayInTest.With((_, _) => ValueTask.FromResult<IResponseMessage?>(null));
         foreach (var (min, max)
-            in new (short, short)[] { (SessionSettings.MaxVersion + 1, SessionSettings.MaxVersion + 5), (0, SessionSettings.MinVersion - 1) })
+            in new (short, short)[]
+            {
+                (SessionSettings.MaxVersion + 1, SessionSettings.MaxVersion + 5),
+                (0, SessionSettings.MinVersion - 1),
+            })
         {
             Assert.Contains(
                 "version",
@@ -68,7 +83,8 @@ public sealed class RemotingErrorTests
         }
 
         Assert.Equal(
-            SessionSettings.MaxVersion, (await node.Gateway.Ask<SessionOpened>(new OpenSession(1, 99, 1000), Wait.Timeout)).Version);
+            SessionSettings.MaxVersion,
+            (await node.Gateway.Ask<SessionOpened>(new OpenSession(1, 99, 1000), Wait.Timeout)).Version);
     }
 
     [Fact]
@@ -81,16 +97,28 @@ public sealed class RemotingErrorTests
             _ => null,
         };
         await using var node = new GatewayInTest(Props.Create(() => new Scripted(respondWithGap)));
-        Assert.Contains("a piece is missing", (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "a piece is missing",
+            (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_node_that_falls_silent()
     {
-        var settings = GatewayInTest.LongTimeouts with { SignOfLife = TimeSpan.FromMilliseconds(100), MaxSilence = TimeSpan.FromMilliseconds(500) };
+        var settings = GatewayInTest.LongTimeouts with
+        {
+            SignOfLife = TimeSpan.FromMilliseconds(100),
+            MaxSilence = TimeSpan.FromMilliseconds(500),
+        };
         await using var node = new GatewayInTest(
-            Props.Create(() => new Scripted((message, _) => message is OpenSession ? new SessionOpened(1, 1000) : null)), settings);
-        Assert.Contains("silent", (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message, StringComparison.Ordinal);
+            Props.Create(
+                () => new Scripted((message, _) => message is OpenSession ? new SessionOpened(1, 1000) : null)),
+            settings);
+        Assert.Contains(
+            "silent",
+            (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -99,14 +127,19 @@ public sealed class RemotingErrorTests
         var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var props = GatewayInTest.PropsOf(async (context, request) =>
         {
-            if (request is not FetchRequest) return new MetadataResponse();
+            if (request is not FetchRequest)
+            {
+                return new MetadataResponse();
+            }
+
             started.TrySetResult();
             await Task.Delay(Timeout.Infinite, context.Connection.Closed);
             return null;
         });
         await using var node = new GatewayInTest(props);
         await using var connection = await node.ConnectAsync();
-        var fetch = connection.AskAsync<FetchResponse>(ApiKey.Fetch, new FetchRequest(), Wait.Timeout, CancellationToken.None);
+        var fetch = connection.AskAsync<FetchResponse>(
+            ApiKey.Fetch, new FetchRequest(), Wait.Timeout, CancellationToken.None);
         await started.Task.InTime();
         Assert.True(await node.Gateway.GracefulStop(Wait.Timeout));
         await Assert.ThrowsAsync<IOException>(() => fetch);
@@ -136,7 +169,10 @@ public sealed class RemotingErrorTests
     {
         public Scripted(Func<object, IActorRef, ISessionMessage?> response) => ReceiveAny(message =>
         {
-            if (response(message, Self) is { } reply) Sender.Tell(reply);
+            if (response(message, Self) is { } reply)
+            {
+                Sender.Tell(reply);
+            }
         });
     }
 }

@@ -23,17 +23,27 @@ public sealed class RemotingFailoverTests
         Assert.Equal(0, (await client.SendAsync("orders", "key", 0)).Offset);
 
         // Silence is never the reason here: what is noticed is the lost association.
-        await using var transport = new RemotingTransport(settings: GatewayInTest.LongTimeouts with { MaxSilence = endless });
-        await using var connection = await transport.ConnectAsync("127.0.0.1", port, "test", Wait.Timeout, CancellationToken.None);
+        await using var transport =
+            new RemotingTransport(settings: GatewayInTest.LongTimeouts with { MaxSilence = endless });
+        await using var connection =
+            await transport.ConnectAsync("127.0.0.1", port, "test", Wait.Timeout, CancellationToken.None);
         var fetch = new FetchRequest
         {
             MaxWaitMs = (int)endless.TotalMilliseconds,
             MinBytes = 1,
-            Topics = [new() { TopicId = topic.Id, Partitions = [new() { CurrentLeaderEpoch = -1, FetchOffset = 1, PartitionMaxBytes = 1000 }] }],
+            Topics =
+            [
+                new()
+                {
+                    TopicId = topic.Id,
+                    Partitions = [new() { CurrentLeaderEpoch = -1, FetchOffset = 1, PartitionMaxBytes = 1000 }],
+                },
+            ],
         };
         var underWay = connection.AskAsync<FetchResponse>(ApiKey.Fetch, fetch, endless, CancellationToken.None);
         // Requests start in their order, so the node holds the fetch when this one has its response.
-        using (await connection.AskAsync<MetadataResponse>(ApiKey.Metadata, new MetadataRequest(), Wait.Timeout, CancellationToken.None))
+        using (await connection.AskAsync<MetadataResponse>(
+            ApiKey.Metadata, new MetadataRequest(), Wait.Timeout, CancellationToken.None))
         {
             Assert.False(underWay.IsCompleted);
         }
@@ -50,15 +60,20 @@ public sealed class RemotingFailoverTests
     [Fact]
     public async Task Records_go_through_the_other_nodes_when_one_of_three_is_killed()
     {
-        var topic = new TestTopic("orders") { Settings = new Dictionary<string, string> { ["min.insync.replicas"] = "2" } };
-        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3, Topics = [topic] }, Wait.Token());
+        var topic = new TestTopic("orders")
+        {
+            Settings = new Dictionary<string, string> { ["min.insync.replicas"] = "2" },
+        };
+        await using var broker =
+            await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3, Topics = [topic] }, Wait.Token());
         await using var client = MilenaClient.Connect(broker.AkkaAddresses);
         Assert.Equal(0, (await client.SendAsync("orders", "key", 0)).Offset);
 
         // The leader is killed when both followers could take over.
         var partition = await Wait.WhenAsync(
             broker.NextChangeAsync,
-            () => Task.FromResult(broker.MetadataOf(1)?.TopicsById.Values.Single(known => known.Name == "orders").Partitions[0]),
+            () => Task.FromResult(
+                broker.MetadataOf(1)?.TopicsById.Values.Single(known => known.Name == "orders").Partitions[0]),
             state => state is { Leader: > 0, Isr.Length: 3 });
         await broker.KillAsync(partition!.Leader);
 

@@ -35,5 +35,8 @@ public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, I
 
     /// <summary>Waits until the committed offsets of a group add up to a number.</summary>
     protected Task WhenCommittedAsync(string group, long sum) =>
-        Wait.WhenAsync(node.Broker.NextChangeAsync, async () => (await CommittedAsync(group)).Sum(), committed => committed == sum);
+        Wait.WhenAsync(
+            node.Broker.NextChangeAsync,
+            async () => (await CommittedAsync(group)).Sum(),
+            committed => committed == sum);
 }

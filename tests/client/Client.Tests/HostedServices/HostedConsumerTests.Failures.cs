@@ -43,7 +43,9 @@ public sealed partial class HostedConsumerTests
     public async Task A_refused_dead_letter_is_not_committed_even_if_the_application_awaits_no_acks()
     {
         await Observer.Admin.CreateTopicAsync(
-            "narrow-dead", configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" }, cancellation: Deadline);
+            "narrow-dead",
+            configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" },
+            cancellation: Deadline);
         await SendAsync("narrow", 1);
         using var host = await StartFailingAsync("narrow", new ProducerOptions { Acks = 0, Idempotent = false });
         await WhenAsync(async () => _events.Count > 2 || (await CommittedAsync("narrow")).Sum() > 0);
@@ -61,7 +63,8 @@ public sealed partial class HostedConsumerTests
             await WhenCommittedAsync("apart", 1);
         }
 
-        await using var dead = Observer.CreateConsumer<string, int>(["apart-dead"], group: null, new() { ReadCommitted = true });
+        await using var dead = Observer.CreateConsumer<string, int>(
+            ["apart-dead"], group: null, new() { ReadCommitted = true });
         Assert.Equal(1, (await dead.NextAsync(Deadline)).Value);
         await host.StopAsync(Deadline);
     }
@@ -171,8 +174,10 @@ public sealed partial class HostedConsumerTests
     {
         await SendAsync("pending", 1);
         // The group responds for no partition whose offset is in an open transaction.
-        await using var other = MilenaClient.Connect(Address, new() { Producer = new() { TransactionalId = "pending" } });
-        await using var reader = other.CreateConsumer<string, int>("pending", new() { AutoCommitInterval = TimeSpan.Zero });
+        await using var other = MilenaClient.Connect(
+            Address, new() { Producer = new() { TransactionalId = "pending" } });
+        await using var reader = other.CreateConsumer<string, int>(
+            "pending", new() { AutoCommitInterval = TimeSpan.Zero });
         reader.Assign(new TopicPartition("pending", 0));
         await reader.NextAsync(Deadline);
         await using var transaction = await other.Producer.BeginTransactionAsync(Deadline);
@@ -203,7 +208,8 @@ public sealed partial class HostedConsumerTests
             });
         using var host = await StartAsync(services =>
         {
-            services.AddMilenaClient(Address).Configure<HostOptions>(options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
+            services.AddMilenaClient(Address)
+                .Configure<HostOptions>(options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
             Add(services, 0);
             Add(services, 1);
         });
@@ -220,10 +226,16 @@ public sealed partial class HostedConsumerTests
         var sent = CreateSignal();
         var killed = CreateSignal();
         var endless = TimeSpan.FromHours(1);
-        var logs = new CapturedLogs { Heard = message => _ = message.StartsWith("Records wait", StringComparison.Ordinal) && killed.TrySetResult() };
+        var logs = new CapturedLogs
+        {
+            Heard = message =>
+                _ = message.StartsWith("Records wait", StringComparison.Ordinal) && killed.TrySetResult(),
+        };
         using var host = await StartAsync(services => services
             .Configure<HostOptions>(options => options.ShutdownTimeout = endless)
-            .AddMilenaClient(mortal.BootstrapServers, options => options with { Logs = logs, CallTimeout = endless, RequestTimeout = endless })
+            .AddMilenaClient(
+                mortal.BootstrapServers,
+                options => options with { Logs = logs, CallTimeout = endless, RequestTimeout = endless })
             .AddMilenaConsumer<string, int>(
                 "orphan",
                 group: "orphan",
@@ -238,7 +250,12 @@ public sealed partial class HostedConsumerTests
 
                     throw new InvalidOperationException("never");
                 },
-                new() { MaxAttempts = 1, DeadLetterTopic = "orphan-dead", Consumer = Quick with { AutoCommitInterval = endless } }));
+                new()
+                {
+                    MaxAttempts = 1,
+                    DeadLetterTopic = "orphan-dead",
+                    Consumer = Quick with { AutoCommitInterval = endless },
+                }));
         var client = host.Services.GetRequiredService<MilenaClient>();
         await client.SendAsync("orphan", "key", 1, Deadline);
         await client.SendAsync("orphan", "key", 2, Deadline);
@@ -251,9 +268,15 @@ public sealed partial class HostedConsumerTests
     }
 
     private Task<IHost> StartWatchedAsync(string name) => StartAsync(services => services
-        .AddMilenaClient(Address, options => options with { CallTimeout = TimeSpan.FromSeconds(1), MetadataMaxAge = TimeSpan.FromMilliseconds(100) })
+        .AddMilenaClient(
+            Address,
+            options =>
+                options with { CallTimeout = TimeSpan.FromSeconds(1), MetadataMaxAge = TimeSpan.FromMilliseconds(100) })
         .AddHealthChecks().AddMilenaConsumers().Services.AddMilenaConsumer<string, int>(
-            name, name, (_, _, _) => Task.CompletedTask, new() { Consumer = Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(100) } }));
+            name,
+            name,
+            (_, _, _) => Task.CompletedTask,
+            new() { Consumer = Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(100) } }));
 
     private Task<IHost> StartFailingAsync(string name, ProducerOptions producer) => StartAsync(services => services
         .AddMilenaClient(Address, options => options with { Producer = producer }).AddMilenaConsumer<string, int>(

@@ -26,7 +26,12 @@ public sealed partial class HostedConsumerTests
 
                 return Task.CompletedTask;
             },
-            new() { Consumer = Quick, RetryTopics = [new("tiers-1", TimeSpan.Zero), new("tiers-2", delay)], DeadLetterTopic = "tiers-dead" }));
+            new()
+            {
+                Consumer = Quick,
+                RetryTopics = [new("tiers-1", TimeSpan.Zero), new("tiers-2", delay)],
+                DeadLetterTopic = "tiers-dead",
+            }));
         await using var dead = Observer.CreateConsumer<string, byte[]>(["tiers-dead"], group: null);
         var letter = await dead.NextAsync(Deadline);
         await WhenCommittedAsync("tiers", 4);
@@ -35,17 +40,25 @@ public sealed partial class HostedConsumerTests
         Assert.Equal([1, 1, 1, 2], attempts.Select(attempt => attempt.Record.Value).Order());
         var ofFirst = attempts.Where(attempt => attempt.Record.Value == 1).ToList();
         Assert.Single(
-            ofFirst.DistinctBy(entry => (entry.Record.TopicPartition, entry.Record.Offset, entry.Record.Timestamp, entry.Record.Headers.Count)));
+            ofFirst.DistinctBy(
+                entry => (entry.Record.TopicPartition, entry.Record.Offset, entry.Record.Timestamp,
+                    entry.Record.Headers.Count)));
         Assert.InRange(ofFirst[2].At - ofFirst[1].At, delay - TimeSpan.FromMilliseconds(2), TimeSpan.MaxValue);
-        Assert.Equal(("tiers", "0"), (GetHeaderText(letter, "dead-letter.topic"), GetHeaderText(letter, "dead-letter.offset")));
         Assert.Equal(
-            ["dead_letter", "handled", "retry_topic", "retry_topic"], meters.Tags("milena.client.processed.messages", "milena.outcome").Order());
+            ("tiers", "0"), (GetHeaderText(letter, "dead-letter.topic"), GetHeaderText(letter, "dead-letter.offset")));
+        Assert.Equal(
+            ["dead_letter", "handled", "retry_topic", "retry_topic"],
+            meters.Tags("milena.client.processed.messages", "milena.outcome").Order());
     }
 
     [Fact]
     public async Task A_waiting_record_outlives_its_member_and_reaches_no_other_group()
     {
-        var options = new HostedConsumerOptions { Consumer = Quick, RetryTopics = [new("waiting-retry", TimeSpan.FromHours(1))] };
+        var options = new HostedConsumerOptions
+        {
+            Consumer = Quick,
+            RetryTopics = [new("waiting-retry", TimeSpan.FromHours(1))],
+        };
         var now = options with { RetryTopics = [new("waiting-retry", TimeSpan.Zero)] };
         await SendAsync("waiting", 1, 2);
         Assert.Equal(["1", "2"], await RunAsync("waiting", "waiters", options, committed: 2, failing: 1));
@@ -53,7 +66,10 @@ public sealed partial class HostedConsumerTests
 
         // Not even a group that begins at the end, and has no offset in the retry topic, may skip the record.
         await Observer.Admin.DeleteGroupAsync("waiters", Deadline);
-        Assert.Equal(["1"], await RunAsync("waiting", "waiters", now with { Consumer = Quick with { OffsetReset = OffsetReset.Latest } }, 3));
+        Assert.Equal(
+            ["1"],
+            await RunAsync(
+                "waiting", "waiters", now with { Consumer = Quick with { OffsetReset = OffsetReset.Latest } }, 3));
     }
 
     [Fact]
@@ -62,7 +78,10 @@ public sealed partial class HostedConsumerTests
         var start = DateTimeOffset.UtcNow.AddHours(-1);
         async Task SendAtAsync(params int[] minutes)
         {
-            foreach (var at in minutes) await Observer.SendAsync("past", "key", at, timestamp: start.AddMinutes(at), cancellation: Deadline);
+            foreach (var at in minutes)
+            {
+                await Observer.SendAsync("past", "key", at, timestamp: start.AddMinutes(at), cancellation: Deadline);
+            }
         }
 
         var options = new HostedConsumerOptions { Consumer = Quick };
@@ -74,8 +93,12 @@ public sealed partial class HostedConsumerTests
         await SendAtAsync(5);
         Assert.Equal(["5"], await RunAsync("past", "past", replay, committed: 5));
         await SendAtAsync(6, 7);
-        Assert.Equal(["6", "7"], await RunAsync("past", "past", options with { ReplayFrom = start.AddMinutes(7) }, committed: 7));
-        Assert.Equal(["7"], await RunAsync("past", "newcomers", options with { ReplayFrom = start.AddMinutes(7) }, committed: 7));
+        Assert.Equal(
+            ["6", "7"],
+            await RunAsync("past", "past", options with { ReplayFrom = start.AddMinutes(7) }, committed: 7));
+        Assert.Equal(
+            ["7"],
+            await RunAsync("past", "newcomers", options with { ReplayFrom = start.AddMinutes(7) }, committed: 7));
     }
 
     [Fact]
@@ -88,12 +111,22 @@ public sealed partial class HostedConsumerTests
 
     [Fact]
     public void Options_that_cannot_work_are_refused() => Assert.All(
-        new HostedConsumerOptions[] { new() { Workers = 0 }, new() { BatchSize = 0 }, new() { RetryTopics = [new("orders", TimeSpan.Zero)] } },
+        new HostedConsumerOptions[]
+        {
+            new() { Workers = 0 },
+            new() { BatchSize = 0 },
+            new() { RetryTopics = [new("orders", TimeSpan.Zero)] },
+        },
         options => Assert.ThrowsAny<ArgumentException>(
-            () => new ServiceCollection().AddMilenaConsumer<string, int>("orders", "group", (_, _, _) => Task.CompletedTask, options)));
+            () => new ServiceCollection()
+                .AddMilenaConsumer<string, int>("orders", "group", (_, _, _) => Task.CompletedTask, options)));
 
-    /// <summary>Runs a member until the group's committed offsets add up to a number, and returns the values that its handler has seen.</summary>
-    private async Task<string[]> RunAsync(string topic, string group, HostedConsumerOptions options, long committed, int? failing = null)
+    /// <summary>
+    /// Runs a member until the group's committed offsets add up to a number, and returns the values that its handler
+    /// has seen.
+    /// </summary>
+    private async Task<string[]> RunAsync(
+        string topic, string group, HostedConsumerOptions options, long committed, int? failing = null)
     {
         var before = _events.Count;
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(

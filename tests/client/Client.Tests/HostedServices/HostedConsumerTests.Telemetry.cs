@@ -18,19 +18,27 @@ public sealed partial class HostedConsumerTests
     public async Task Each_attempt_runs_through_the_middleware_and_is_traced_and_timed(string name)
     {
         const string trace = "0af7651916cd43dd8448eb211c80319c";
-        await Observer.SendAsync(name, "key", 7, [new("traceparent", System.Text.Encoding.UTF8.GetBytes($"00-{trace}-b7ad6b7169203331-01"))]);
+        await Observer.SendAsync(
+            name,
+            "key",
+            7,
+            [new("traceparent", System.Text.Encoding.UTF8.GetBytes($"00-{trace}-b7ad6b7169203331-01"))]);
         var spans = new ConcurrentQueue<Activity>();
         using var meters = new Meters(name);
         using var listener = new ActivityListener
         {
             ShouldListenTo = source => source.Name == ClientTelemetry.Name,
-            Sample = (ref options) => options.Name == $"process {name}" ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
+            Sample = (ref options) =>
+                options.Name == $"process {name}" ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
             ActivityStopped = spans.Enqueue,
         };
         ActivitySource.AddActivityListener(listener);
         using var host = await StartAsync(services =>
         {
-            services.AddMilenaClient(Address).AddSingleton(_events).AddMilenaMiddleware<Outer>().AddMilenaMiddleware<Inner>();
+            services.AddMilenaClient(Address)
+                .AddSingleton(_events)
+                .AddMilenaMiddleware<Outer>()
+                .AddMilenaMiddleware<Inner>();
             var options = FastRetries with { Consumer = Quick };
             if (name == "traced-batch")
             {
@@ -45,8 +53,12 @@ public sealed partial class HostedConsumerTests
         await host.StopAsync(Deadline);
         Assert.Equal([$"{name} 7, attempt 1", "inner", $"{name} 7, attempt 2", "inner", "handled", "after"], _events);
         Assert.Equal([ActivityStatusCode.Error, ActivityStatusCode.Unset], spans.Select(span => span.Status));
-        Assert.All(spans, span => Assert.Equal(trace, $"{(name == "traced-batch" ? span.Links.Single().Context.TraceId : span.TraceId)}"));
-        Assert.Equal(["System.InvalidOperationException", null], meters.Tags("messaging.process.duration", "error.type"));
+        Assert.All(
+            spans,
+            span => Assert.Equal(
+                trace, $"{(name == "traced-batch" ? span.Links.Single().Context.TraceId : span.TraceId)}"));
+        Assert.Equal(
+            ["System.InvalidOperationException", null], meters.Tags("messaging.process.duration", "error.type"));
     }
 
     [Fact]
@@ -54,8 +66,9 @@ public sealed partial class HostedConsumerTests
     {
         await SendAsync("sick", 1);
         var repaired = CreateSignal();
-        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddHealthChecks().AddMilenaConsumers().Services
-            .AddMilenaConsumer<string, int>("sick", "sick", (_, _, _) => FailUntilRepaired(), FastRetries));
+        using var host = await StartAsync(
+            services => services.AddMilenaClient(Address).AddHealthChecks().AddMilenaConsumers().Services
+                .AddMilenaConsumer<string, int>("sick", "sick", (_, _, _) => FailUntilRepaired(), FastRetries));
         await WaitForHealthAsync(host, HealthStatus.Degraded, "Group sick: sick-0, offset 0");
         repaired.SetResult();
         await WaitForHealthAsync(host, HealthStatus.Healthy);
@@ -81,24 +94,37 @@ public sealed partial class HostedConsumerTests
         await own.KillAsync();
         var address = own.BootstrapServers;
         var logs = new CapturedLogs();
-        using var host = await StartAsync(services => services.AddMilenaClient(address, options => options with { Logs = logs })
-            .AddHealthChecks().AddMilenaConsumers().Services.AddMilenaConsumer<string, int>("away", "away", (_, _, _) => Task.CompletedTask));
+        using var host = await StartAsync(
+            services => services.AddMilenaClient(address, options => options with { Logs = logs })
+                .AddHealthChecks()
+                .AddMilenaConsumers().Services.AddMilenaConsumer<string, int>(
+                    "away", "away", (_, _, _) => Task.CompletedTask));
         foreach (var reason in new[] { $"No broker responds at {address}", $"does not respond at {address}" })
         {
             await WaitForHealthAsync(host, HealthStatus.Unhealthy, reason);
             await own.RestartAsync(cancellation: Deadline);
             await WaitForHealthAsync(host, HealthStatus.Healthy);
-            if (reason.StartsWith("No", StringComparison.Ordinal)) await own.KillAsync();
+            if (reason.StartsWith("No", StringComparison.Ordinal))
+            {
+                await own.KillAsync();
+            }
         }
 
         await host.StopAsync(Deadline);
         var reported =
-            logs.Messages.Where(message => message.EndsWith("goes on trying", StringComparison.Ordinal) || message.Contains("responds, after"));
+            logs.Messages.Where(
+                message => message.EndsWith("goes on trying", StringComparison.Ordinal)
+                    || message.Contains("responds, after"));
         // A connection that a stall delays is an outage too, so there may be more of them. None is logged twice.
-        Assert.Matches("^No broker responds.*\nThe broker at.*(\nBroker .*\nThe broker at.*)+(\nBroker .*)?$", string.Join('\n', reported));
+        Assert.Matches(
+            "^No broker responds.*\nThe broker at.*(\nBroker .*\nThe broker at.*)+(\nBroker .*)?$",
+            string.Join('\n', reported));
     }
 
-    /// <summary>Polls, as the users of a health check do. It has no signal, because some of its findings come from elapsed time alone.</summary>
+    /// <summary>
+    /// Polls, as the users of a health check do. It has no signal, because some of its findings come from elapsed time
+    /// alone.
+    /// </summary>
     private Task WaitForHealthAsync(IHost host, HealthStatus status, string reason = "") => Wait.UntilAsync(async () =>
     {
         var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline);
@@ -127,7 +153,8 @@ public sealed partial class HostedConsumerTests
 
     private sealed class FailsOnce(Recorded<string> events) : IRecordHandler<string, int>, IBatchHandler<string, int>
     {
-        public Task HandleAsync(ConsumedRecord<string, int> record, CancellationToken stopping) => HandleAsync([record], stopping);
+        public Task HandleAsync(ConsumedRecord<string, int> record, CancellationToken stopping) =>
+            HandleAsync([record], stopping);
 
         public Task HandleAsync(IReadOnlyList<ConsumedRecord<string, int>> records, CancellationToken stopping)
         {
@@ -157,7 +184,8 @@ public sealed partial class HostedConsumerTests
                 }
             };
             _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Keep(instrument, value, tags));
-            _listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Keep(instrument, value, tags));
+            _listener.SetMeasurementEventCallback<double>(
+                (instrument, value, tags, _) => Keep(instrument, value, tags));
             _listener.Start();
 
             void Keep(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)

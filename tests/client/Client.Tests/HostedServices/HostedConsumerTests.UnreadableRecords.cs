@@ -14,7 +14,11 @@ public sealed partial class HostedConsumerTests
         await Observer.SendAsync(topic, "key", "no number", Deadline);
         await SendAsync(topic, 2);
         var done = CreateSignal();
-        var options = new HostedConsumerOptions { RetryBackoff = TimeSpan.FromHours(1), RetryBackoffMax = TimeSpan.FromHours(1) };
+        var options = new HostedConsumerOptions
+        {
+            RetryBackoff = TimeSpan.FromHours(1),
+            RetryBackoffMax = TimeSpan.FromHours(1),
+        };
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             topic,
             group: topic,
@@ -56,7 +60,10 @@ public sealed partial class HostedConsumerTests
         var error = await Assert.ThrowsAsync<UnreadableRecordException>(
             async () => await Observer.ConsumeAsync<string, int>("loop", "loopers").FirstAsync(Deadline));
         Assert.Contains("onUnreadable", error.Message, StringComparison.Ordinal);
-        Assert.Equal(2, (await Observer.ConsumeAsync<string, int>("loop", "loopers", onUnreadable: RecordUnreadableAsync).FirstAsync(Deadline)).Value);
+        Assert.Equal(
+            2,
+            (await Observer.ConsumeAsync<string, int>("loop", "loopers", onUnreadable: RecordUnreadableAsync)
+                .FirstAsync(Deadline)).Value);
         Assert.Equal(["no number"], _events);
         Assert.Equal([1L], await CommittedAsync("loopers"));
     }
@@ -71,7 +78,8 @@ public sealed partial class HostedConsumerTests
     {
         private int _fetches;
 
-        public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default)
+        public ValueTask PrepareToReadAsync(
+            ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default)
         {
             _fetches++;
             if (_fetches == 1)
@@ -84,8 +92,10 @@ public sealed partial class HostedConsumerTests
 
         public int Read(ReadOnlySpan<byte> bytes, RecordPart part) => Serdes.For<int>().Read(bytes);
 
-        public ValueTask PrepareToWriteAsync(int value, RecordPart part, CancellationToken cancellation = default) => ValueTask.CompletedTask;
+        public ValueTask PrepareToWriteAsync(int value, RecordPart part, CancellationToken cancellation = default) =>
+            ValueTask.CompletedTask;
 
-        public void Write(int value, IBufferWriter<byte> destination, ref RecordPart part) => Serdes.For<int>().Write(value, destination);
+        public void Write(int value, IBufferWriter<byte> destination, ref RecordPart part) =>
+            Serdes.For<int>().Write(value, destination);
     }
 }

@@ -26,8 +26,15 @@ public sealed partial class HostedConsumerTests
             async (record, _, stopping) =>
             {
                 _events.Add($"{record.Value}");
-                if (record.Key == "slow") await Task.Delay(Timeout.Infinite, stopping);
-                if (record.Value == 4) done.SetResult();
+                if (record.Key == "slow")
+                {
+                    await Task.Delay(Timeout.Infinite, stopping);
+                }
+
+                if (record.Value == 4)
+                {
+                    done.SetResult();
+                }
             },
             new HostedConsumerOptions { Workers = 4, Consumer = Quick }));
         await done.Task.WaitAsync(Deadline);
@@ -44,22 +51,32 @@ public sealed partial class HostedConsumerTests
         var passed = CreateSignal();
         var release = CreateSignal();
         var requests = new Recorded<ApiKey>();
-        await using var watched = MilenaClient.Connect(new WatchedTransport { Asking = (key, _) => requests.Add(key) }, Address);
+        await using var watched = MilenaClient.Connect(
+            new WatchedTransport { Asking = (key, _) => requests.Add(key) }, Address);
         void AddMember(IServiceCollection services) => services.AddMilenaConsumer<string, int>(
             "gaps",
             group: "gaps",
             async (record, _, _) =>
             {
-                if (record.Value == 0) await release.Task;
+                if (record.Value == 0)
+                {
+                    await release.Task;
+                }
+
                 _events.Add($"{record.Value}");
                 passed.TrySetResult();
             },
-            new HostedConsumerOptions { Workers = 2, Consumer = Quick with { AutoCommitInterval = TimeSpan.FromHours(1) } });
+            new HostedConsumerOptions
+            {
+                Workers = 2,
+                Consumer = Quick with { AutoCommitInterval = TimeSpan.FromHours(1) },
+            });
 
         using var first = await StartAsync(services => AddMember(services.AddSingleton(watched)));
         await passed.Task.WaitAsync(Deadline);
         using var second = await StartAsync(services => AddMember(services.AddMilenaClient(Address)));
-        await WhenAsync(async () => (await Observer.Admin.DescribeGroupAsync("gaps", cancellation: Deadline)).Members.Count == 2);
+        await WhenAsync(
+            async () => (await Observer.Admin.DescribeGroupAsync("gaps", cancellation: Deadline)).Members.Count == 2);
         // The next heartbeat tells the first member of the rebalance. When it sends another one, it has the response.
         var before = requests.Count;
         await requests.WhenAsync(all => all.Skip(before).Count(key => key == ApiKey.Heartbeat) >= 2);
@@ -81,7 +98,11 @@ public sealed partial class HostedConsumerTests
         const int count = 6000;
         var name = $"churn-{protocol}-{byPartition}";
         await Observer.Admin.CreateTopicAsync(name, partitions: 3, cancellation: Deadline);
-        for (var value = 0; value < count; value++) await Observer.PostAsync(name, $"key-{value % 40}", value, Deadline);
+        for (var value = 0; value < count; value++)
+        {
+            await Observer.PostAsync(name, $"key-{value % 40}", value, Deadline);
+        }
+
         await Observer.Producer.FlushAsync(Deadline);
         var handled = new ConcurrentQueue<(string, long)>();
         var failed = new ConcurrentDictionary<int, bool>();
@@ -90,20 +111,33 @@ public sealed partial class HostedConsumerTests
         var allowed = count / 4;
         var progress = new TestSignal();
         string SequenceOf(ConsumedRecord<string, int> record) => byPartition ? $"{record.Partition}" : record.Key!;
-        async Task HandleAsync(IReadOnlyList<ConsumedRecord<string, int>> records, IServiceProvider scope, CancellationToken stopping)
+        async Task HandleAsync(
+            IReadOnlyList<ConsumedRecord<string, int>> records, IServiceProvider scope, CancellationToken stopping)
         {
             var sequences = records.Select(SequenceOf).ToHashSet();
             lock (busy)
             {
-                if (busy.Overlaps(sequences)) _events.Add("Two workers have one sequence.");
+                if (busy.Overlaps(sequences))
+                {
+                    _events.Add("Two workers have one sequence.");
+                }
+
                 busy.UnionWith(sequences);
             }
 
             // Slow down until the next change of the group, so that each change meets records in work.
             await Task.Delay(values.Count > Volatile.Read(ref allowed) ? 20 : 0, CancellationToken.None);
             await Task.Yield();
-            lock (busy) busy.ExceptWith(sequences);
-            if (records.Any(record => record.Value % 301 == 0 && failed.TryAdd(record.Value, true))) throw new InvalidOperationException("once");
+            lock (busy)
+            {
+                busy.ExceptWith(sequences);
+            }
+
+            if (records.Any(record => record.Value % 301 == 0 && failed.TryAdd(record.Value, true)))
+            {
+                throw new InvalidOperationException("once");
+            }
+
             foreach (var record in records)
             {
                 handled.Enqueue((SequenceOf(record), record.Offset));
@@ -127,35 +161,46 @@ public sealed partial class HostedConsumerTests
         await progress.WhenAsync(() => values.Count >= count / 4);
         using var second = await StartAsync(AddMember);
         await WhenAsync(async () =>
-            (await Observer.Admin.DescribeGroupAsync(name, cancellation: Deadline)).Members.Count(member => member.Partitions.Count > 0) == 2);
+            (await Observer.Admin.DescribeGroupAsync(name, cancellation: Deadline)).Members.Count(
+                member => member.Partitions.Count > 0)
+                == 2);
         await first.StopAsync(Deadline);
         Volatile.Write(ref allowed, count);
         await WhenCommittedAsync(name, count);
         await second.StopAsync(Deadline);
         Assert.Equal(count, values.Count);
         Assert.Empty(_events);
-        Assert.All(handled.Distinct().GroupBy(entry => entry.Item1, entry => entry.Item2), offsets => Assert.Equal(offsets.Order(), offsets));
+        Assert.All(
+            handled.Distinct().GroupBy(entry => entry.Item1, entry => entry.Item2),
+            offsets => Assert.Equal(offsets.Order(), offsets));
     }
 
     [Fact]
     public async Task A_batch_fills_from_several_topics_and_only_its_bad_records_become_dead_letters()
     {
         await SendAsync("batch-a", 1, 2);
-        var options = FastRetries with { BatchSize = 4, BatchWait = TimeSpan.FromHours(1), MaxAttempts = 1, DeadLetterTopic = "batch-dead" };
-        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>(
-            ["batch-a", "batch-b"],
-            group: "batches",
-            (records, _, _) =>
-            {
-                _events.Add(string.Join('+', records.Select(record => record.Value).Order()));
-                if (records.Any(record => record.Value == 2))
+        var options = FastRetries with
+        {
+            BatchSize = 4,
+            BatchWait = TimeSpan.FromHours(1),
+            MaxAttempts = 1,
+            DeadLetterTopic = "batch-dead",
+        };
+        using var host = await StartAsync(
+            services => services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>(
+                ["batch-a", "batch-b"],
+                group: "batches",
+                (records, _, _) =>
                 {
-                    throw new InvalidOperationException("never");
-                }
+                    _events.Add(string.Join('+', records.Select(record => record.Value).Order()));
+                    if (records.Any(record => record.Value == 2))
+                    {
+                        throw new InvalidOperationException("never");
+                    }
 
-                return Task.CompletedTask;
-            },
-            options with { Consumer = Quick }));
+                    return Task.CompletedTask;
+                },
+                options with { Consumer = Quick }));
         await SendAsync("batch-b", 3, 4);
         await WhenCommittedAsync("batches", 4);
         await Observer.SendAsync("batch-b", "key", "no number", Deadline);
@@ -167,7 +212,8 @@ public sealed partial class HostedConsumerTests
         Assert.Equal(["1", "1+2+3+4", "2", "3", "4", "5+6+7+8"], _events.Order(StringComparer.Ordinal));
         Assert.Equal(
             ["batch-a 1", "batch-b 2"],
-            letters.Select(letter => $"{GetHeaderText(letter, "dead-letter.topic")} {GetHeaderText(letter, "dead-letter.offset")}").Order());
+            letters.Select(
+                letter => $"{GetHeaderText(letter, "dead-letter.topic")} {GetHeaderText(letter, "dead-letter.offset")}").Order());
     }
 
     [Fact]
@@ -175,8 +221,12 @@ public sealed partial class HostedConsumerTests
     {
         await SendAsync("thin", 1);
         var done = CreateSignal();
-        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>(
-            ["thin"], "thin", (_, _, _) => Task.FromResult(done.TrySetResult()), new() { BatchWait = TimeSpan.FromMilliseconds(50) }));
+        using var host = await StartAsync(
+            services => services.AddMilenaClient(Address).AddMilenaBatchConsumer<string, int>(
+                ["thin"],
+                "thin",
+                (_, _, _) => Task.FromResult(done.TrySetResult()),
+                new() { BatchWait = TimeSpan.FromMilliseconds(50) }));
         await done.Task.WaitAsync(Deadline);
         await host.StopAsync(Deadline);
     }
@@ -185,7 +235,11 @@ public sealed partial class HostedConsumerTests
     public async Task A_partition_behind_a_failing_record_is_not_read_to_its_end_and_others_continue()
     {
         await Observer.Admin.CreateTopicAsync("bounded", partitions: 2, cancellation: Deadline);
-        for (var value = 0; value < 5000; value++) await Observer.PostAsync("bounded", "key", value, partition: 0, cancellation: Deadline);
+        for (var value = 0; value < 5000; value++)
+        {
+            await Observer.PostAsync("bounded", "key", value, partition: 0, cancellation: Deadline);
+        }
+
         await Observer.Producer.FlushAsync(Deadline);
         var failing = CreateSignal();
         var other = CreateSignal();
@@ -212,6 +266,9 @@ public sealed partial class HostedConsumerTests
 
     private async Task SendKeysAsync(string topic, params string[] keys)
     {
-        foreach (var (value, key) in keys.Index()) await Observer.SendAsync(topic, key, value, Deadline);
+        foreach (var (value, key) in keys.Index())
+        {
+            await Observer.SendAsync(topic, key, value, Deadline);
+        }
     }
 }

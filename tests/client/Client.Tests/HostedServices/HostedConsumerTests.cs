@@ -9,7 +9,11 @@ namespace Milena.Client.Tests.HostedServices;
 
 public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(node)
 {
-    private static readonly HostedConsumerOptions FastRetries = new() { RetryBackoff = TimeSpan.FromMilliseconds(10), MaxAttempts = 3 };
+    private static readonly HostedConsumerOptions FastRetries = new()
+    {
+        RetryBackoff = TimeSpan.FromMilliseconds(10),
+        MaxAttempts = 3,
+    };
 
     private readonly Recorded<string> _events = [];
 
@@ -18,13 +22,18 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
     {
         await SendAsync("scopes", 1, 2, 3);
         var done = new TaskCompletionSource();
-        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddScoped<Scoped>().AddSingleton(_events)
-            .AddMilenaConsumer<string, int>("scopes", group: "scopers", (record, scope, _) =>
-            {
-                scope.GetRequiredService<Scoped>().Note(record.Value);
-                if (record.Value == 3) done.SetResult();
-                return Task.CompletedTask;
-            }));
+        using var host = await StartAsync(
+            services => services.AddMilenaClient(Address).AddScoped<Scoped>().AddSingleton(_events)
+                .AddMilenaConsumer<string, int>("scopes", group: "scopers", (record, scope, _) =>
+                {
+                    scope.GetRequiredService<Scoped>().Note(record.Value);
+                    if (record.Value == 3)
+                    {
+                        done.SetResult();
+                    }
+
+                    return Task.CompletedTask;
+                }));
         await done.Task.WaitAsync(Deadline);
         await host.StopAsync(Deadline);
         Assert.Equal(["1", "disposed", "2", "disposed", "3", "disposed"], _events);
@@ -53,7 +62,11 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
                     }
                 }
 
-                if (record.Value == 3) done.SetResult();
+                if (record.Value == 3)
+                {
+                    done.SetResult();
+                }
+
                 return Task.CompletedTask;
             },
             FastRetries));
@@ -76,8 +89,16 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
             (record, _, _) =>
             {
                 _events.Add($"{record.Value}");
-                if (record.Value == 2) throw new InvalidOperationException("never");
-                if (record.Value == 4) done.SetResult();
+                if (record.Value == 2)
+                {
+                    throw new InvalidOperationException("never");
+                }
+
+                if (record.Value == 4)
+                {
+                    done.SetResult();
+                }
+
                 return Task.CompletedTask;
             },
             FastRetries with { DeadLetterTopic = "dead-letters" }));
@@ -90,7 +111,8 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
         Assert.Equal(("key", 2), (failed.Key, Serdes.For<int>().Read(failed.Value)));
         Assert.Equal(
             ("letters", "1", "System.InvalidOperationException: never"),
-            (GetHeaderText(failed, "dead-letter.topic"), GetHeaderText(failed, "dead-letter.offset"), GetHeaderText(failed, "dead-letter.error")));
+            (GetHeaderText(failed, "dead-letter.topic"), GetHeaderText(failed, "dead-letter.offset"),
+                GetHeaderText(failed, "dead-letter.error")));
         Assert.Equal("no number", Encoding.UTF8.GetString(unreadable.Value!));
         Assert.Equal([7], unreadable.Headers.Single(header => header.Key == "trace").Value);
     }
@@ -106,9 +128,19 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
             (record, _, _) =>
             {
                 _events.Add($"{record.Value}");
-                if (record.Value == 2) done.SetResult();
-                else if (_events.Count <= 3) throw new InvalidOperationException("wrapped", new InsufficientMemoryException());
-                else if (_events.Count == 4) throw new InvalidOperationException("the first fault of its own");
+                if (record.Value == 2)
+                {
+                    done.SetResult();
+                }
+                else if (_events.Count <= 3)
+                {
+                    throw new InvalidOperationException("wrapped", new InsufficientMemoryException());
+                }
+                else if (_events.Count == 4)
+                {
+                    throw new InvalidOperationException("the first fault of its own");
+                }
+
                 return Task.CompletedTask;
             },
             FastRetries with { DeadLetterTopic = "too-heavy" }));
@@ -122,14 +154,16 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
     {
         await SendAsync("halt", 1, 2);
         var begun = new TaskCompletionSource();
-        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>("halt", group: "halters", async (record, _, stopping) =>
-        {
-            if (record.Value == 2)
-            {
-                begun.SetResult();
-                await Task.Delay(Timeout.Infinite, stopping);
-            }
-        }));
+        using var host = await StartAsync(
+            services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
+                "halt", group: "halters", async (record, _, stopping) =>
+                {
+                    if (record.Value == 2)
+                    {
+                        begun.SetResult();
+                        await Task.Delay(Timeout.Infinite, stopping);
+                    }
+                }));
         await begun.Task.WaitAsync(Deadline);
         await host.StopAsync(Deadline);
         Assert.Equal([1L], await CommittedAsync("halters"));
@@ -142,13 +176,16 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
         await SendAsync("right", 2);
         var left = new TaskCompletionSource<int>();
         var right = new TaskCompletionSource<int>();
-        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddKeyedSingleton("left", left).AddKeyedSingleton("right", right)
-            .AddMilenaConsumer<string, int, Handler>("left", group: "left")
-            .AddMilenaConsumer<string, int>("right", group: "right", (record, _, _) =>
-            {
-                right.TrySetResult(record.Value);
-                return Task.CompletedTask;
-            }));
+        using var host = await StartAsync(
+            services => services.AddMilenaClient(Address)
+                .AddKeyedSingleton("left", left)
+                .AddKeyedSingleton("right", right)
+                .AddMilenaConsumer<string, int, Handler>("left", group: "left")
+                .AddMilenaConsumer<string, int>("right", group: "right", (record, _, _) =>
+                {
+                    right.TrySetResult(record.Value);
+                    return Task.CompletedTask;
+                }));
         var seen = await Task.WhenAll(left.Task, right.Task).WaitAsync(Deadline);
         Assert.Equal([1, 2], seen);
         await host.StopAsync(Deadline);
@@ -159,19 +196,25 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
     {
         using var host = await StartAsync(
             services =>
-                services.AddMilenaClient(Address).AddMilenaConsumer<string, int>("no such topic!", group: "lost", (_, _, _) => Task.CompletedTask));
+                services.AddMilenaClient(Address)
+                    .AddMilenaConsumer<string, int>("no such topic!", group: "lost", (_, _, _) => Task.CompletedTask));
         await host.WaitForShutdownAsync(Deadline);
         Assert.False(Deadline.IsCancellationRequested, "The host goes on without its consumer.");
     }
 
     private async Task SendAsync(string topic, params int[] values)
     {
-        foreach (var value in values) await Observer.SendAsync(topic, "key", value, Deadline);
+        foreach (var value in values)
+        {
+            await Observer.SendAsync(topic, "key", value, Deadline);
+        }
     }
 
     /// <summary>Waits for a condition on the handlers' events, and on the groups and their offsets.</summary>
-    private Task WhenAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
-        Wait.WhenAsync(() => Task.WhenAny(_events.NextChange(), Node.Broker.NextChangeAsync()), condition, expected: expected);
+    private Task WhenAsync(
+        Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null) =>
+        Wait.WhenAsync(
+            () => Task.WhenAny(_events.NextChange(), Node.Broker.NextChangeAsync()), condition, expected: expected);
 
     private static string GetHeaderText(ConsumedRecord<string, byte[]> record, string name) =>
         Encoding.UTF8.GetString(record.Headers.Single(header => header.Key == name).Value!);
@@ -183,7 +226,8 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
         public void Dispose() => events.Add("disposed");
     }
 
-    private sealed class Handler([FromKeyedServices("left")] TaskCompletionSource<int> seen) : IRecordHandler<string, int>
+    private sealed class Handler([FromKeyedServices("left")] TaskCompletionSource<int> seen)
+        : IRecordHandler<string, int>
     {
         public Task HandleAsync(ConsumedRecord<string, int> record, CancellationToken stopping)
         {

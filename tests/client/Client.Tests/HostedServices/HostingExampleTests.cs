@@ -13,13 +13,18 @@ public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
     private static readonly TaskCompletionSource<string?> Billed = new();
 
     [Fact]
-    public void Each_example_of_the_page_is_code_of_this_file() => Assert.Empty(PageExamples.MissingHere("develop/dotnet-hosting"));
+    public void Each_example_of_the_page_is_code_of_this_file() =>
+        Assert.Empty(PageExamples.MissingHere("develop/dotnet-hosting"));
 
     [Fact]
     public async Task An_application_has_a_client_a_consumer_and_a_health_check()
     {
         var builder = new HostApplicationBuilder();
-        builder.Configuration.AddInMemoryCollection([KeyValuePair.Create("Milena:Addresses", (string?)Address), KeyValuePair.Create("Milena:Producer:Compression", (string?)"Zstd")]);
+        builder.Configuration.AddInMemoryCollection(
+        [
+            KeyValuePair.Create("Milena:Addresses", (string?)Address),
+            KeyValuePair.Create("Milena:Producer:Compression", (string?)"Zstd"),
+        ]);
 
         builder.Services.AddMilenaClient(builder.Configuration.GetSection("Milena"));
         builder.Services.AddHealthChecks().AddMilenaClient();
@@ -44,8 +49,14 @@ public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
         services.AddMilenaConsumer<string, string>(
             "returns",
             group: "shop",
-            async (record, scope, stopping) => await scope.GetRequiredService<Shop>().TakeBackAsync(record.Value, stopping),
-            new HostedConsumerOptions { RetryBackoff = TimeSpan.FromMilliseconds(100), MaxAttempts = 3, DeadLetterTopic = "returns-failed" });
+            async (record, scope, stopping) =>
+                await scope.GetRequiredService<Shop>().TakeBackAsync(record.Value, stopping),
+            new HostedConsumerOptions
+            {
+                RetryBackoff = TimeSpan.FromMilliseconds(100),
+                MaxAttempts = 3,
+                DeadLetterTopic = "returns-failed",
+            });
 
         using var host = builder.Build();
         await host.StartAsync(Deadline);

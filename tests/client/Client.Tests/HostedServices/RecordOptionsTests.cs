@@ -21,15 +21,21 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
         Assert.Equal(expected, read.Select(record => (record.HasKey, record.HasValue)));
         Assert.All(read, record => Assert.Equal((0, 0), (record.Key, record.Value)));
 
-        await Observer.Admin.AlterConfigAsync(ConfigResource.Group("sharers"), "share.auto.offset.reset", "earliest", Deadline);
+        await Observer.Admin.AlterConfigAsync(
+            ConfigResource.Group("sharers"), "share.auto.offset.reset", "earliest", Deadline);
         await using var sharer = Observer.CreateShareConsumer<int, int>(["zeros"], "sharers");
-        Assert.Equal(expected, await sharer.Take(3).Select(record => (record.HasKey, record.HasValue)).ToListAsync(Deadline));
+        Assert.Equal(
+            expected, await sharer.Take(3).Select(record => (record.HasKey, record.HasValue)).ToListAsync(Deadline));
 
         var handled = Channel.CreateUnbounded<(bool, bool)>();
         var middleware = new PresenceMiddleware();
-        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton<IConsumerMiddleware>(middleware)
-            .AddMilenaConsumer<int, int>(
-                "zeros", "handlers", (record, _, stopping) => handled.Writer.WriteAsync((record.HasKey, record.HasValue), stopping).AsTask()));
+        using var host = await StartAsync(
+            services => services.AddMilenaClient(Address).AddSingleton<IConsumerMiddleware>(middleware)
+                .AddMilenaConsumer<int, int>(
+                    "zeros",
+                    "handlers",
+                    (record, _, stopping) =>
+                        handled.Writer.WriteAsync((record.HasKey, record.HasValue), stopping).AsTask()));
         Assert.Equal(expected, await handled.Reader.ReadAllAsync(Deadline).Take(3).ToListAsync(Deadline));
         Assert.Equal(expected, middleware.Seen);
         await host.StopAsync(Deadline);
@@ -60,15 +66,25 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
         for (var partition = 0; partition < 5; partition++)
         {
             await producer.ProduceAsync(
-                "chosen", 7, 42, new() { Partition = partition, Timestamp = time, Keys = json, Values = json, Headers = Headers }, Deadline);
+                "chosen",
+                7,
+                42,
+                new() { Partition = partition, Timestamp = time, Keys = json, Values = json, Headers = Headers },
+                Deadline);
         }
 
-        var read = await consumer.ConsumeAsync("chosen", "json", new ConsumerOptions(), json, json).Take(5).ToListAsync(Deadline);
+        var read = await consumer.ConsumeAsync("chosen", "json", new ConsumerOptions(), json, json)
+            .Take(5)
+            .ToListAsync(Deadline);
         Assert.Equal([0, 1, 2, 3, 4], read.Select(record => record.Partition).Order());
-        Assert.All(read, record => Assert.Equal((7, 42, time, Headers[0]), (record.Key, record.Value, record.Timestamp, record.Headers[0])));
+        Assert.All(
+            read,
+            record => Assert.Equal(
+                (7, 42, time, Headers[0]), (record.Key, record.Value, record.Timestamp, record.Headers[0])));
 
         var options = new ConsumerOptions { Assignors = [Assignor.RoundRobin] };
-        await using var texts = consumer.ConsumeAsync<string, string>("chosen", "texts", options).GetAsyncEnumerator(Deadline);
+        await using var texts = consumer.ConsumeAsync<string, string>("chosen", "texts", options)
+            .GetAsyncEnumerator(Deadline);
         Assert.True(await texts.MoveNextAsync());
         Assert.Equal(("7", "42"), (texts.Current.Key, texts.Current.Value));
         Assert.Equal("roundrobin", (await Observer.Admin.DescribeGroupAsync("texts", cancellation: Deadline)).Assignor);
@@ -93,7 +109,8 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
         ];
         foreach (var options in unsupported)
         {
-            var error = await Assert.ThrowsAsync<NotSupportedException>(() => producer.ProduceAsync("t", 1, 2, options));
+            var error =
+                await Assert.ThrowsAsync<NotSupportedException>(() => producer.ProduceAsync("t", 1, 2, options));
             Assert.Contains(nameof(MinimalFake), error.Message, StringComparison.Ordinal);
         }
 
@@ -116,13 +133,18 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
         public List<IReadOnlyList<KeyValuePair<string, byte[]?>>?> Sent { get; } = [];
 
         public Task<RecordPosition> SendAsync<TKey, TValue>(
-            string topic, TKey? key, TValue? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation)
+            string topic,
+            TKey? key,
+            TValue? value,
+            IReadOnlyList<KeyValuePair<string, byte[]?>>? headers,
+            CancellationToken cancellation)
         {
             Sent.Add(headers);
             return Task.FromResult(new RecordPosition(topic, 0, Sent.Count - 1));
         }
 
         public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
-            string topic, string group, CancellationToken cancellation) => AsyncEnumerable.Empty<ConsumedRecord<TKey, TValue>>();
+            string topic, string group, CancellationToken cancellation) =>
+                AsyncEnumerable.Empty<ConsumedRecord<TKey, TValue>>();
     }
 }

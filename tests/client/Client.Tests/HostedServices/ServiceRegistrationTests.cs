@@ -20,7 +20,9 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         builder.AddMilenaClient("reports", key: "reports");
         using var host = builder.Build();
 
-        Assert.Single((await host.Services.GetRequiredService<MilenaClient>().Admin.DescribeClusterAsync(cancellation: Deadline)).Brokers);
+        Assert.Single(
+            (await host.Services.GetRequiredService<MilenaClient>().Admin.DescribeClusterAsync(cancellation: Deadline))
+                .Brokers);
         Assert.Equal("billing", host.Services.GetRequiredService<IOptions<MilenaOptions>>().Value.Client.ClientId);
         var missing = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(Deadline));
         Assert.Contains("ConnectionStrings:reports", missing.Message, StringComparison.Ordinal);
@@ -58,7 +60,11 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
             {
                 ClientId = "billing",
                 RequestTimeout = TimeSpan.FromSeconds(7),
-                Producer = new ProducerOptions { Linger = TimeSpan.FromMilliseconds(20), Compression = Model.CompressionCodec.Zstd },
+                Producer = new ProducerOptions
+                {
+                    Linger = TimeSpan.FromMilliseconds(20),
+                    Compression = Model.CompressionCodec.Zstd,
+                },
                 Logs = logs,
                 Time = time,
             },
@@ -73,8 +79,10 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     [InlineData("Addresses", "", "Milena:Addresses")]
     public async Task A_wrong_section_is_refused_when_the_host_starts(string name, string value, string named)
     {
-        var section = CreateSection(name == "Addresses" ? [(name, value)] : [("Addresses", "localhost"), (name, value)]);
-        var error = await Assert.ThrowsAsync<OptionsValidationException>(() => StartAsync(services => services.AddMilenaClient(section)));
+        var section = CreateSection(
+            name == "Addresses" ? [(name, value)] : [("Addresses", "localhost"), (name, value)]);
+        var error = await Assert.ThrowsAsync<OptionsValidationException>(
+            () => StartAsync(services => services.AddMilenaClient(section)));
         Assert.Contains(named, error.Message, StringComparison.Ordinal);
     }
 
@@ -86,7 +94,10 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
         builder.Configuration.AddInMemoryCollection([KeyValuePair.Create("Milena:Addresses", (string?)Address)]);
         using var host = builder.Build();
         await host.StartAsync(Deadline);
-        Assert.Equal(0, (await host.Services.GetRequiredService<MilenaClient>().SendAsync("late", "key", "value", Deadline)).Offset);
+        Assert.Equal(
+            0,
+            (await host.Services.GetRequiredService<MilenaClient>().SendAsync("late", "key", "value", Deadline))
+                .Offset);
         await host.StopAsync(Deadline);
     }
 
@@ -98,12 +109,16 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
             .AddMilenaClient(CreateSection(("ClientId", "first"), ("CallTimeout", "00:00:01")))
             .AddMilenaClient(CreateSection(("ClientId", "last")))
             .AddMilenaClient("127.0.0.1:1", key: "reports")
-            .Configure<MilenaOptions>("reports", options => options.Client = options.Client with { ClientId = "reporter" })
+            .Configure<MilenaOptions>(
+                "reports", options => options.Client = options.Client with { ClientId = "reporter" })
             .BuildServiceProvider();
         var all = services.GetRequiredService<IOptionsMonitor<MilenaOptions>>();
         Assert.Equal(new ClientOptions { ClientId = "last" }, all.CurrentValue.Client);
         Assert.Equal(("127.0.0.1:1", "reporter"), (all.Get("reports").Addresses, all.Get("reports").Client.ClientId));
-        Assert.Equal(0, (await services.GetRequiredService<MilenaClient>().SendAsync("configured", "key", "value", Deadline)).Offset);
+        Assert.Equal(
+            0,
+            (await services.GetRequiredService<MilenaClient>().SendAsync("configured", "key", "value", Deadline))
+                .Offset);
     }
 
     [Fact]
@@ -117,7 +132,9 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
             .AddMilenaClient(Address, key: "other")
             .BuildServiceProvider();
         var all = services.GetRequiredService<IOptionsMonitor<MilenaOptions>>();
-        Assert.Equal(("added-changed", TimeSpan.FromSeconds(2)), (all.CurrentValue.Client.ClientId, all.CurrentValue.Client.Producer.Linger));
+        Assert.Equal(
+            ("added-changed", TimeSpan.FromSeconds(2)),
+            (all.CurrentValue.Client.ClientId, all.CurrentValue.Client.Producer.Linger));
         Assert.Equal((new ClientOptions(), new ProducerOptions()), (all.Get("other").Client, shared));
     }
 
@@ -126,14 +143,19 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     {
         await Observer.Admin.CreateTopicAsync("old", partitions: 2, cancellation: Deadline);
         var logs = new CapturedLogs();
-        using var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton<ILoggerFactory>(logs)
-            .AddMilenaConsumer<string, string>("new", "new", (_, _, _) => Task.CompletedTask).AddMilenaTopics([new("old", 5), new("new", 3)]));
+        using var host = await StartAsync(
+            services => services.AddMilenaClient(Address).AddSingleton<ILoggerFactory>(logs)
+                .AddMilenaConsumer<string, string>("new", "new", (_, _, _) => Task.CompletedTask)
+                .AddMilenaTopics([new("old", 5), new("new", 3)]));
         Assert.Equal(
             "The topic old has 2 partitions, not 5 as AddMilenaTopics asks. It stays as it is",
             Assert.Single(logs.Messages, message => message.Contains("AddMilenaTopics", StringComparison.Ordinal)));
-        Assert.Equal((2, 3), (await Observer.Producer.CountPartitionsAsync("old"), await Observer.Producer.CountPartitionsAsync("new")));
+        Assert.Equal(
+            (2, 3),
+            (await Observer.Producer.CountPartitionsAsync("old"), await Observer.Producer.CountPartitionsAsync("new")));
         var admin = host.Services.GetRequiredService<IMilenaAdmin>();
-        await Assert.ThrowsAsync<ClientException>(() => admin.EnsureTopicsAsync([new("wide", ReplicationFactor: 9)], Deadline));
+        await Assert.ThrowsAsync<ClientException>(
+            () => admin.EnsureTopicsAsync([new("wide", ReplicationFactor: 9)], Deadline));
         await host.StopAsync(Deadline);
     }
 
@@ -142,12 +164,15 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     {
         var handled = new TaskCompletionSource<Basket?>();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddSingleton(Serdes.Json())
-            .AddMilenaConsumer<int, Basket>("baskets", "till", (record, _, _) => Task.FromResult(handled.TrySetResult(record.Value))));
+            .AddMilenaConsumer<int, Basket>(
+                "baskets", "till", (record, _, _) => Task.FromResult(handled.TrySetResult(record.Value))));
         var producer = host.Services.GetRequiredService<IMilenaProducer>();
         var basket = new Basket("apples", 2);
         await producer.SendAsync("baskets", 7, basket, cancellation: Deadline);
         Assert.Equal(basket, await handled.Task.WaitAsync(Deadline));
-        var read = await host.Services.GetRequiredService<IMilenaConsumer>().ConsumeAsync<int, string>("baskets", "plain").FirstAsync(Deadline);
+        var read = await host.Services.GetRequiredService<IMilenaConsumer>()
+            .ConsumeAsync<int, string>("baskets", "plain")
+            .FirstAsync(Deadline);
         Assert.Equal((7, """{"article":"apples","count":2}"""), (read.Key, read.Value));
         await Assert.ThrowsAsync<NotSupportedException>(() => producer.SendAsync<int?, Basket>("baskets", 7, basket));
         await host.StopAsync(Deadline);
@@ -156,7 +181,9 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     [Fact]
     public async Task Several_clients_are_distinguished_by_their_keys()
     {
-        await using var services = new ServiceCollection().AddMilenaClient(Address, key: "here").AddMilenaClient("127.0.0.1:1", key: "elsewhere")
+        await using var services = new ServiceCollection()
+            .AddMilenaClient(Address, key: "here")
+            .AddMilenaClient("127.0.0.1:1", key: "elsewhere")
             .BuildServiceProvider();
         var here = services.GetRequiredKeyedService<MilenaClient>("here");
         Assert.NotSame(here, services.GetRequiredKeyedService<MilenaClient>("elsewhere"));
@@ -168,17 +195,25 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     public async Task The_health_check_says_why_a_cluster_cannot_be_reached()
     {
         var closed = $"127.0.0.1:{FreePorts.One()}";
-        await using var services = new ServiceCollection().AddLogging().AddMilenaClient(Address).AddMilenaClient(closed, key: "closed")
+        await using var services = new ServiceCollection()
+            .AddLogging()
+            .AddMilenaClient(Address)
+            .AddMilenaClient(closed, key: "closed")
             .AddHealthChecks().AddMilenaClient(timeout: TimeSpan.FromMinutes(2))
             .AddMilenaClient("closed", TimeSpan.FromSeconds(1), key: "closed").Services.BuildServiceProvider();
         var report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline);
-        Assert.Equal((HealthStatus.Healthy, HealthStatus.Unhealthy), (report.Entries["milena"].Status, report.Entries["closed"].Status));
+        Assert.Equal(
+            (HealthStatus.Healthy, HealthStatus.Unhealthy),
+            (report.Entries["milena"].Status, report.Entries["closed"].Status));
         Assert.Contains(closed, report.Entries["closed"].Description, StringComparison.Ordinal);
     }
 
-    private static IConfiguration CreateSection(params (string Name, string Value)[] settings) => new ConfigurationBuilder()
-        .AddInMemoryCollection(settings.Select(setting => KeyValuePair.Create($"Milena:{setting.Name}", (string?)setting.Value))).Build()
-        .GetSection("Milena");
+    private static IConfiguration CreateSection(params (string Name, string Value)[] settings) =>
+        new ConfigurationBuilder()
+            .AddInMemoryCollection(
+                settings.Select(setting => KeyValuePair.Create($"Milena:{setting.Name}", (string?)setting.Value)))
+            .Build()
+            .GetSection("Milena");
 
     private sealed record Basket(string Article, int Count);
 
@@ -187,7 +222,8 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
     {
         public RecordPosition Last { get; private set; }
 
-        public ValueTask<RecordPosition> SendAsync(string value) => client.SendAsync("services", "key", value, CancellationToken.None);
+        public ValueTask<RecordPosition> SendAsync(string value) =>
+            client.SendAsync("services", "key", value, CancellationToken.None);
 
         public async ValueTask DisposeAsync() => Last = await SendAsync("last");
     }

@@ -7,7 +7,8 @@ namespace Milena.Client.Tests.Keys;
 public sealed class EventStoreExampleTests(NodeFixture node)
 {
     [Fact]
-    public void Each_example_of_the_page_is_code_of_this_file() => Assert.Empty(PageExamples.MissingHere("develop/event-store"));
+    public void Each_example_of_the_page_is_code_of_this_file() =>
+        Assert.Empty(PageExamples.MissingHere("develop/event-store"));
 
     [Fact]
     public async Task Events_are_appended_and_read()
@@ -22,7 +23,8 @@ public sealed class EventStoreExampleTests(NodeFixture node)
         });
 
         var version = await client.Keys.AppendAsync("accounts", "alice", KeyVersion.None, "opened");
-        version = await client.Keys.AppendRecordsAsync<string, string>("accounts", "alice", version, [new("deposited 50"), new("withdrew 20")]);
+        version = await client.Keys.AppendRecordsAsync<string, string>(
+            "accounts", "alice", version, [new("deposited 50"), new("withdrew 20")]);
 
         await foreach (var record in client.Keys.ReadAsync<string, string>("accounts", "alice"))
         {
@@ -37,11 +39,13 @@ public sealed class EventStoreExampleTests(NodeFixture node)
     public async Task No_increment_of_a_counter_is_lost()
     {
         var client = node.Broker.Client;
-        await client.Admin.CreateTopicAsync("counters", configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await client.Admin.CreateTopicAsync(
+            "counters", configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
 
         await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => IncrementAsync())).InTime();
 
-        Assert.Equal(20, Assert.Single((await client.Keys.ReadLatestAsync<string, int>("counters", "visits")).Records).Value);
+        Assert.Equal(
+            20, Assert.Single((await client.Keys.ReadLatestAsync<string, int>("counters", "visits")).Records).Value);
 
         async Task IncrementAsync()
         {

@@ -18,17 +18,21 @@ public sealed class KeyClientTests(NodeFixture node)
         Assert.Equal(KeyVersion.None, (await Keys.ReadLatestAsync<string, string>(topic, "alice")).Version);
 
         var first = await Keys.AppendAsync(topic, "alice", KeyVersion.None, "opened");
-        var third = await Keys.AppendRecordsAsync(topic, "alice", first, [new KeyRecord<string>("in", [new("by", [7])]), new("out")]);
+        var third = await Keys.AppendRecordsAsync(
+            topic, "alice", first, [new KeyRecord<string>("in", [new("by", [7])]), new("out")]);
 
         foreach (var expected in new[] { KeyVersion.None, first, third + 1 })
         {
-            var conflict = await Assert.ThrowsAsync<VersionConflictException>(() => Keys.AppendAsync(topic, "alice", expected, "late"));
+            var conflict = await Assert.ThrowsAsync<VersionConflictException>(
+                () => Keys.AppendAsync(topic, "alice", expected, "late"));
             Assert.Equal((expected, third), (conflict.ExpectedVersion, conflict.ActualVersion));
         }
 
         var last = await Keys.AppendAsync<string, string>(topic, "alice", KeyVersion.Any, null);
         var records = await Keys.ReadAsync<string, string>(topic, "alice").ToListAsync();
-        Assert.Equal([(first, "opened"), (third - 1, "in"), (third, "out"), (last, null)], records.Select(record => (record.Offset, record.Value)));
+        Assert.Equal(
+            [(first, "opened"), (third - 1, "in"), (third, "out"), (last, null)],
+            records.Select(record => (record.Offset, record.Value)));
         Assert.Equal([7], Assert.Single(records[1].Headers).Value);
         Assert.Equal(["out", null], await ReadValuesAsync(topic, "alice", from: third));
         Assert.False(Assert.Single((await Keys.ReadLatestAsync<string, string>(topic, "alice")).Records).HasValue);
@@ -123,12 +127,14 @@ public sealed class KeyClientTests(NodeFixture node)
         foreach (var commits in new[] { false, true })
         {
             await using var transaction = await producer.BeginTransactionAsync();
-            var pending = await producer.SendAsync(topic, "alice", $"commits {commits}", Serdes.For<string>(), Serdes.For<string>());
+            var pending = await producer.SendAsync(
+                topic, "alice", $"commits {commits}", Serdes.For<string>(), Serdes.For<string>());
 
             Assert.Equal(version, (await Keys.ReadLatestAsync<string, string>(topic, "alice")).Version);
             var other = await Keys.AppendAsync(topic, "bob", KeyVersion.Any, "free");
             Assert.Equal(other, (await Keys.ReadLatestAsync<string, string>(topic, "bob")).Version);
-            var held = await Assert.ThrowsAsync<ClientException>(() => impatient.Keys.AppendAsync(topic, "alice", version, "early"));
+            var held = await Assert.ThrowsAsync<ClientException>(
+                () => impatient.Keys.AppendAsync(topic, "alice", version, "early"));
             Assert.Equal(ErrorCode.ConcurrentTransactions, held.Code);
 
             await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
@@ -158,7 +164,8 @@ public sealed class KeyClientTests(NodeFixture node)
     {
         var topic = await CreateTopicAsync(partitions: 3, ("compression.type", "zstd"));
         var key = new string('k', KeyIndexes.MaxKeyBytes);
-        KeyRecord<string>[] Many(int count) => [.. Enumerable.Range(0, count).Select(index => new KeyRecord<string>($"{index}"))];
+        KeyRecord<string>[] Many(int count) =>
+            [.. Enumerable.Range(0, count).Select(index => new KeyRecord<string>($"{index}"))];
         var large = new string('v', 1_000_000);
 
         await Keys.AppendRecordsAsync(topic, "", KeyVersion.None, Many(KeyIndexes.MaxRecordsPerAppend));
@@ -167,13 +174,16 @@ public sealed class KeyClientTests(NodeFixture node)
             await Keys.AppendAsync(topic, key, KeyVersion.Any, large);
         }
 
-        Assert.Equal(Many(KeyIndexes.MaxRecordsPerAppend).Select(record => record.Value), await ReadValuesAsync(topic, ""));
+        Assert.Equal(
+            Many(KeyIndexes.MaxRecordsPerAppend).Select(record => record.Value), await ReadValuesAsync(topic, ""));
         Assert.Equal([large, large, large, large], await ReadValuesAsync(topic, key));
         await AssertFailsAsync("4096", Keys.AppendAsync(topic, key + "k", KeyVersion.Any, "v"));
         await AssertFailsAsync("4096", Keys.ReadLatestAsync<string, string>(topic, key + "k"));
         await AssertFailsAsync("4096", Client.SendAsync(topic, key + "k", "v").AsTask());
-        await AssertFailsAsync("10000", Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, Many(KeyIndexes.MaxRecordsPerAppend + 1)));
-        await AssertFailsAsync("128", Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, Many(1), appendId: new string('i', 129)));
+        await AssertFailsAsync(
+            "10000", Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, Many(KeyIndexes.MaxRecordsPerAppend + 1)));
+        await AssertFailsAsync(
+            "128", Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, Many(1), appendId: new string('i', 129)));
         await AssertFailsAsync("1048576", Keys.AppendAsync(topic, "a", KeyVersion.Any, large + large));
     }
 
@@ -184,9 +194,12 @@ public sealed class KeyClientTests(NodeFixture node)
         var plain = await CreateTopicAsync(partitions: 2, (KeyIndexes.Setting, "false"));
         var elsewhere = 1 - Murmur2Hash.PartitionOf("alice"u8, 2);
 
-        await AssertFailsAsync("murmur2_random", Client.SendAsync(indexed, "alice", "v", partition: elsewhere).AsTask());
+        await AssertFailsAsync(
+            "murmur2_random", Client.SendAsync(indexed, "alice", "v", partition: elsewhere).AsTask());
         await AssertFailsAsync("keys would move", Client.Admin.CreatePartitionsAsync(indexed, 3));
-        await AssertFailsAsync("when it is created", Client.Admin.AlterConfigAsync(ConfigResource.Topic(plain), KeyIndexes.Setting, "true"));
+        await AssertFailsAsync(
+            "when it is created",
+            Client.Admin.AlterConfigAsync(ConfigResource.Topic(plain), KeyIndexes.Setting, "true"));
         await AssertFailsAsync("has no key index", Keys.AppendAsync(plain, "alice", KeyVersion.Any, "v"));
         await AssertFailsAsync("does not exist", Keys.ReadLatestAsync<string, string>("no-such-topic", "alice"));
         Assert.DoesNotContain(await Client.Admin.ListTopicsAsync(), topic => topic.Name == "no-such-topic");
@@ -200,7 +213,8 @@ public sealed class KeyClientTests(NodeFixture node)
         await AssertFailsAsync("only conditional appends", Client.SendAsync(topic, "alice", "v").AsTask());
 
         Assert.Equal(0, await Keys.AppendAsync(topic, "alice", KeyVersion.None, "v"));
-        await AssertFailsAsync("needs", Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic), KeyIndexes.Setting, "false"));
+        await AssertFailsAsync(
+            "needs", Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic), KeyIndexes.Setting, "false"));
     }
 
     [Fact]

@@ -19,12 +19,14 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
     {
         const int count = 600;
         const int partitions = 3;
-        // One for the sender and one for the brokers, which are called one at a time: both at once would break a Random.
+        // One for the sender and one for the brokers, which are called one at a time: both at once would break a
+        // Random.
         var random = new Random(seed);
         var failure = new Random(-seed - 1);
         output.WriteLine($"seed {seed}");
         var brokers = new ModelBrokers(partitions);
-        brokers.Network = _ => failure.Next(20) switch { 0 => Fate.LostRequest, 1 => Fate.LostResponse, _ => Fate.Responded };
+        brokers.Network = _ =>
+            failure.Next(20) switch { 0 => Fate.LostRequest, 1 => Fate.LostResponse, _ => Fate.Responded };
         brokers.Error = (numbers, bytes) =>
         {
             if (failure.Next(40) == 0)
@@ -53,7 +55,9 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         for (var number = 0; number < count; number++)
         {
             var partition = random.Next(partitions);
-            sent.Add((partition, number, client.SendAsync(ModelBrokers.Topic, (string?)null, number, partition: partition).AsTask()));
+            sent.Add(
+                (partition, number,
+                    client.SendAsync(ModelBrokers.Topic, (string?)null, number, partition: partition).AsTask()));
             if (random.Next(8) == 0)
             {
                 await Task.Yield();
@@ -68,7 +72,8 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
             entry =>
                 Assert.True(
                     entry.Sending.IsCompletedSuccessfully
-                        || entry.Sending.Exception?.InnerException is ClientException { Code: ErrorCode.InvalidRecord }));
+                        || entry.Sending.Exception?.InnerException
+                            is ClientException { Code: ErrorCode.InvalidRecord }));
         if (areNamed)
         {
             Assert.All(sent, entry => Assert.Equal(IsRejected(entry.Number), entry.Sending.IsFaulted));
@@ -80,7 +85,8 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         for (var partition = 0; partition < partitions; partition++)
         {
             Assert.Equal(
-                sent.Where(entry => entry.Partition == partition && entry.Sending.IsCompletedSuccessfully).Select(entry => entry.Number),
+                sent.Where(entry => entry.Partition == partition && entry.Sending.IsCompletedSuccessfully)
+                    .Select(entry => entry.Number),
                 brokers.Written(partition));
         }
     }
@@ -104,7 +110,9 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
 
         foreach (var number in new[] { 1, 4, 7 })
         {
-            Assert.Equal($"t-0 refuses the record: not {number}", (await Assert.ThrowsAsync<ClientException>(() => sent[number])).Message);
+            Assert.Equal(
+                $"t-0 refuses the record: not {number}",
+                (await Assert.ThrowsAsync<ClientException>(() => sent[number])).Message);
         }
     }
 
@@ -120,8 +128,11 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         brokers.Network = _ => random.Next(4) == 0 ? Fate.LostRequest : Fate.Responded;
         brokers.Error = (_, bytes) => bytes > 300 ? ErrorCode.MessageTooLarge : ErrorCode.None;
         await using var client = Connect(
-            brokers, new ProducerOptions { BatchBytes = 900, Linger = TimeSpan.Zero, Idempotent = false, MaxInFlight = 1 });
-        await Task.WhenAll(Enumerable.Range(0, count).Select(number => client.SendAsync(ModelBrokers.Topic, (string?)null, number).AsTask()))
+            brokers,
+            new ProducerOptions { BatchBytes = 900, Linger = TimeSpan.Zero, Idempotent = false, MaxInFlight = 1 });
+        await Task.WhenAll(
+            Enumerable.Range(0, count)
+                .Select(number => client.SendAsync(ModelBrokers.Topic, (string?)null, number).AsTask()))
             .WaitAsync(_deadline);
         Assert.Equal(Enumerable.Range(0, count), brokers.Written(0));
     }
@@ -139,7 +150,8 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
                     await Task.Yield();
                 }
             };
-            await using var client = Connect(brokers, new ProducerOptions { BatchBytes = 1, Linger = TimeSpan.Zero, Idempotent = false });
+            await using var client = Connect(
+                brokers, new ProducerOptions { BatchBytes = 1, Linger = TimeSpan.Zero, Idempotent = false });
             var sending = new List<Task>();
             for (var number = 0; number < 30; number++)
             {
@@ -197,7 +209,9 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
             return numbers.Contains(2) && lost.TrySetResult() ? Fate.LostResponse : Fate.LostRequest;
         };
         await using var client = Connect(
-            brokers, new ProducerOptions { Linger = TimeSpan.Zero, BatchBytes = 1, DeliveryTimeout = TimeSpan.FromMinutes(4) }, time);
+            brokers,
+            new ProducerOptions { Linger = TimeSpan.Zero, BatchBytes = 1, DeliveryTimeout = TimeSpan.FromMinutes(4) },
+            time);
         await SendAsync(client, 0, partition: 0);
         var never = new TaskCompletionSource();
         brokers.Latency = () => never.Task;
@@ -208,7 +222,9 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         var second = SendAsync(client, 2, partition: 0);
         await lost.Task.WaitAsync(_deadline);
         time.Advance(TimeSpan.FromMinutes(2));
-        Assert.Equal(ErrorCode.RequestTimedOut, (await Assert.ThrowsAsync<ClientException>(() => first.WaitAsync(_deadline))).Code);
+        Assert.Equal(
+            ErrorCode.RequestTimedOut,
+            (await Assert.ThrowsAsync<ClientException>(() => first.WaitAsync(_deadline))).Code);
         brokers.Latency = () => Task.CompletedTask;
         Volatile.Write(ref isCut, false);
         Assert.Equal(2, (await second.WaitAsync(_deadline)).Offset);
@@ -227,13 +243,14 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
 
     private static bool IsRejected(int number) => number % 97 == 13;
 
-    private static MilenaClient Connect(ModelBrokers brokers, ProducerOptions producer, TimeProvider? time = null) => MilenaClient.Connect(
-        brokers, "model:1",
-        new ClientOptions
-        {
-            Producer = producer,
-            RetryBackoff = TimeSpan.FromMilliseconds(1),
-            RetryBackoffMax = TimeSpan.FromMilliseconds(4),
-            Time = time ?? TimeProvider.System
-        });
+    private static MilenaClient Connect(ModelBrokers brokers, ProducerOptions producer, TimeProvider? time = null) =>
+        MilenaClient.Connect(
+            brokers, "model:1",
+            new ClientOptions
+            {
+                Producer = producer,
+                RetryBackoff = TimeSpan.FromMilliseconds(1),
+                RetryBackoffMax = TimeSpan.FromMilliseconds(4),
+                Time = time ?? TimeProvider.System
+            });
 }

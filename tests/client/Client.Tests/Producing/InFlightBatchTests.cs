@@ -5,11 +5,14 @@ namespace Milena.Client.Tests.Producing;
 
 public sealed class InFlightBatchTests
 {
-    private readonly PartitionQueue _queue = new(new TopicPartition("t", 0), new ProducerOptions { Linger = TimeSpan.Zero }, TimeProvider.System);
+    private readonly PartitionQueue _queue =
+        new(new TopicPartition("t", 0), new ProducerOptions { Linger = TimeSpan.Zero }, TimeProvider.System);
 
     public InFlightBatchTests() => _queue.BeginSequences((1, 0));
 
-    /// <summary>A broker knows the last five batches of a producer. One that it had forgotten would be written a second time.</summary>
+    /// <summary>
+    /// A broker knows the last five batches of a producer. One that it had forgotten would be written a second time.
+    /// </summary>
     [Fact]
     public void No_new_batch_leaves_while_one_without_a_response_might_be_forgotten()
     {
@@ -31,7 +34,8 @@ public sealed class InFlightBatchTests
     /// <summary>Adds a record, and takes its batch if that may leave.</summary>
     private ProducerBatch? AppendAndTakeBatch()
     {
-        _queue.Append(new OutgoingRecord(default, false, Encoding.UTF8.GetBytes("a"), true, null, null, 0, false), out _, out _);
+        _queue.Append(
+            new OutgoingRecord(default, false, Encoding.UTF8.GetBytes("a"), true, null, null, 0, false), out _, out _);
         return _queue.TakeDue(hurry: true, out _);
     }
 }

@@ -18,10 +18,12 @@ internal enum Fate
 }
 
 /// <summary>
-/// Two brokers that share one topic, and check producer ids and sequences as Kafka 4 does. No sockets: a test says what the network loses.
+/// Two brokers that share one topic, and check producer ids and sequences as Kafka 4 does. No sockets: a test says what
+/// the network loses.
 /// </summary>
 /// <remarks>
-/// As in Kafka, a partition takes any first sequence of a producer that it does not know, and recognises the last five batches of one that it does.
+/// As in Kafka, a partition takes any first sequence of a producer that it does not know, and recognises the last five
+/// batches of one that it does.
 /// </remarks>
 internal sealed class ModelBrokers(int partitions) : ITransport
 {
@@ -30,7 +32,8 @@ internal sealed class ModelBrokers(int partitions) : ITransport
     private const int Remembered = 5;
 
     private readonly Lock _lock = new();
-    private readonly Partition[] _partitions = [.. Enumerable.Range(0, partitions).Select(index => new Partition { Leader = 1 + (index % 2) })];
+    private readonly Partition[] _partitions =
+        [.. Enumerable.Range(0, partitions).Select(index => new Partition { Leader = 1 + (index % 2) })];
     private long _producerIds;
 
     /// <summary>Says what the network does with a request, which has the numbers of all its records.</summary>
@@ -42,10 +45,14 @@ internal sealed class ModelBrokers(int partitions) : ITransport
     /// <summary>Says what a broker responds for a batch that it has just written.</summary>
     public Func<ErrorCode> AfterAppend { get; set; } = () => ErrorCode.None;
 
-    /// <summary>Says which numbers a broker names when it refuses their batch with <see cref="ErrorCode.InvalidRecord"/>.</summary>
+    /// <summary>
+    /// Says which numbers a broker names when it refuses their batch with <see cref="ErrorCode.InvalidRecord"/>.
+    /// </summary>
     public Func<int, bool> Names { get; set; } = _ => false;
 
-    /// <summary>Called for each request except Produce. It may throw, or return null for the default response.</summary>
+    /// <summary>
+    /// Called for each request except Produce. It may throw, or return null for the default response.
+    /// </summary>
     public Func<IRequestMessage, IResponseMessage?> Other { get; set; } = _ => null;
 
     /// <summary>Delays the response to any other request, unless the client cancels the request.</summary>
@@ -86,7 +93,8 @@ internal sealed class ModelBrokers(int partitions) : ITransport
         }
     }
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         await Greeting().ConfigureAwait(false);
         return new Connection(this, port);
@@ -105,7 +113,11 @@ internal sealed class ModelBrokers(int partitions) : ITransport
                 Partitions =
                 [
                     .. _partitions.Select(
-                        (partition, index) => new MetadataResponse.MetadataResponsePartition { PartitionIndex = index, LeaderId = partition.Leader })
+                        (partition, index) => new MetadataResponse.MetadataResponsePartition
+                        {
+                            PartitionIndex = index,
+                            LeaderId = partition.Leader,
+                        })
                 ]
             }
         ],
@@ -118,12 +130,17 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             new()
             {
                 Name = Topic,
-                PartitionResponses = [.. request.TopicData.Single().PartitionData.Select(data => Append(broker, _partitions[data.Index], data))],
+                PartitionResponses =
+                [
+                    .. request.TopicData.Single().PartitionData.Select(
+                        data => Append(broker, _partitions[data.Index], data)),
+                ],
             },
         ],
     };
 
-    private ProduceResponse.PartitionProduceResponse Append(int broker, Partition partition, ProduceRequest.PartitionProduceData data)
+    private ProduceResponse.PartitionProduceResponse Append(
+        int broker, Partition partition, ProduceRequest.PartitionProduceData data)
     {
         var response = new ProduceResponse.PartitionProduceResponse { Index = data.Index, BaseOffset = -1 };
         var batch = data.Records.Memory.Span;
@@ -199,7 +216,8 @@ internal sealed class ModelBrokers(int partitions) : ITransport
 
         public short VersionOf(ApiKey key) => 9;
 
-        public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<Answer<T>> AskAsync<T>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
             // What the broker does, it does in the order of the calls.

@@ -24,7 +24,9 @@ public sealed class PartitionerTests(NodeFixture node) : IClassFixture<NodeFixtu
     [InlineData("lkjh234lh9fiuh90y23oiuhsafujhadof229phr9h19h89h8", -58897971)]
     [InlineData("abc", 479470107)]
     public void Keys_are_hashed_as_the_java_client_hashes_them(string key, int hash) =>
-        Assert.Equal((hash & int.MaxValue) % Partitions, Partitioners.Murmur2Random("topic", Encoding.ASCII.GetBytes(key), true, Partitions));
+        Assert.Equal(
+            (hash & int.MaxValue) % Partitions,
+            Partitioners.Murmur2Random("topic", Encoding.ASCII.GetBytes(key), true, Partitions));
 
     [Theory]
     [InlineData(Librdkafka.Consistent)]
@@ -36,12 +38,15 @@ public sealed class PartitionerTests(NodeFixture node) : IClassFixture<NodeFixtu
         var topic = $"keys-{partitioner}";
         using (var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = node.Address }).Build())
         {
-            await admin.CreateTopicsAsync([new TopicSpecification { Name = topic, NumPartitions = Partitions, ReplicationFactor = 1 }]);
+            await admin.CreateTopicsAsync(
+                [new TopicSpecification { Name = topic, NumPartitions = Partitions, ReplicationFactor = 1 }]);
         }
 
-        using var producer = new ProducerBuilder<byte[], byte[]>(new ProducerConfig { BootstrapServers = node.Address, Partitioner = partitioner })
+        using var producer = new ProducerBuilder<byte[], byte[]>(
+            new ProducerConfig { BootstrapServers = node.Address, Partitioner = partitioner })
             .Build();
-        var sent = await Task.WhenAll(Keys.Select(key => producer.ProduceAsync(topic, new Message<byte[], byte[]> { Key = key, Value = key })));
+        var sent = await Task.WhenAll(
+            Keys.Select(key => producer.ProduceAsync(topic, new Message<byte[], byte[]> { Key = key, Value = key })));
         Partitioner ours = partitioner switch
         {
             Librdkafka.Consistent => Partitioners.Consistent,
@@ -49,7 +54,9 @@ public sealed class PartitionerTests(NodeFixture node) : IClassFixture<NodeFixtu
             Librdkafka.Murmur2 => Partitioners.Murmur2,
             _ => Partitioners.Murmur2Random,
         };
-        Assert.Equal(sent.Select(report => (int?)report.Partition.Value), Keys.Select(key => ours(topic, key, true, Partitions)));
+        Assert.Equal(
+            sent.Select(report => (int?)report.Partition.Value),
+            Keys.Select(key => ours(topic, key, true, Partitions)));
     }
 
     [Fact]
@@ -67,9 +74,14 @@ public sealed class PartitionerTests(NodeFixture node) : IClassFixture<NodeFixtu
     public async Task Records_without_a_key_share_large_batches_and_reach_every_partition()
     {
         await using var client = MilenaClient.Connect(
-            node.Address, new ClientOptions { Producer = new ProducerOptions { BatchBytes = 10_000, Linger = TimeSpan.FromMilliseconds(100) } });
+            node.Address,
+            new ClientOptions
+            {
+                Producer = new ProducerOptions { BatchBytes = 10_000, Linger = TimeSpan.FromMilliseconds(100) },
+            });
         await client.Admin.CreateTopicAsync("unkeyed", partitions: 4);
-        var positions = await Task.WhenAll(Enumerable.Range(0, 4000).Select(_ => client.SendAsync("unkeyed", (byte[]?)null, new byte[100]).AsTask()));
+        var positions = await Task.WhenAll(
+            Enumerable.Range(0, 4000).Select(_ => client.SendAsync("unkeyed", (byte[]?)null, new byte[100]).AsTask()));
         Assert.Equal([0, 1, 2, 3], positions.Select(position => position.Partition).Distinct().Order());
         // In the order of the calls, the partition changes only where a batch is full.
         var changes = positions.Zip(positions.Skip(1)).Count(pair => pair.First.Partition != pair.Second.Partition);

@@ -16,7 +16,8 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     {
         const int count = 60_000;
         await using var broker = await MilenaTestBroker.StartAsync(cancellation: _deadline);
-        await using var client = MilenaClient.Connect(broker.BootstrapServers, new ClientOptions { Producer = new() { BatchBytes = 2000 } });
+        await using var client = MilenaClient.Connect(
+            broker.BootstrapServers, new ClientOptions { Producer = new() { BatchBytes = 2000 } });
         await client.SendAsync(_topic, "key", -1, _deadline);
         var killed = Task.CompletedTask;
         for (var number = 0; number < count; number++)
@@ -40,12 +41,17 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     [Fact]
     public async Task A_batch_that_its_topic_does_not_take_is_sent_in_parts()
     {
-        await using var client = Connect(new ProducerOptions { BatchBytes = 200_000, Linger = TimeSpan.FromMilliseconds(50) });
-        await client.Admin.CreateTopicAsync(_topic, partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "3000" });
-        var positions = await Task.WhenAll(Enumerable.Range(0, 5000).Select(number => client.SendAsync(_topic, "key", number).AsTask()));
-        Assert.Equal(Enumerable.Range(0, 5000).Select(number => (long)number), positions.Select(position => position.Offset));
+        await using var client = Connect(
+            new ProducerOptions { BatchBytes = 200_000, Linger = TimeSpan.FromMilliseconds(50) });
+        await client.Admin.CreateTopicAsync(
+            _topic, partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "3000" });
+        var positions = await Task.WhenAll(
+            Enumerable.Range(0, 5000).Select(number => client.SendAsync(_topic, "key", number).AsTask()));
+        Assert.Equal(
+            Enumerable.Range(0, 5000).Select(number => (long)number), positions.Select(position => position.Offset));
         Assert.Equal(Enumerable.Range(0, 5000), await ReadAsync(client, 5000));
-        var rejected = await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(_topic, "key", new byte[4000]));
+        var rejected = await Assert.ThrowsAsync<ClientException>(
+            async () => await client.SendAsync(_topic, "key", new byte[4000]));
         Assert.Equal(ErrorCode.MessageTooLarge, rejected.Code);
         Assert.Equal(5000, (await client.SendAsync(_topic, "key", 5000)).Offset);
     }
@@ -54,9 +60,12 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     public async Task A_flush_tells_once_of_records_that_nothing_waited_for()
     {
         await using var client = Connect(new ProducerOptions());
-        await client.Admin.CreateTopicAsync(_topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        await client.Admin.CreateTopicAsync(
+            _topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         await client.PostAsync(_topic, (string?)null, "a compacted topic takes no record without a key", _deadline);
-        Assert.Equal(ErrorCode.InvalidRecord, (await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync())).Code);
+        Assert.Equal(
+            ErrorCode.InvalidRecord,
+            (await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync())).Code);
         await client.PostAsync(_topic, "key", "value", _deadline);
         await client.Producer.FlushAsync();
     }
@@ -66,7 +75,8 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     {
         var responses = Task.CompletedTask;
         var transport = new WatchedTransport { Responded = (_, _) => Volatile.Read(ref responses) };
-        await using var client = MilenaClient.Connect(transport, node.Address, new ClientOptions { Producer = new() { BufferBytes = 100_000 } });
+        await using var client = MilenaClient.Connect(
+            transport, node.Address, new ClientOptions { Producer = new() { BufferBytes = 100_000 } });
         await client.SendAsync(_topic, "key", new byte[10]);
         var resumed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Volatile.Write(ref responses, resumed.Task.WaitAsync(_deadline));
@@ -78,7 +88,8 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
 
         Assert.InRange(posts.Count, 90, 100);
         using var abort = new CancellationTokenSource(TimeSpan.FromMilliseconds(20));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await client.PostAsync(_topic, "key", new byte[1000], abort.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            async () => await client.PostAsync(_topic, "key", new byte[1000], abort.Token));
         resumed.SetResult();
         await Task.WhenAll(posts);
         await client.Producer.FlushAsync(_deadline);
@@ -104,7 +115,8 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     public async Task A_request_that_a_broker_does_not_read_is_given_up_in_time()
     {
         await using var transport = new StallingTransport();
-        await using var connection = await transport.ConnectAsync("127.0.0.1", node.Port, null, Wait.Timeout, _deadline);
+        await using var connection =
+            await transport.ConnectAsync("127.0.0.1", node.Port, null, Wait.Timeout, _deadline);
         transport.Stall();
         // More than the system takes on the way.
         var request = new ProduceRequest
@@ -114,7 +126,8 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
         };
         await Assert.ThrowsAsync<TimeoutException>(
             () =>
-                connection.AskAsync<ProduceResponse>(ApiKey.Produce, request, TimeSpan.FromMilliseconds(200), CancellationToken.None)
+                connection.AskAsync<ProduceResponse>(
+                    ApiKey.Produce, request, TimeSpan.FromMilliseconds(200), CancellationToken.None)
                     .WaitAsync(_deadline));
         Assert.True(connection.IsClosed);
     }
@@ -130,7 +143,9 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
         var producer = new ProducerOptions { Acks = 0, Idempotent = false, DeliveryTimeout = TimeSpan.FromSeconds(1) };
         var transport = new StallingTransport();
         await using var client = MilenaClient.Connect(
-            transport, node.Address, new ClientOptions { Producer = producer, RequestTimeout = TimeSpan.FromSeconds(1) });
+            transport,
+            node.Address,
+            new ClientOptions { Producer = producer, RequestTimeout = TimeSpan.FromSeconds(1) });
         while (true)
         {
             try
@@ -146,7 +161,11 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
         }
 
         transport.Stall();
-        for (var i = 0; i < 30; i++) await client.PostAsync(_topic, "key", new byte[1_000_000], _deadline);
+        for (var i = 0; i < 30; i++)
+        {
+            await client.PostAsync(_topic, "key", new byte[1_000_000], _deadline);
+        }
+
         await Assert.ThrowsAsync<ClientException>(() => client.Producer.FlushAsync(_deadline));
     }
 
@@ -154,11 +173,15 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
     public async Task An_address_where_nothing_listens_is_reported_when_the_time_of_the_call_is_over()
     {
         var port = Support.FreePorts.One();
-        await using var client = MilenaClient.Connect($"127.0.0.1:{port}", new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(300) });
-        var failure = await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(_topic, "key", "value"));
+        await using var client = MilenaClient.Connect(
+            $"127.0.0.1:{port}", new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(300) });
+        var failure =
+            await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(_topic, "key", "value"));
         Assert.Equal(ErrorCode.NetworkException, failure.Code);
-        // A record's time may be over before its first attempt, and then its error names no address. This call always makes one attempt.
-        failure = await Assert.ThrowsAsync<ClientException>(async () => await client.Producer.CountPartitionsAsync(_topic));
+        // A record's time may be over before its first attempt, and then its error names no address. This call always
+        // makes one attempt.
+        failure = await Assert.ThrowsAsync<ClientException>(
+            async () => await client.Producer.CountPartitionsAsync(_topic));
         Assert.Contains($"127.0.0.1:{port}", failure.Message, StringComparison.Ordinal);
     }
 
@@ -174,7 +197,8 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
         await client.DisposeAsync();
     }
 
-    private MilenaClient Connect(ProducerOptions producer) => MilenaClient.Connect(node.Address, new ClientOptions { Producer = producer });
+    private MilenaClient Connect(ProducerOptions producer) =>
+        MilenaClient.Connect(node.Address, new ClientOptions { Producer = producer });
 
     private async Task<List<int>> ReadAsync(MilenaClient client, int count)
     {

@@ -26,8 +26,11 @@ public sealed class ProducerMetadataTests(NodeFixture node) : IClassFixture<Node
             await client.SendAsync(topic, "key", 1);
         }
 
-        Assert.All(["one", "two", "three"], topic => Assert.Equal(topic, asked.First(names => names.Contains(topic, StringComparison.Ordinal))));
-        var positions = await Task.WhenAll(new[] { "one", "two", "three" }.Select(topic => client.SendAsync(topic, "key", 2).AsTask()));
+        Assert.All(
+            ["one", "two", "three"],
+            topic => Assert.Equal(topic, asked.First(names => names.Contains(topic, StringComparison.Ordinal))));
+        var positions = await Task.WhenAll(
+            new[] { "one", "two", "three" }.Select(topic => client.SendAsync(topic, "key", 2).AsTask()));
         Assert.All(positions, position => Assert.Equal(1, position.Offset));
     }
 }

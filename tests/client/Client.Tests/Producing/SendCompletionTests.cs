@@ -14,11 +14,14 @@ public sealed class SendCompletionTests
     [Fact]
     public async Task Records_that_cannot_be_compressed_fail()
     {
-        await using var client = Connect(new ProducerOptions { Compression = CompressionCodec.Gzip, CompressionLevel = 99, BatchBytes = 1 });
+        await using var client = Connect(
+            new ProducerOptions { Compression = CompressionCodec.Gzip, CompressionLevel = 99, BatchBytes = 1 });
         var sending = Enumerable.Range(0, 3).Select(number => SendAsync(client.Producer, number)).ToList();
-        Assert.All(await Task.WhenAll(sending.Select(Record)), code => Assert.Equal(ErrorCode.UnknownServerError, code));
+        Assert.All(
+            await Task.WhenAll(sending.Select(Record)), code => Assert.Equal(ErrorCode.UnknownServerError, code));
 
-        static async Task<ErrorCode> Record(Task<RecordPosition> one) => (await Assert.ThrowsAsync<ClientException>(() => one)).Code;
+        static async Task<ErrorCode> Record(Task<RecordPosition> one) =>
+            (await Assert.ThrowsAsync<ClientException>(() => one)).Code;
     }
 
     [Fact]
@@ -30,10 +33,16 @@ public sealed class SendCompletionTests
             _ => null,
         };
         await using var client = Connect(new ProducerOptions());
-        Assert.Equal(ErrorCode.UnsupportedVersion, (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client.Producer, 1))).Code);
+        Assert.Equal(
+            ErrorCode.UnsupportedVersion,
+            (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client.Producer, 1))).Code);
         _brokers.Other = request =>
-            request is InitProducerIdRequest ? new InitProducerIdResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed } : null;
-        Assert.Equal(ErrorCode.ClusterAuthorizationFailed, (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client.Producer, 1))).Code);
+            request is InitProducerIdRequest
+                ? new InitProducerIdResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed }
+                : null;
+        Assert.Equal(
+            ErrorCode.ClusterAuthorizationFailed,
+            (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client.Producer, 1))).Code);
         _brokers.Other = _ => null;
         Assert.Equal(0, (await SendAsync(client.Producer, 1)).Offset);
     }
@@ -70,7 +79,8 @@ public sealed class SendCompletionTests
         await SendAsync(client.Producer, 0);
         for (var attempt = 0; attempt < 100; attempt++)
         {
-            await Assert.ThrowsAsync<FormatException>(async () => await client.SendAsync(ModelBrokers.Topic, "key", attempt, _deadline));
+            await Assert.ThrowsAsync<FormatException>(
+                async () => await client.SendAsync(ModelBrokers.Topic, "key", attempt, _deadline));
         }
 
         Assert.Equal(1, (await SendAsync(client.Producer, 1)).Offset);
@@ -101,11 +111,14 @@ public sealed class SendCompletionTests
         // The clock goes on when all have begun.
         _brokers.Greeting = () => called.Task;
         await using var client = Connect(new ProducerOptions(), time);
-        var sending = Enumerable.Range(0, 10).Select(number => client.SendAsync("none", "key", number, _deadline).AsTask()).ToList();
+        var sending = Enumerable.Range(0, 10)
+            .Select(number => client.SendAsync("none", "key", number, _deadline).AsTask())
+            .ToList();
         called.SetResult();
         foreach (var task in sending)
         {
-            Assert.Equal(ErrorCode.UnknownTopicOrPartition, (await Assert.ThrowsAsync<ClientException>(() => task)).Code);
+            Assert.Equal(
+                ErrorCode.UnknownTopicOrPartition, (await Assert.ThrowsAsync<ClientException>(() => task)).Code);
         }
 
         // One after the other they would ask a hundred times.
@@ -137,7 +150,9 @@ public sealed class SendCompletionTests
         });
 
     private Task<RecordPosition> SendAsync(Producer producer, int number) =>
-        producer.SendAsync(ModelBrokers.Topic, null, number, Serdes.For<string>(), Serdes.For<int>()).AsTask().WaitAsync(_deadline);
+        producer.SendAsync(ModelBrokers.Topic, null, number, Serdes.For<string>(), Serdes.For<int>())
+            .AsTask()
+            .WaitAsync(_deadline);
 
     private async Task SendWarmUpAsync(Producer producer)
     {

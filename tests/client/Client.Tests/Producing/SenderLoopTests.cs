@@ -36,7 +36,8 @@ public sealed class SenderLoopTests
         var options = new ClientOptions { RetryBackoff = TimeSpan.FromHours(1), Producer = producer };
         await using var client = MilenaClient.Connect(_brokers, "model:1", options);
 
-        Assert.Equal(ErrorCode.RequestTimedOut, (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client))).Code);
+        Assert.Equal(
+            ErrorCode.RequestTimedOut, (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client))).Code);
 
         Assert.InRange(_metadataRequests, 1, 2);
     }
@@ -93,7 +94,8 @@ public sealed class SenderLoopTests
 
         await SendAsync(client);
 
-        Assert.InRange(logs.Messages.Count(message => message.StartsWith("Records wait", StringComparison.Ordinal)), 1, 2);
+        Assert.InRange(
+            logs.Messages.Count(message => message.StartsWith("Records wait", StringComparison.Ordinal)), 1, 2);
     }
 
     [Fact]
@@ -111,7 +113,12 @@ public sealed class SenderLoopTests
 
             return null;
         };
-        var options = new ClientOptions { Logs = logs, RetryBackoff = TimeSpan.FromMilliseconds(1), RetryBackoffMax = TimeSpan.FromMilliseconds(1) };
+        var options = new ClientOptions
+        {
+            Logs = logs,
+            RetryBackoff = TimeSpan.FromMilliseconds(1),
+            RetryBackoffMax = TimeSpan.FromMilliseconds(1),
+        };
         await using var client = MilenaClient.Connect(_brokers, "model:1", options);
         await SendAsync(client);
 
@@ -119,12 +126,15 @@ public sealed class SenderLoopTests
         {
             Volatile.Write(ref failures, 30);
             await SendAsync(client);
-            Assert.Equal(outages, logs.Messages.Count(message => message.StartsWith("Records wait", StringComparison.Ordinal)));
+            Assert.Equal(
+                outages, logs.Messages.Count(message => message.StartsWith("Records wait", StringComparison.Ordinal)));
         }
     }
 
     private static Task<RecordPosition> SendAsync(MilenaClient client) =>
-        client.Producer.SendAsync(ModelBrokers.Topic, null, 7, Serdes.For<string>(), Serdes.For<int>()).AsTask().InTime();
+        client.Producer.SendAsync(ModelBrokers.Topic, null, 7, Serdes.For<string>(), Serdes.For<int>())
+            .AsTask()
+            .InTime();
 
     private void RejectInitProducerId(int times)
     {

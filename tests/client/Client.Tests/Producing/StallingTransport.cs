@@ -4,7 +4,9 @@ using Milena.Wire;
 
 namespace Milena.Client.Tests.Producing;
 
-/// <summary>Connections over TCP through a relay that can stop reading requests, as a broker does whose process stands still.</summary>
+/// <summary>
+/// Connections over TCP through a relay that can stop reading requests, as a broker does whose process stands still.
+/// </summary>
 internal sealed class StallingTransport : ITransport
 {
     private readonly TcpTransport _transport = new();
@@ -16,11 +18,13 @@ internal sealed class StallingTransport : ITransport
     /// <summary>No later request reaches the broker, also on new connections.</summary>
     public void Stall() => _isStalled = true;
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        var connecting = _transport.ConnectAsync("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, clientId, timeout, cancellation);
+        var connecting = _transport.ConnectAsync(
+            "127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, clientId, timeout, cancellation);
         _ = RelayAsync(listener.AcceptTcpClientAsync(CancellationToken.None).AsTask(), host, port);
         return await connecting;
     }
@@ -37,7 +41,10 @@ internal sealed class StallingTransport : ITransport
         using var client = await accepting;
         using var broker = new TcpClient();
         await broker.ConnectAsync(host, port);
-        await Task.WhenAny(broker.GetStream().CopyToAsync(client.GetStream()), ForwardAsync(client.GetStream(), broker.GetStream()), _disposed.Task);
+        await Task.WhenAny(
+            broker.GetStream().CopyToAsync(client.GetStream()),
+            ForwardAsync(client.GetStream(), broker.GetStream()),
+            _disposed.Task);
     }
 
     private async Task ForwardAsync(Stream client, Stream broker)

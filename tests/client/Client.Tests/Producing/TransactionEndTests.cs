@@ -22,7 +22,8 @@ public sealed class TransactionEndTests
     public async Task A_record_that_comes_too_late_is_not_written_with_the_next_transaction(bool commit)
     {
         await using var client = Connect();
-        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "id", Linger = TimeSpan.FromMinutes(1) });
+        await using var producer = client.CreateProducer(
+            new ProducerOptions { TransactionalId = "id", Linger = TimeSpan.FromMinutes(1) });
         var late = Task.CompletedTask;
         await using (var transaction = await producer.BeginTransactionAsync(_deadline))
         {
@@ -33,7 +34,8 @@ public sealed class TransactionEndTests
         }
 
         _ending = () => { };
-        await late.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await late.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         await using var next = await producer.BeginTransactionAsync(_deadline);
         await PostAsync(producer, 3);
         await next.CommitAsync(_deadline);
@@ -63,7 +65,8 @@ public sealed class TransactionEndTests
         var rejected = PostAsync(producer, 1, topic: "none");
         var written = PostAsync(producer, 2);
         Assert.Equal(
-            ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(_deadline))).Code);
+            ErrorCode.TransactionAbortable,
+            (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(_deadline))).Code);
         await Assert.ThrowsAsync<ClientException>(() => rejected);
         await written;
         await transaction.AbortAsync(_deadline);
@@ -77,7 +80,13 @@ public sealed class TransactionEndTests
     {
         await using var client = Connect();
         await using var producer = client.CreateProducer(
-            new ProducerOptions { TransactionalId = "id", Linger = TimeSpan.FromHours(1), BufferBytes = 1, DeliveryTimeout = TimeSpan.FromHours(1) });
+            new ProducerOptions
+            {
+                TransactionalId = "id",
+                Linger = TimeSpan.FromHours(1),
+                BufferBytes = 1,
+                DeliveryTimeout = TimeSpan.FromHours(1),
+            });
         var transaction = await producer.BeginTransactionAsync(_deadline);
         // The topic gets known with the first one, which fills the buffer.
         await PostAsync(producer, 1);
@@ -85,13 +94,16 @@ public sealed class TransactionEndTests
         await transaction.AbortAsync(_deadline);
         foreach (var record in waiting)
         {
-            Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => record)).Code);
+            Assert.Equal(
+                ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => record)).Code);
         }
 
         Assert.Empty(_brokers.Written(0));
     }
 
-    /// <remarks>Otherwise the coordinator would take both for one transaction, and commit the abandoned records.</remarks>
+    /// <remarks>
+    /// Otherwise the coordinator would take both for one transaction, and commit the abandoned records.
+    /// </remarks>
     [Fact]
     public async Task A_transaction_whose_abort_failed_is_ended_before_the_next_one_begins()
     {
@@ -128,10 +140,16 @@ public sealed class TransactionEndTests
             case ApiVersionsRequest:
                 return new ApiVersionsResponse
                 {
-                    FinalizedFeatures = [new() { Name = "transaction.version", MaxVersionLevel = 2, MinVersionLevel = 2 }]
+                    FinalizedFeatures =
+                    [
+                        new() { Name = "transaction.version", MaxVersionLevel = 2, MinVersionLevel = 2 },
+                    ]
                 };
             case FindCoordinatorRequest:
-                return new FindCoordinatorResponse { Coordinators = [new() { Key = "id", NodeId = 1, Host = "one", Port = 1 }] };
+                return new FindCoordinatorResponse
+                {
+                    Coordinators = [new() { Key = "id", NodeId = 1, Host = "one", Port = 1 }],
+                };
             case InitProducerIdRequest:
                 return new InitProducerIdResponse { ProducerId = ++_producerIds };
             case EndTxnRequest:
@@ -143,8 +161,12 @@ public sealed class TransactionEndTests
     }
 
     private MilenaClient Connect(TimeProvider? time = null) => MilenaClient.Connect(
-        _brokers, "model:1", new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1), Time = time ?? TimeProvider.System });
+        _brokers,
+        "model:1",
+        new ClientOptions { RetryBackoff = TimeSpan.FromMilliseconds(1), Time = time ?? TimeProvider.System });
 
     private Task PostAsync(Producer producer, int number, string topic = ModelBrokers.Topic) =>
-        producer.PostAsync(topic, null, number, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: _deadline).AsTask();
+        producer.PostAsync(
+            topic, null, number, Serdes.For<string>(), Serdes.For<int>(), partition: 0,
+            cancellation: _deadline).AsTask();
 }

@@ -15,7 +15,11 @@ public sealed class TransactionalProducerOnKafkaTests(KafkaFixture kafka) : Tran
 
 public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(server)
 {
-    private static readonly ConsumerOptions Committed = new() { ReadCommitted = true, AutoCommitInterval = TimeSpan.Zero };
+    private static readonly ConsumerOptions Committed = new()
+    {
+        ReadCommitted = true,
+        AutoCommitInterval = TimeSpan.Zero,
+    };
 
     [SkippableFact]
     public async Task Readers_see_what_is_committed_and_nothing_else()
@@ -50,14 +54,16 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
     public async Task Records_that_are_not_written_yet_are_dropped_with_their_transaction()
     {
         CreateTopic("dropped", 1);
-        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "dropped", Linger = TimeSpan.FromMinutes(1) });
+        await using var producer = Client.CreateProducer(
+            new ProducerOptions { TransactionalId = "dropped", Linger = TimeSpan.FromMinutes(1) });
         var transaction = await producer.BeginTransactionAsync(Deadline);
         var sending = SendAsync(producer, "dropped", 0, 1);
         await transaction.DisposeAsync();
         Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => sending)).Code);
         await Assert.ThrowsAsync<InvalidOperationException>(() => transaction.CommitAsync(Deadline));
         await using var next = await producer.BeginTransactionAsync(Deadline);
-        await producer.PostAsync("dropped", null, 2, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: Deadline);
+        await producer.PostAsync(
+            "dropped", null, 2, Serdes.For<string>(), Serdes.For<int>(), partition: 0, cancellation: Deadline);
         await next.CommitAsync(Deadline);
         await using var reader = Client.CreateConsumer<string, int>(["dropped"], group: null, Committed);
         Assert.Equal([2], await ReadAsync(reader, 1));
@@ -71,7 +77,9 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         var transaction = await producer.BeginTransactionAsync(Deadline);
         // A compacted topic takes no record without a key.
         await Assert.ThrowsAsync<ClientException>(() => SendAsync(producer, "strict", 0, 1));
-        Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(Deadline))).Code);
+        Assert.Equal(
+            ErrorCode.TransactionAbortable,
+            (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(Deadline))).Code);
         await transaction.AbortAsync(Deadline);
         await using var next = await producer.BeginTransactionAsync(Deadline);
         await producer.SendAsync("strict", "key", 2, Serdes.For<string>(), Serdes.For<int>(), cancellation: Deadline);
@@ -88,7 +96,8 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "copy" });
         for (var seen = 0; seen < 20;)
         {
-            await using var consumer = Client.CreateConsumer<string, int>(["in"], "copy", Committed with { MaxBatchRecords = 3 });
+            await using var consumer = Client.CreateConsumer<string, int>(
+                ["in"], "copy", Committed with { MaxBatchRecords = 3 });
             for (var round = 0; round < 3 && seen < 20; round++)
             {
                 await using var transaction = await producer.BeginTransactionAsync(Deadline);
@@ -126,7 +135,8 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         await transaction.AddPositionsAsync(consumer, Deadline);
         await transaction.CommitAsync(Deadline);
 
-        Assert.DoesNotContain((await consumer.CommittedAsync([partition], Deadline)).Values, committed => committed.Offset > 0);
+        Assert.DoesNotContain(
+            (await consumer.CommittedAsync([partition], Deadline)).Values, committed => committed.Offset > 0);
     }
 
     [SkippableFact]
@@ -147,7 +157,11 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         CreateTopic("moving", 2);
         await SendAsync("moving", 0, 0, 10);
         await SendAsync("moving", 1, 10, 10);
-        var options = Committed with { Assignors = [Assignor.CooperativeSticky], HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
+        var options = Committed with
+        {
+            Assignors = [Assignor.CooperativeSticky],
+            HeartbeatInterval = TimeSpan.FromMilliseconds(100),
+        };
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "moving" });
         await using var first = Client.CreateConsumer<string, int>(["moving"], "moving", options);
         await using (var transaction = await producer.BeginTransactionAsync(Deadline))
@@ -164,7 +178,9 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
             // The second one reads these records too.
             Assert.Contains((await reading).Value, new[] { 0, 10 });
             await Assert.ThrowsAsync<CommitFailedException>(() => transaction.AddPositionsAsync(first, Deadline));
-            Assert.Equal(ErrorCode.TransactionAbortable, (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(Deadline))).Code);
+            Assert.Equal(
+                ErrorCode.TransactionAbortable,
+                (await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync(Deadline))).Code);
         }
     }
 
@@ -174,7 +190,11 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         CreateTopic("kept", 2);
         await SendAsync("kept", 0, 0, 10);
         await SendAsync("kept", 1, 10, 10);
-        var options = Committed with { Assignors = [Assignor.CooperativeSticky], HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
+        var options = Committed with
+        {
+            Assignors = [Assignor.CooperativeSticky],
+            HeartbeatInterval = TimeSpan.FromMilliseconds(100),
+        };
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "kept" });
         var transaction = await producer.BeginTransactionAsync(Deadline);
         await using var first = Client.CreateConsumer<string, int>("kept", options);
@@ -281,5 +301,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
     }
 
     private Task<RecordPosition> SendAsync(Producer producer, string topic, int partition, int value) =>
-        producer.SendAsync(topic, null, value, Serdes.For<string>(), Serdes.For<int>(), partition: partition, cancellation: Deadline).AsTask();
+        producer.SendAsync(
+            topic, null, value, Serdes.For<string>(), Serdes.For<int>(), partition: partition,
+            cancellation: Deadline).AsTask();
 }

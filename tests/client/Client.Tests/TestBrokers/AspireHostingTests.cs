@@ -11,7 +11,8 @@ public sealed class AspireHostingTests
     [Fact]
     public async Task A_node_has_a_health_check_and_a_connection_string_and_listens_where_Aspire_says()
     {
-        var builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions { Args = [], DisableDashboard = true });
+        var builder = DistributedApplication.CreateBuilder(
+            new DistributedApplicationOptions { Args = [], DisableDashboard = true });
         var events = builder.AddMilena("events", port: 9092);
         var shop = builder.AddExecutable("shop", "shop", ".").WithReference(events);
         foreach (var (index, endpoint) in events.Resource.Annotations.OfType<EndpointAnnotation>().Index())
@@ -27,18 +28,24 @@ public sealed class AspireHostingTests
         }
 
         var arguments = new CommandLineArgsCallbackContext([]);
-        await Assert.Single(events.Resource.Annotations.OfType<CommandLineArgsCallbackAnnotation>()).Callback(arguments);
+        await Assert.Single(events.Resource.Annotations.OfType<CommandLineArgsCallbackAnnotation>())
+            .Callback(arguments);
         var words = await Task.WhenAll(arguments.Args.Select(TextOfAsync));
 
         Assert.Equal("localhost:9092", await TextOfAsync(settings.EnvironmentVariables["ConnectionStrings__events"]));
-        Assert.Equal("http://localhost:5002", await TextOfAsync(settings.EnvironmentVariables["EVENTS_SCHEMAREGISTRYURL"]));
-        Assert.Contains("/health/ready", Assert.Single(events.Resource.Annotations.OfType<HealthCheckAnnotation>()).Key, StringComparison.Ordinal);
+        Assert.Equal(
+            "http://localhost:5002", await TextOfAsync(settings.EnvironmentVariables["EVENTS_SCHEMAREGISTRYURL"]));
+        Assert.Contains(
+            "/health/ready",
+            Assert.Single(events.Resource.Annotations.OfType<HealthCheckAnnotation>()).Key,
+            StringComparison.Ordinal);
         Assert.Contains(
             "--listen 127.0.0.1:6000 --console-listen 127.0.0.1:6001 --registry-listen 127.0.0.1:6002 --metrics-listen 127.0.0.1:6003",
             string.Join(' ', words), StringComparison.Ordinal);
         // Throws for an option that the program does not know.
         NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, words), []);
 
-        static async Task<string> TextOfAsync(object value) => value as string ?? (await ((IValueProvider)value).GetValueAsync())!;
+        static async Task<string> TextOfAsync(object value) =>
+            value as string ?? (await ((IValueProvider)value).GetValueAsync())!;
     }
 }

@@ -11,7 +11,10 @@ public sealed class DatabasePackageTests
     public async Task A_connector_for_such_a_database_names_the_missing_package()
     {
         var address = $"127.0.0.1:{Support.FreePorts.One()}";
-        var options = new TestBrokerOptions { Settings = new Dictionary<string, string> { ["milena.connect.listen"] = address } };
+        var options = new TestBrokerOptions
+        {
+            Settings = new Dictionary<string, string> { ["milena.connect.listen"] = address },
+        };
         await using var broker = await MilenaTestBroker.StartAsync(options);
         using var http = new HttpClient();
         foreach (var database in (string[])["DuckDb", "Firebird", "Oracle"])
@@ -23,8 +26,10 @@ public sealed class DatabasePackageTests
                 ["topics"] = "orders",
                 ["connection.url"] = $"jdbc:{database.ToLowerInvariant()}:shop",
             };
-            using var response = await http.PutAsJsonAsync($"http://{address}/connector-plugins/JdbcSinkConnector/config/validate", settings);
-            Assert.Contains($"Milena.Connectors.{database}", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+            using var response = await http.PutAsJsonAsync(
+                $"http://{address}/connector-plugins/JdbcSinkConnector/config/validate", settings);
+            Assert.Contains(
+                $"Milena.Connectors.{database}", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         }
     }
 }

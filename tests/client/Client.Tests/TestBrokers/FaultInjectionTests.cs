@@ -11,7 +11,11 @@ namespace Milena.Client.Tests.TestBrokers;
 
 public sealed class FaultInjectionTests(ITestOutputHelper output)
 {
-    private static readonly ConsumerOptions Quick = new() { HeartbeatInterval = TimeSpan.FromMilliseconds(100), AutoCommitInterval = TimeSpan.Zero };
+    private static readonly ConsumerOptions Quick = new()
+    {
+        HeartbeatInterval = TimeSpan.FromMilliseconds(100),
+        AutoCommitInterval = TimeSpan.Zero,
+    };
 
     private readonly ConcurrentDictionary<int, int> _handled = new();
     private readonly TaskCompletionSource _repeated = new();
@@ -65,14 +69,18 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Set", "Full")]
-    public Task A_hosted_consumer_comes_through_all_faults() => MilenaFaultTest.RunAsync(CreateOptions(async (client, killed) =>
-    {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddSingleton(client).AddMilenaConsumer<int, int>(
-            "orders", "billing", (record, _, _) => Task.Run(() => Handle(record), killed),
-            new HostedConsumerOptions { Consumer = Quick with { AutoCommitInterval = TimeSpan.FromMilliseconds(100) } });
-        await builder.Build().RunAsync(killed);
-    }));
+    public Task A_hosted_consumer_comes_through_all_faults() =>
+        MilenaFaultTest.RunAsync(CreateOptions(async (client, killed) =>
+        {
+            var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddSingleton(client).AddMilenaConsumer<int, int>(
+                "orders", "billing", (record, _, _) => Task.Run(() => Handle(record), killed),
+                new HostedConsumerOptions
+                {
+                    Consumer = Quick with { AutoCommitInterval = TimeSpan.FromMilliseconds(100) },
+                });
+            await builder.Build().RunAsync(killed);
+        }));
 
     [Fact]
     [Trait("Set", "Full")]
@@ -88,7 +96,8 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
             },
             Check = async (client, sent, timeout) =>
             {
-                await using var counts = client.CreateConsumer<int, long>(["counts"], group: null, new ConsumerOptions { ReadCommitted = true });
+                await using var counts = client.CreateConsumer<int, long>(
+                    ["counts"], group: null, new ConsumerOptions { ReadCommitted = true });
                 Dictionary<int, long> last = [];
                 for (var read = 0; read < sent; read++)
                 {
@@ -105,7 +114,8 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
         {
             var builder = new StreamsBuilder();
             builder.Stream<int, int>("orders").GroupByKey().Count().ToStream().To("counts");
-            await using var app = builder.Start(client, "till", new StreamsOptions { ExactlyOnce = true, Consumer = Quick });
+            await using var app = builder.Start(
+                client, "till", new StreamsOptions { ExactlyOnce = true, Consumer = Quick });
             await app.Completion.WaitAsync(killed);
         }
     }
@@ -118,7 +128,9 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
 
         Assert.Equal(plan, PlannedFault.CreatePlan(options, seed: 1));
         Assert.NotEqual(plan, PlannedFault.CreatePlan(options, seed: 2));
-        Assert.All(plan.Chunk(options.Faults.Count), round => Assert.Equal(options.Faults, round.Select(fault => fault.Kind).Order()));
+        Assert.All(
+            plan.Chunk(options.Faults.Count),
+            round => Assert.Equal(options.Faults, round.Select(fault => fault.Kind).Order()));
     }
 
     private FaultTestOptions CreateOptions(Func<MilenaClient, CancellationToken, Task> run) => new()

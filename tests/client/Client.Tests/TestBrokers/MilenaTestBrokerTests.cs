@@ -20,7 +20,8 @@ public sealed class MilenaTestBrokerTests
         await broker.Client.SendAsync("orders", "alice", "2 apples", deadline);
         // It creates the offsets topic, so that the next changes are the coordinator's alone.
         await admin.ListGroupOffsetsAsync("billing", deadline);
-        await using (var consumer = broker.Client.CreateConsumer<string, string>(["orders"], "billing", new() { AutoCommitInterval = TimeSpan.Zero }))
+        await using (var consumer = broker.Client.CreateConsumer<string, string>(
+            ["orders"], "billing", new() { AutoCommitInterval = TimeSpan.Zero }))
         {
             await AssertSignalsChangeAsync(() => consumer.NextAsync(deadline).AsTask());
             await AssertSignalsChangeAsync(() => consumer.CommitAsync(deadline));
@@ -40,9 +41,11 @@ public sealed class MilenaTestBrokerTests
     [Fact]
     public async Task A_share_group_reads_what_the_own_client_sends()
     {
-        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Settings = NodeFixture.Settings });
+        await using var broker =
+            await MilenaTestBroker.StartAsync(new TestBrokerOptions { Settings = NodeFixture.Settings });
         var deadline = Wait.Token();
-        await broker.Client.Admin.AlterConfigAsync(Client.ConfigResource.Group("packers"), "share.auto.offset.reset", "earliest", deadline);
+        await broker.Client.Admin.AlterConfigAsync(
+            Client.ConfigResource.Group("packers"), "share.auto.offset.reset", "earliest", deadline);
         await broker.Client.SendAsync("orders", "alice", "2 apples", deadline);
         await using var consumer = broker.Client.CreateShareConsumer<string, string>(["orders"], "packers");
         Assert.Equal("2 apples", (await consumer.NextAsync(deadline)).Value);
@@ -52,11 +55,17 @@ public sealed class MilenaTestBrokerTests
     public async Task Clients_of_Confluent_share_it_with_the_own_client()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
-        using var producer = new ProducerBuilder<string, string>(new ProducerConfig { BootstrapServers = broker.BootstrapServers }).Build();
+        using var producer = new ProducerBuilder<string, string>(
+            new ProducerConfig { BootstrapServers = broker.BootstrapServers }).Build();
         await producer.ProduceAsync("orders", new Message<string, string> { Key = "alice", Value = "2 apples" });
         await broker.Client.SendAsync("orders", "bob", "3 pears");
         using var consumer = new ConsumerBuilder<string, string>(
-            new ConsumerConfig { BootstrapServers = broker.BootstrapServers, GroupId = "billing", AutoOffsetReset = AutoOffsetReset.Earliest })
+            new ConsumerConfig
+            {
+                BootstrapServers = broker.BootstrapServers,
+                GroupId = "billing",
+                AutoOffsetReset = AutoOffsetReset.Earliest,
+            })
                 .Build();
         consumer.Subscribe("orders");
         Assert.Equal("2 apples", consumer.Consume(Wait.Timeout)?.Message.Value);
@@ -73,17 +82,25 @@ public sealed class MilenaTestBrokerTests
             Settings = new Dictionary<string, string> { ["auto.create.topics.enable"] = "false" },
             Topics =
             [
-                new TestTopic("orders", Partitions: 3) { Settings = new Dictionary<string, string> { ["cleanup.policy"] = "compact" } }, "bills"
+                new TestTopic("orders", Partitions: 3)
+                {
+                    Settings = new Dictionary<string, string> { ["cleanup.policy"] = "compact" },
+                },
+                "bills"
             ],
             Log = lines.Enqueue,
         });
-        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
-        var topics = admin.GetMetadata(Wait.Timeout).Topics.ToDictionary(topic => topic.Topic, topic => topic.Partitions.Count);
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers })
+            .Build();
+        var topics = admin.GetMetadata(Wait.Timeout).Topics.ToDictionary(
+            topic => topic.Topic, topic => topic.Partitions.Count);
         Assert.Equal(new Dictionary<string, int> { ["orders"] = 3, ["bills"] = 1 }, topics);
-        var configs = await admin.DescribeConfigsAsync([new() { Type = Confluent.Kafka.Admin.ResourceType.Topic, Name = "orders" }]);
+        var configs = await admin.DescribeConfigsAsync(
+            [new() { Type = Confluent.Kafka.Admin.ResourceType.Topic, Name = "orders" }]);
         Assert.Equal("compact", configs[0].Entries["cleanup.policy"].Value);
         var client = broker.CreateClient(new ClientOptions { CallTimeout = TimeSpan.FromMilliseconds(200) });
-        var error = await Assert.ThrowsAsync<ClientException>(async () => await client.Producer.CountPartitionsAsync("unknown"));
+        var error = await Assert.ThrowsAsync<ClientException>(
+            async () => await client.Producer.CountPartitionsAsync("unknown"));
         Assert.Equal(Model.ErrorCode.UnknownTopicOrPartition, error.Code);
         await client.DisposeAsync();
         Assert.Contains(lines, line => line.StartsWith("node 1 Information Milena.", StringComparison.Ordinal));
@@ -92,14 +109,19 @@ public sealed class MilenaTestBrokerTests
     [Fact]
     public async Task A_wrong_setting_or_topic_is_reported_at_the_start()
     {
-        var setting = new TestBrokerOptions { Settings = new Dictionary<string, string> { ["log.retention.ms"] = "soon" } };
+        var setting = new TestBrokerOptions
+        {
+            Settings = new Dictionary<string, string> { ["log.retention.ms"] = "soon" },
+        };
         Assert.Contains(
             "log.retention.ms",
             (await Assert.ThrowsAsync<ArgumentException>(() => MilenaTestBroker.StartAsync(setting))).Message,
             StringComparison.Ordinal);
         var topic = new TestBrokerOptions { Topics = ["a/b"] };
         Assert.Contains(
-            "a/b", (await Assert.ThrowsAsync<ArgumentException>(() => MilenaTestBroker.StartAsync(topic))).Message, StringComparison.Ordinal);
+            "a/b",
+            (await Assert.ThrowsAsync<ArgumentException>(() => MilenaTestBroker.StartAsync(topic))).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -119,7 +141,8 @@ public sealed class MilenaTestBrokerTests
         await broker.KillAsync();
         using (var probe = new TcpClient())
         {
-            await Assert.ThrowsAsync<SocketException>(() => probe.ConnectAsync(IPAddress.Loopback, broker.TestNodes[0].Port));
+            await Assert.ThrowsAsync<SocketException>(
+                () => probe.ConnectAsync(IPAddress.Loopback, broker.TestNodes[0].Port));
         }
 
         await broker.RestartAsync();
@@ -151,14 +174,22 @@ public sealed class MilenaTestBrokerTests
         for (var node = 1; node <= 3; node++)
         {
             await broker.KillAsync(node);
-            for (var key = 0; key < 10; key++) await broker.Client.SendAsync("orders", key, node);
+            for (var key = 0; key < 10; key++)
+            {
+                await broker.Client.SendAsync("orders", key, node);
+            }
+
             await broker.RestartAsync(node);
         }
 
         var deadline = Wait.Token();
         await using var consumer = broker.Client.CreateConsumer<int, int>(["orders"], group: null);
         var read = new List<int>();
-        while (read.Count < 30) read.Add((await consumer.NextAsync(deadline)).Value);
+        while (read.Count < 30)
+        {
+            read.Add((await consumer.NextAsync(deadline)).Value);
+        }
+
         Assert.Equal([10, 10, 10], read.CountBy(node => node).OrderBy(node => node.Key).Select(node => node.Value));
     }
 
@@ -169,19 +200,27 @@ public sealed class MilenaTestBrokerTests
             new TestBrokerOptions { Nodes = 3, Topics = [new TestTopic("orders", Partitions: 3)] });
         broker.CutOff(3);
         await WhenAllPartitionsAsync(partition => partition.Leader != 3 && !partition.Isr.Contains(3), "node 3 is out");
-        for (var key = 0; key < 10; key++) await broker.Client.SendAsync("orders", key, "2 apples");
+        for (var key = 0; key < 10; key++)
+        {
+            await broker.Client.SendAsync("orders", key, "2 apples");
+        }
+
         broker.Heal(3);
         await WhenAllPartitionsAsync(partition => partition.Isr.Length == 3, "node 3 is in sync again");
 
         Task WhenAllPartitionsAsync(Func<PartitionRegistration, bool> condition, string what) => Wait.WhenAsync(
-            broker.NextChangeAsync, () => FindTopicOnNode(broker, 1, "orders")?.Partitions.All(condition) == true, expected: what);
+            broker.NextChangeAsync,
+            () => FindTopicOnNode(broker, 1, "orders")?.Partitions.All(condition) == true,
+            expected: what);
     }
 
     [Fact]
     public async Task The_wait_for_metadata_lasts_until_a_node_that_was_cut_off_has_caught_up_and_skips_one_that_is_killed()
     {
-        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3, Settings = StableCluster.Settings });
-        // A node that the others remove would restart, and count as not running. The long session keeps it in the cluster.
+        await using var broker =
+            await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3, Settings = StableCluster.Settings });
+        // A node that the others remove would restart, and count as not running. The long session keeps it in the
+        // cluster.
         var behind = (await broker.Client.Admin.DescribeQuorumAsync()).Leader == 3 ? 2 : 3;
         await CreateWithoutAsync("first");
         using (var cancelling = new CancellationTokenSource())

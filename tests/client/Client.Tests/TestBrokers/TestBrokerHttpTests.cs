@@ -10,7 +10,8 @@ public sealed class TestBrokerHttpTests
     [Fact]
     public async Task A_broker_serves_a_registry_and_a_proxy_at_addresses_that_outlive_a_restart()
     {
-        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true, Rest = true });
+        await using var broker =
+            await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true, Rest = true });
         var registry = broker.SchemaRegistryUrl;
         var rest = broker.RestUrl;
         using var http = new HttpClient();
@@ -43,7 +44,10 @@ public sealed class TestBrokerHttpTests
     public async Task A_service_that_was_not_asked_for_is_reported_with_the_option_that_starts_it()
     {
         await using var broker = await MilenaTestBroker.StartAsync();
-        Assert.Contains("TestBrokerOptions.SchemaRegistry", Assert.Throws<InvalidOperationException>(() => broker.SchemaRegistryUrl).Message);
-        Assert.Contains("TestBrokerOptions.Rest", Assert.Throws<InvalidOperationException>(() => broker.RestUrl).Message);
+        Assert.Contains(
+            "TestBrokerOptions.SchemaRegistry",
+            Assert.Throws<InvalidOperationException>(() => broker.SchemaRegistryUrl).Message);
+        Assert.Contains(
+            "TestBrokerOptions.Rest", Assert.Throws<InvalidOperationException>(() => broker.RestUrl).Message);
     }
 }

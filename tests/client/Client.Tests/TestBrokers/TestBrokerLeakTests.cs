@@ -21,7 +21,11 @@ public sealed class TestBrokerLeakTests
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts fifty brokers; PROFILE=nightly has it");
         // Event loops belong to the process, and start at their first use.
-        for (var i = 0; EventLoop.IsSupported && i < Environment.ProcessorCount; i++) EventLoop.Next();
+        for (var i = 0; EventLoop.IsSupported && i < Environment.ProcessorCount; i++)
+        {
+            EventLoop.Next();
+        }
+
         await StartAndStopBrokersAsync(3);
         var threads = CountThreads();
         var files = ListOpenFiles();
@@ -110,7 +114,9 @@ public sealed class TestBrokerLeakTests
     }
 
     /// <summary>
-    /// On Linux an open port is an open file. Elsewhere those of other processes count too: they are few beside the 150 that the brokers would leave.
+    /// On Linux an open port is an open file. Elsewhere those of other processes count too: they are few beside the 150
+    /// that the brokers would leave.
     /// </summary>
-    private static int CountListeningPorts() => OperatingSystem.IsLinux() ? 0 : IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Length;
+    private static int CountListeningPorts() =>
+        OperatingSystem.IsLinux() ? 0 : IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Length;
 }

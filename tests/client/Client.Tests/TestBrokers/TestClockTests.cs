@@ -10,13 +10,17 @@ public sealed class TestClockTests
     [Fact]
     public async Task Records_expire_when_their_retention_has_passed()
     {
-        var topic = new TestTopic("orders") { Settings = new Dictionary<string, string> { ["retention.ms"] = "86400000" } };
+        var topic = new TestTopic("orders")
+        {
+            Settings = new Dictionary<string, string> { ["retention.ms"] = "86400000" },
+        };
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = [topic] });
         await broker.Client.SendAsync("orders", "alice", "2 apples");
         broker.Clock.Advance(TimeSpan.FromHours(23));
         Assert.Equal(0, await FirstOffsetAsync(broker));
         broker.Clock.Advance(TimeSpan.FromHours(2));
-        // A check of retention that was under way has seen the earlier time, so the clock also skips the wait for the next check.
+        // A check of retention that was under way has seen the earlier time, so the clock also skips the wait for the
+        // next check.
         await Wait.UntilAsync(async () =>
         {
             broker.Clock.Advance(TimeSpan.FromMinutes(5));
@@ -46,12 +50,16 @@ public sealed class TestClockTests
         }).Build();
         consumer.Subscribe("orders");
         Assert.Equal("2 apples", consumer.Consume(Wait.Timeout)?.Message.Value);
-        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers })
+            .Build();
         Assert.Single((await DescribeAsync()).Members);
         broker.Clock.Advance(TimeSpan.FromMinutes(3));
         Assert.Single((await DescribeAsync()).Members);
         broker.Clock.Advance(TimeSpan.FromMinutes(3));
-        await Wait.WhenAsync(broker.NextChangeAsync, async () => (await DescribeAsync()).Members.Count == 0, expected: "the member is gone");
+        await Wait.WhenAsync(
+            broker.NextChangeAsync,
+            async () => (await DescribeAsync()).Members.Count == 0,
+            expected: "the member is gone");
 
         async Task<Confluent.Kafka.Admin.ConsumerGroupDescription> DescribeAsync() =>
             (await admin.DescribeConsumerGroupsAsync(["billing"])).ConsumerGroupDescriptions[0];
@@ -62,7 +70,8 @@ public sealed class TestClockTests
     {
         await using var broker = await MilenaTestBroker.StartAsync(
             new TestBrokerOptions { Nodes = 3, Topics = ["orders"], Settings = StableCluster.Settings });
-        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers })
+            .Build();
         for (var day = 0; day < 30; day++)
         {
             broker.Clock.Advance(TimeSpan.FromDays(1));
@@ -85,7 +94,10 @@ public sealed class TestClockTests
         clock.Advance(TimeSpan.FromHours(2));
         await hour.InTime();
         Assert.False(day.IsCompleted);
-        Assert.InRange(clock.GetUtcNow() - DateTimeOffset.UtcNow, TimeSpan.FromHours(2) - Wait.Timeout, TimeSpan.FromHours(2) + Wait.Timeout);
+        Assert.InRange(
+            clock.GetUtcNow() - DateTimeOffset.UtcNow,
+            TimeSpan.FromHours(2) - Wait.Timeout,
+            TimeSpan.FromHours(2) + Wait.Timeout);
         clock.Advance(TimeSpan.FromHours(22));
         await day.InTime();
     }
@@ -97,7 +109,10 @@ public sealed class TestClockTests
         var count = 0;
         using var came = new SemaphoreSlim(0);
         using var timer = clock.CreateTimer(
-            _ => { Interlocked.Increment(ref count); came.Release(); }, null, TimeSpan.FromHours(1), TimeSpan.FromHours(1));
+            _ => { Interlocked.Increment(ref count); came.Release(); },
+            null,
+            TimeSpan.FromHours(1),
+            TimeSpan.FromHours(1));
         clock.Advance(TimeSpan.FromDays(1));
         Assert.True(await came.WaitAsync(Wait.Timeout));
         clock.Advance(TimeSpan.FromMinutes(59));

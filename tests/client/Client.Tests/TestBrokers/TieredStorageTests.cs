@@ -39,7 +39,11 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
                 [
                     new TestTopic(Topic)
                     {
-                        Settings = new Dictionary<string, string> { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "3600000" }
+                        Settings = new Dictionary<string, string>
+                        {
+                            ["remote.storage.enable"] = "true",
+                            ["local.retention.ms"] = "3600000",
+                        }
                     }
                 ],
             });
@@ -50,7 +54,9 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
 
             Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
             broker.Clock.Advance(TimeSpan.FromHours(2));
-            await Wait.UntilAsync(() => GetLocalStartOffset(broker).Offset == Records, expected: "no record is left on the leader's disk");
+            await Wait.UntilAsync(
+                () => GetLocalStartOffset(broker).Offset == Records,
+                expected: "no record is left on the leader's disk");
             Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
 
             var leader = GetLocalStartOffset(broker).Node;
@@ -62,8 +68,10 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             await broker.RestartAsync(leader);
             Assert.Equal(Enumerable.Range(Deleted, Records - Deleted), await ConsumeAsync(broker, Records - Deleted));
 
-            using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
-            var rejected = await Assert.ThrowsAsync<Confluent.Kafka.Admin.IncrementalAlterConfigsException>(() => SetCopyingAsync(admin, false, "1"));
+            using var admin = new AdminClientBuilder(
+                new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
+            var rejected = await Assert.ThrowsAsync<Confluent.Kafka.Admin.IncrementalAlterConfigsException>(
+                () => SetCopyingAsync(admin, false, "1"));
             Assert.Contains("must be -2", rejected.Results[0].Error.Reason, StringComparison.Ordinal);
             await SetCopyingAsync(admin, false, "-2");
             await broker.WaitForMetadataAsync(Wait.Token());
@@ -71,8 +79,10 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             await SetCopyingAsync(admin, true, "3600000");
             broker.Clock.Advance(TimeSpan.FromHours(2));
             await Wait.UntilAsync(
-                () => GetLocalStartOffset(broker).Offset == Records + 1, expected: "the record that came meanwhile has left the leader's disk");
-            Assert.Equal(Enumerable.Range(Deleted, Records + 1 - Deleted), await ConsumeAsync(broker, Records + 1 - Deleted));
+                () => GetLocalStartOffset(broker).Offset == Records + 1,
+                expected: "the record that came meanwhile has left the leader's disk");
+            Assert.Equal(
+                Enumerable.Range(Deleted, Records + 1 - Deleted), await ConsumeAsync(broker, Records + 1 - Deleted));
 
             await admin.DeleteTopicsAsync([Topic]);
             await Wait.UntilAsync(() => store.GetFileSystemInfos().Length == 0, expected: "the store is empty");
@@ -104,7 +114,11 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             [
                 new TestTopic(Topic)
                 {
-                    Settings = new Dictionary<string, string> { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "3600000" }
+                    Settings = new Dictionary<string, string>
+                    {
+                        ["remote.storage.enable"] = "true",
+                        ["local.retention.ms"] = "3600000",
+                    }
                 }
             ],
             Log = lines.Add,
@@ -126,7 +140,8 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
 
         server.StartAgain();
         broker.Clock.Advance(TimeSpan.FromHours(2));
-        await Wait.UntilAsync(() => GetLocalStartOffset(broker).Offset == Records, expected: "no record is left on the disk");
+        await Wait.UntilAsync(
+            () => GetLocalStartOffset(broker).Offset == Records, expected: "no record is left on the disk");
         Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
         Assert.All(await bucket.KeysAsync(), key => Assert.StartsWith("clusters/one/", key, StringComparison.Ordinal));
 
@@ -138,7 +153,8 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
         Directory.Delete(Path.Combine(folder, $"{Topic}-0"), recursive: true);
         await broker.RestartAsync();
         await broker.Client.SendAsync(Topic, "key", Records);
-        Assert.Equal(Enumerable.Range(Deleted, Records + 1 - Deleted), await ConsumeAsync(broker, Records + 1 - Deleted));
+        Assert.Equal(
+            Enumerable.Range(Deleted, Records + 1 - Deleted), await ConsumeAsync(broker, Records + 1 - Deleted));
     }
 
     [SkippableFact]
@@ -150,7 +166,11 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
         try
         {
             await File.WriteAllTextAsync(key, GcsMock.KeyJson);
-            var settings = new Dictionary<string, string> { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "3600000" };
+            var settings = new Dictionary<string, string>
+            {
+                ["remote.storage.enable"] = "true",
+                ["local.retention.ms"] = "3600000",
+            };
             await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions
             {
                 Settings = new Dictionary<string, string>
@@ -170,7 +190,8 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             }
 
             broker.Clock.Advance(TimeSpan.FromHours(2));
-            await Wait.UntilAsync(() => GetLocalStartOffset(broker).Offset == Records, expected: "no record is left on the disk");
+            await Wait.UntilAsync(
+                () => GetLocalStartOffset(broker).Offset == Records, expected: "no record is left on the disk");
             Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
         }
         finally
@@ -183,7 +204,8 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     public void A_container_of_Azure_needs_its_account()
     {
         var error = Assert.Throws<StartupException>(
-            () => NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--set", "milena.tier.url=az://container/one"]), []));
+            () => NodeConfiguration.Load(
+                CommandLine.Parse(NodeModules.All, ["start", "--set", "milena.tier.url=az://container/one"]), []));
         Assert.Contains("milena.tier.azblob.account.name", error.Message, StringComparison.Ordinal);
     }
 
@@ -194,29 +216,33 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     public void Credentials_in_an_address_are_refused_and_not_repeated(string url)
     {
         var error = Assert.Throws<StartupException>(
-            () => NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--set", $"milena.tier.url={url}"]), []));
+            () => NodeConfiguration.Load(
+                CommandLine.Parse(NodeModules.All, ["start", "--set", $"milena.tier.url={url}"]), []));
         Assert.Contains("milena.tier.aws.secret.access.key", error.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("key:sec", error.Message, StringComparison.Ordinal);
     }
 
     private static async Task DeleteRecordsAsync(MilenaTestBroker broker, int below)
     {
-        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = broker.BootstrapServers })
+            .Build();
         var deleted = await admin.DeleteRecordsAsync(
-            [new TopicPartitionOffset(Topic, 0, below)], new() { OperationTimeout = Wait.Timeout, RequestTimeout = Wait.Timeout });
+            [new TopicPartitionOffset(Topic, 0, below)],
+            new() { OperationTimeout = Wait.Timeout, RequestTimeout = Wait.Timeout });
         Assert.Equal(below, Assert.Single(deleted).Offset.Value);
     }
 
-    private static Task SetCopyingAsync(IAdminClient admin, bool copies, string localRetentionMs) => admin.IncrementalAlterConfigsAsync(
-        new()
-        {
-            [new() { Type = Confluent.Kafka.Admin.ResourceType.Topic, Name = Topic }] =
-            [
-                new() { Name = "remote.log.copy.disable", Value = copies ? "false" : "true" },
-                new() { Name = "local.retention.ms", Value = localRetentionMs },
-            ],
-        },
-        new() { RequestTimeout = Wait.Timeout });
+    private static Task SetCopyingAsync(IAdminClient admin, bool copies, string localRetentionMs) =>
+        admin.IncrementalAlterConfigsAsync(
+            new()
+            {
+                [new() { Type = Confluent.Kafka.Admin.ResourceType.Topic, Name = Topic }] =
+                [
+                    new() { Name = "remote.log.copy.disable", Value = copies ? "false" : "true" },
+                    new() { Name = "local.retention.ms", Value = localRetentionMs },
+                ],
+            },
+            new() { RequestTimeout = Wait.Timeout });
 
     private static Task<List<int>> ConsumeAsync(MilenaTestBroker broker, int count = Records) => Task.Run(() =>
     {
@@ -241,7 +267,10 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             MaxWaitMs = (int)TimeSpan.FromHours(1).TotalMilliseconds,
             MinBytes = 10 << 20,
             MaxBytes = 50 << 20,
-            Topics = [new() { Topic = Topic, Partitions = [new() { CurrentLeaderEpoch = -1, PartitionMaxBytes = 50 << 20 }] }],
+            Topics =
+            [
+                new() { Topic = Topic, Partitions = [new() { CurrentLeaderEpoch = -1, PartitionMaxBytes = 50 << 20 }] },
+            ],
         };
         using var client = new WireClient("127.0.0.1", PortsOf(broker)[node - 1]);
         return ((FetchResponse)client.Ask(ApiKey.Fetch, 11, request)!).Responses[0].Partitions[0].Records;
@@ -253,18 +282,28 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
     private static string LogDirectoryOf(MilenaTestBroker broker)
     {
         using var client = new WireClient("127.0.0.1", PortsOf(broker)[0]);
-        return ((DescribeLogDirsResponse)client.Ask(ApiKey.DescribeLogDirs, 4, new DescribeLogDirsRequest())!).Results.Single().LogDir;
+        return ((DescribeLogDirsResponse)client.Ask(ApiKey.DescribeLogDirs, 4, new DescribeLogDirsRequest())!)
+            .Results.Single()
+            .LogDir;
     }
 
     /// <summary>The leader, and the first offset on its disk; -1 while there is no leader.</summary>
-    private static (int Node, long Offset) GetLocalStartOffset(MilenaTestBroker broker) => ListOffsetAtLeader(broker, EarliestLocal);
+    private static (int Node, long Offset) GetLocalStartOffset(MilenaTestBroker broker) =>
+        ListOffsetAtLeader(broker, EarliestLocal);
 
     private static (int Node, long Offset) ListOffsetAtLeader(MilenaTestBroker broker, long timestamp)
     {
         var request = new ListOffsetsRequest
         {
             ReplicaId = -1,
-            Topics = [new() { Name = Topic, Partitions = [new() { PartitionIndex = 0, CurrentLeaderEpoch = -1, Timestamp = timestamp }] }]
+            Topics =
+            [
+                new()
+                {
+                    Name = Topic,
+                    Partitions = [new() { PartitionIndex = 0, CurrentLeaderEpoch = -1, Timestamp = timestamp }],
+                },
+            ]
         };
         var ports = PortsOf(broker);
         for (var node = 1; node <= ports.Count; node++)

@@ -34,7 +34,8 @@ public sealed class AccessToolTests : IDisposable
             Configs, "--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config",
             "SCRAM-SHA-512=[iterations=8192,password=secret]");
         Run(
-            Configs, "--alter", "--entity-type", "users", "--entity-name", "alice", "--entity-type", "clients", "--entity-default", "--add-config",
+            Configs, "--alter", "--entity-type", "users", "--entity-name", "alice", "--entity-type", "clients",
+            "--entity-default", "--add-config",
             "producer_byte_rate=1000000");
         Assert.Equal(0, _node.Stop());
         _node.Start(settings);

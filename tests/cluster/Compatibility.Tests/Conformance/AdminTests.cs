@@ -37,7 +37,8 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
             """,
             _node.Address);
         Assert.Equal(
-            "5\n1000000 1 1073741824 True\nTOPIC_ALREADY_EXISTS\nTOPIC_EXCEPTION\nINVALID_REPLICATION_FACTOR\nINVALID_CONFIG\nFalse\n", output);
+            "5\n1000000 1 1073741824 True\nTOPIC_ALREADY_EXISTS\nTOPIC_EXCEPTION\nINVALID_REPLICATION_FACTOR\nINVALID_CONFIG\nFalse\n",
+            output);
     }
 
     [Fact]
@@ -76,8 +77,12 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
     [Fact]
     public void A_taken_port_a_taken_directory_and_an_unknown_setting_are_reported_in_one_line()
     {
-        AssertOneLine("Cannot listen on", "--data", Path.Combine(_node.Data, "other"), "--listen", _node.Address, "--cluster-listen", "127.0.0.1:0");
-        AssertOneLine("in use by another process", "--data", _node.Data, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0");
+        AssertOneLine(
+            "Cannot listen on", "--data", Path.Combine(_node.Data, "other"), "--listen", _node.Address,
+            "--cluster-listen", "127.0.0.1:0");
+        AssertOneLine(
+            "in use by another process", "--data", _node.Data, "--listen", "127.0.0.1:0", "--cluster-listen",
+            "127.0.0.1:0");
         AssertOneLine("The nearest known one is 'log.retention.ms'", "--set", "log.retentoin.ms=5");
         AssertOneLine("Unknown option '--what'", "--what");
     }
@@ -107,10 +112,11 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
     public void An_empty_list_of_settings_asks_for_all_of_them_and_documentation_is_for_clients_that_ask()
     {
         using var client = new WireClient("127.0.0.1", _node.Port);
-        DescribeConfigsResponse.DescribeConfigsResult Describe(params string[]? names) => ((DescribeConfigsResponse)client.Ask(ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest
-        {
-            Resources = [new() { ResourceType = 4, ResourceName = "1", ConfigurationKeys = names?.ToList() }],
-        })!).Results[0];
+        DescribeConfigsResponse.DescribeConfigsResult Describe(params string[]? names) =>
+            ((DescribeConfigsResponse)client.Ask(ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest
+            {
+                Resources = [new() { ResourceType = 4, ResourceName = "1", ConfigurationKeys = names?.ToList() }],
+            })!).Results[0];
         var all = Describe(null).Configs;
         Assert.Equal(all.Select(result => result.Name), Describe([]).Configs.Select(config => config.Name));
         Assert.All(all, result => Assert.Null(result.Documentation));
@@ -123,9 +129,14 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
         using var client = new WireClient("127.0.0.1", _node.Port);
         client.CreateTopic("led", partitions: 1);
         var elected = client.Ask(
-            ApiKey.ElectLeaders, 2, new ElectLeadersRequest { TopicPartitions = [new() { Topic = "led", Partitions = [0, 1] }] });
-        var results = Assert.Single(Assert.IsType<ElectLeadersResponse>(elected).ReplicaElectionResults).PartitionResult;
-        Assert.Equal([ErrorCode.ElectionNotNeeded, ErrorCode.UnknownTopicOrPartition], results.Select(result => result.ErrorCode));
+            ApiKey.ElectLeaders,
+            2,
+            new ElectLeadersRequest { TopicPartitions = [new() { Topic = "led", Partitions = [0, 1] }] });
+        var results =
+            Assert.Single(Assert.IsType<ElectLeadersResponse>(elected).ReplicaElectionResults).PartitionResult;
+        Assert.Equal(
+            [ErrorCode.ElectionNotNeeded, ErrorCode.UnknownTopicOrPartition],
+            results.Select(result => result.ErrorCode));
         var left = client.Ask(ApiKey.UnregisterBroker, 0, new UnregisterBrokerRequest { BrokerId = 7 });
         Assert.Equal(ErrorCode.BrokerIdNotRegistered, Assert.IsType<UnregisterBrokerResponse>(left).ErrorCode);
     }
@@ -140,12 +151,18 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
             TimeoutMs = 60_000,
             Topics = [new() { Name = name, NumPartitions = 1, ReplicationFactor = 1 }],
         });
-        Assert.Equal(ErrorCode.InvalidTopicException, Assert.Single(Assert.IsType<CreateTopicsResponse>(created).Topics).ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidTopicException,
+            Assert.Single(Assert.IsType<CreateTopicsResponse>(created).Topics).ErrorCode);
         var altered = client.Ask(ApiKey.IncrementalAlterConfigs, 1, new IncrementalAlterConfigsRequest
         {
-            Resources = [new() { ResourceType = 2, ResourceName = name, Configs = [new() { Name = name, Value = name }] }],
+            Resources =
+            [
+                new() { ResourceType = 2, ResourceName = name, Configs = [new() { Name = name, Value = name }] },
+            ],
         });
-        Assert.NotEqual(ErrorCode.None, Assert.Single(Assert.IsType<IncrementalAlterConfigsResponse>(altered).Responses).ErrorCode);
+        Assert.NotEqual(
+            ErrorCode.None, Assert.Single(Assert.IsType<IncrementalAlterConfigsResponse>(altered).Responses).ErrorCode);
     }
 
     /// <summary>Says that no more will come, unless the node has closed the connection already.</summary>
@@ -168,7 +185,8 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
         {
             return stream.Read(new byte[100]) == 0;
         }
-        catch (IOException e) when (e.InnerException is System.Net.Sockets.SocketException { SocketErrorCode: not System.Net.Sockets.SocketError.TimedOut })
+        catch (IOException e)
+            when (e.InnerException is System.Net.Sockets.SocketException { SocketErrorCode: not System.Net.Sockets.SocketError.TimedOut })
         {
             return true;
         }

@@ -2,7 +2,9 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Kafka's own tools change the log levels and listeners of a running node, and read its metadata log.</summary>
+/// <summary>
+/// Kafka's own tools change the log levels and listeners of a running node, and read its metadata log.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class BrokerToolTests : IDisposable
 {
@@ -29,7 +31,8 @@ public sealed class BrokerToolTests : IDisposable
         // The broker logs at the debug level that it closes a client's connection.
         using (new WireClient("127.0.0.1", port))
         {
-            RunConfigCommand(_node.Address, "brokers", "--alter", "--delete-config", "listeners,listener.security.protocol.map");
+            RunConfigCommand(
+                _node.Address, "brokers", "--alter", "--delete-config", "listeners,listener.security.protocol.map");
             _node.AwaitOutput("its listener closes");
         }
 
@@ -37,12 +40,19 @@ public sealed class BrokerToolTests : IDisposable
         var log = Directory.GetFiles(Path.Combine(_node.Data, "__cluster_metadata-0"), "*.log").Single();
         var dump = Clients.Run(
             "java", null,
-            [.. QuickJava.Options, "-cp", $"{libraries}/*", "org.apache.kafka.tools.DumpLogSegments", "--cluster-metadata-decoder", "--files", log]);
+            [
+                .. QuickJava.Options, "-cp", $"{libraries}/*", "org.apache.kafka.tools.DumpLogSegments",
+                "--cluster-metadata-decoder", "--files", log,
+            ]);
         Assert.Contains("LeaderChange", dump);
         Assert.Contains("\"name\":\"EXTRA\"", dump);
 
         string RunConfigCommand(string servers, string type, params string[] arguments) =>
-            KafkaTools.Run(libraries, "kafka.admin.ConfigCommand", servers, ["--entity-type", type, "--entity-name", "1", .. arguments]);
+            KafkaTools.Run(
+                libraries,
+                "kafka.admin.ConfigCommand",
+                servers,
+                ["--entity-type", type, "--entity-name", "1", .. arguments]);
     }
 
     [SkippableFact]
@@ -56,15 +66,22 @@ public sealed class BrokerToolTests : IDisposable
         Assert.Matches(@"metadata\.version.*FinalizedVersionLevel: 4\.1-IV1", features);
         Assert.Matches(@"transaction\.version.*FinalizedVersionLevel: 1", features);
 
-        RunTool("ClientMetricsCommand", "--alter", "--name", "shop", "--metrics", "*", "--interval", "100", "--match", "client_id=perf-.*");
+        RunTool(
+            "ClientMetricsCommand", "--alter", "--name", "shop", "--metrics", "*", "--interval", "100", "--match",
+            "client_id=perf-.*");
         Assert.Contains("match=client_id=perf-.*", RunTool("ClientMetricsCommand", "--describe"));
-        RunTool("ProducerPerformance", "--topic", "orders", "--num-records", "50", "--record-size", "10", "--throughput", "10");
+        RunTool(
+            "ProducerPerformance", "--topic", "orders", "--num-records", "50", "--record-size", "10", "--throughput",
+            "10");
         using var http = new HttpClient();
         var page = await http.GetStringAsync(new Uri($"http://{metrics}/metrics"));
-        Assert.Matches("kafka_client_producer_topic_record_send_total{client_id=\"perf-producer-client\".*topic=\"orders\"} [1-9]", page);
+        Assert.Matches(
+            "kafka_client_producer_topic_record_send_total{client_id=\"perf-producer-client\".*topic=\"orders\"} [1-9]",
+            page);
         Assert.Contains("\nmilena_client_metrics_dropped_total 0\n", page);
         RunTool("ClientMetricsCommand", "--delete", "--name", "shop");
 
-        string RunTool(string name, params string[] arguments) => KafkaTools.Run(libraries, $"org.apache.kafka.tools.{name}", _node.Address, arguments);
+        string RunTool(string name, params string[] arguments) =>
+            KafkaTools.Run(libraries, $"org.apache.kafka.tools.{name}", _node.Address, arguments);
     }
 }

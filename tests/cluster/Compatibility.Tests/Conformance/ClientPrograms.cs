@@ -5,7 +5,10 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>The client programs under <c>Programs</c>, each built once for a test run. See the README there for what each can do.</summary>
+/// <summary>
+/// The client programs under <c>Programs</c>, each built once for a test run. See the README there for what each can
+/// do.
+/// </summary>
 public static class ClientPrograms
 {
     private static readonly ConcurrentDictionary<string, Lazy<string[]>> Built = new();
@@ -13,7 +16,8 @@ public static class ClientPrograms
     /// <summary>What users of Kafka run today, by the name of the library.</summary>
     public static readonly string[] All =
     [
-        "confluent-python", "kafka-python", "kafkajs", "confluent-go", "sarama", "java", "confluent-dotnet", "milena-client"
+        "confluent-python", "kafka-python", "kafkajs", "confluent-go", "sarama", "java", "confluent-dotnet",
+        "milena-client"
     ];
 
     /// <summary>Those whose key partitioner is, or can be set to, the Java client's murmur2.</summary>
@@ -23,7 +27,8 @@ public static class ClientPrograms
     ];
 
     /// <summary>Clients of a schema registry; they have the commands for orders.</summary>
-    public static readonly string[] WithSchemas = ["schemas-dotnet", "schemas-python", "schemas-javascript", "schemas-kafkajs"];
+    public static readonly string[] WithSchemas =
+        ["schemas-dotnet", "schemas-python", "schemas-javascript", "schemas-kafkajs"];
 
     private static string Sources => Path.Combine(AppContext.BaseDirectory, "Conformance", "Programs");
 
@@ -32,14 +37,18 @@ public static class ClientPrograms
     public static string[] Run(string client, params string[] arguments)
     {
         var command = CommandOf(client);
-        return Clients.Run(command[0], null, [.. command[1..], .. arguments]).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        return Clients.Run(command[0], null, [.. command[1..], .. arguments])
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 
     /// <summary>Starts a command whose input stays open.</summary>
-    public static Process Start(string client, params string[] arguments) => StartInGroup(client, protocol: "classic", arguments);
+    public static Process Start(string client, params string[] arguments) =>
+        StartInGroup(client, protocol: "classic", arguments);
 
     /// <summary>As <see cref="Start"/>, for a member of a group.</summary>
-    /// <param name="protocol">Of the group: <c>classic</c>, or <c>cooperative</c> or <c>consumer</c> (KIP-848) where the client knows them.</param>
+    /// <param name="protocol">
+    /// Of the group: <c>classic</c>, or <c>cooperative</c> or <c>consumer</c> (KIP-848) where the client knows them.
+    /// </param>
     public static Process StartInGroup(string client, string protocol, params string[] arguments) =>
         Process.Start(StartInfoInGroup(client, protocol, arguments))!;
 
@@ -47,7 +56,11 @@ public static class ClientPrograms
     public static ProcessStartInfo StartInfoInGroup(string client, string protocol, params string[] arguments)
     {
         var command = CommandOf(client);
-        var start = new ProcessStartInfo(command[0], [.. command[1..], .. arguments]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(command[0], [.. command[1..], .. arguments])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
         start.Environment["GROUP_PROTOCOL"] = protocol;
         return start;
     }
@@ -55,7 +68,9 @@ public static class ClientPrograms
     /// <summary>Builds a Go program of Debian's packages.</summary>
     public static string BuildGo(string source)
     {
-        Clients.Need("go", "apt-get install golang-go golang-github-confluentinc-confluent-kafka-go-dev golang-github-shopify-sarama-dev");
+        Clients.Need(
+            "go",
+            "apt-get install golang-go golang-github-confluentinc-confluent-kafka-go-dev golang-github-shopify-sarama-dev");
         var program = Path.Combine(Directory.CreateTempSubdirectory("milena-go-").FullName, "client");
         var build = new ProcessStartInfo("go", ["build", "-ldflags=-s -w", "-o", program, source]);
         build.Environment["GO111MODULE"] = "off";
@@ -83,7 +98,8 @@ public static class ClientPrograms
         _ => throw new ArgumentException($"There is no client program {client}."),
     };
 
-    private static string[] BuildOnce(string client, Func<string[]> build) => Built.GetOrAdd(client, _ => new Lazy<string[]>(build)).Value;
+    private static string[] BuildOnce(string client, Func<string[]> build) =>
+        Built.GetOrAdd(client, _ => new Lazy<string[]>(build)).Value;
 
     private static string[] GetPythonCommand(string script, string package)
     {
@@ -109,7 +125,8 @@ public static class ClientPrograms
     private static void NeedProtoc() => Clients.Need("protoc", "apt-get install protobuf-compiler");
 
     /// <summary>
-    /// Installs what the folder's lock file names, unless an earlier run has done so, and gives the command of one of its programs.
+    /// Installs what the folder's lock file names, unless an earlier run has done so, and gives the command of one of
+    /// its programs.
     /// </summary>
     private static string[] InstallNode(string folder, string program)
     {
@@ -122,7 +139,11 @@ public static class ClientPrograms
             if (File.GetLastWriteTimeUtc(installed) < File.GetLastWriteTimeUtc(Path.Combine(path, "package-lock.json")))
             {
                 AddDownloadAddresses(Path.Combine(path, "package-lock.json"));
-                Clients.Run("npm", null, ["ci", "--prefix", path, "--no-audit", "--no-fund", "--ignore-scripts"], 3 * Wait.Timeout);
+                Clients.Run(
+                    "npm",
+                    null,
+                    ["ci", "--prefix", path, "--no-audit", "--no-fund", "--ignore-scripts"],
+                    3 * Wait.Timeout);
             }
 
             return [];
@@ -131,8 +152,8 @@ public static class ClientPrograms
     }
 
     /// <summary>
-    /// The lock files name no registry, so that any mirror serves them. Without an address, npm would first download and parse the list of all
-    /// versions of each package. It still checks the files against the lock file's hashes.
+    /// The lock files name no registry, so that any mirror serves them. Without an address, npm would first download
+    /// and parse the list of all versions of each package. It still checks the files against the lock file's hashes.
     /// </summary>
     private static void AddDownloadAddresses(string lockFile)
     {
@@ -157,6 +178,10 @@ public static class ClientPrograms
         string[] quick = [.. QuickJava.Options.Select(option => $"-J{option}"), "-proc:none"];
         var source = Path.Combine(Sources, "java", $"{program}.java");
         Clients.Run("javac", null, [.. quick, "-encoding", "UTF-8", "-cp", $"{libraries}/*", "-d", classes, source]);
-        return ["java", .. QuickJava.ClientOptions, "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-cp", $"{classes}:{libraries}/*", program];
+        return
+        [
+            "java", .. QuickJava.ClientOptions, "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-cp",
+            $"{classes}:{libraries}/*", program,
+        ];
     }
 }

@@ -17,17 +17,23 @@ public sealed class WrittenByEveryClient : IDisposable
 
     /// <summary>The topics that the client wrote, one for each codec.</summary>
     public string[] TopicsOf(string client) =>
-        _topics.GetOrAdd(client, name => new Lazy<string[]>(() => ClientPrograms.Run(name, "produce", Node.Address, name, $"{Records}"))).Value;
+        _topics.GetOrAdd(
+            client,
+            name => new Lazy<string[]>(
+                () => ClientPrograms.Run(name, "produce", Node.Address, name, $"{Records}"))).Value;
 
     /// <summary>
-    /// What the client reads of all that every client wrote, in one run: the fields of each record behind the topic's name, by that name.
+    /// What the client reads of all that every client wrote, in one run: the fields of each record behind the topic's
+    /// name, by that name.
     /// </summary>
-    public ILookup<string, string[]> ReadBy(string client) => _read.GetOrAdd(client, name => new Lazy<ILookup<string, string[]>>(() =>
-    {
-        string[] topics = [.. ClientPrograms.All.SelectMany(GetTopicsOrEmpty).Where(topic => CanRead(name, topic))];
-        return ClientPrograms.Run(name, ["read", Node.Address, $"{Records}", .. topics]).Select(line => line.Split('\t'))
-            .ToLookup(fields => fields[0], fields => fields[1..]);
-    })).Value;
+    public ILookup<string, string[]> ReadBy(string client) =>
+        _read.GetOrAdd(client, name => new Lazy<ILookup<string, string[]>>(() =>
+        {
+            string[] topics = [.. ClientPrograms.All.SelectMany(GetTopicsOrEmpty).Where(topic => CanRead(name, topic))];
+            return ClientPrograms.Run(name, ["read", Node.Address, $"{Records}", .. topics])
+                .Select(line => line.Split('\t'))
+                .ToLookup(fields => fields[0], fields => fields[1..]);
+        })).Value;
 
     /// <summary>kafkajs has no codec but gzip without further packages, and kafka-python in Debian neither.</summary>
     public static bool CanRead(string client, string topic) =>
@@ -42,7 +48,8 @@ public sealed class WrittenByEveryClient : IDisposable
         {
             return TopicsOf(client);
         }
-        catch (Exception e) when (e is Xunit.SkipException or XunitException or InvalidOperationException or TimeoutException)
+        catch (Exception e)
+            when (e is Xunit.SkipException or XunitException or InvalidOperationException or TimeoutException)
         {
             // The tests of this writer say so; the others go on without it.
             return [];
@@ -79,12 +86,17 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
     public void What_one_client_writes_another_reads(string writer, string reader)
     {
         string[] topics = [.. written.TopicsOf(writer).Where(topic => WrittenByEveryClient.CanRead(reader, topic))];
-        var expected = Enumerable.Range(0, WrittenByEveryClient.Records).Select(FormatExpectedRecord).Order(StringComparer.Ordinal).ToList();
+        var expected = Enumerable.Range(0, WrittenByEveryClient.Records)
+            .Select(FormatExpectedRecord)
+            .Order(StringComparer.Ordinal)
+            .ToList();
         Assert.NotEmpty(topics);
         // Outside Assert.All, which would turn the skip of a missing client into a failure.
         var read = written.ReadBy(reader);
         Assert.All(
-            topics, topic => Assert.Equal(expected, read[topic].Select(fields => string.Join('\t', fields[1..])).Order(StringComparer.Ordinal)));
+            topics,
+            topic => Assert.Equal(
+                expected, read[topic].Select(fields => string.Join('\t', fields[1..])).Order(StringComparer.Ordinal)));
     }
 
     [SkippableTheory]
@@ -92,10 +104,15 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
     public void A_keyed_record_lies_where_the_java_client_puts_it(string writer)
     {
         var topics = written.TopicsOf(writer);
-        var keyed = topics.SelectMany(topic => written.ReadBy("confluent-dotnet")[topic]).Where(fields => fields[1] != "-").ToList();
+        var keyed = topics.SelectMany(topic => written.ReadBy("confluent-dotnet")[topic])
+            .Where(fields => fields[1] != "-")
+            .ToList();
         Assert.Equal(topics.Length * WrittenByEveryClient.Records * 4 / 5, keyed.Count);
         Assert.All(
-            keyed, fields => Assert.Equal(Murmur2.PartitionOf(fields[1], 3).ToString(System.Globalization.CultureInfo.InvariantCulture), fields[0]));
+            keyed,
+            fields => Assert.Equal(
+                Murmur2.PartitionOf(fields[1], 3).ToString(System.Globalization.CultureInfo.InvariantCulture),
+                fields[0]));
     }
 
     [SkippableTheory]
@@ -123,7 +140,8 @@ internal static class Murmur2
     private const uint Seed = 0x9747b28c;
     private const uint Multiplier = 0x5bd1e995;
 
-    public static int PartitionOf(string key, int partitions) => (int)(Hash(Encoding.UTF8.GetBytes(key)) & 0x7fffffff) % partitions;
+    public static int PartitionOf(string key, int partitions) =>
+        (int)(Hash(Encoding.UTF8.GetBytes(key)) & 0x7fffffff) % partitions;
 
     private static uint Hash(ReadOnlySpan<byte> data)
     {

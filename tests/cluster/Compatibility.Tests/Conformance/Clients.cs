@@ -3,7 +3,9 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Outside clients, as a user runs them. One that is missing skips its test on a laptop and fails it in CI.</summary>
+/// <summary>
+/// Outside clients, as a user runs them. One that is missing skips its test on a laptop and fails it in CI.
+/// </summary>
 internal static class Clients
 {
     /// <summary>For kcat's option <c>-m</c>. By default it gives up when metadata takes 5 s.</summary>

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Log directories of a running node that are to take no new replica (KIP-1066), as clients ask for it and see it.</summary>
+/// <summary>
+/// Log directories of a running node that are to take no new replica (KIP-1066), as clients ask for it and see it.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class CordoningTests : IDisposable
 {
@@ -49,14 +51,17 @@ public sealed class CordoningTests : IDisposable
         using var client = new WireClient("127.0.0.1", node.Port);
         var (error, message) = AlterCordonedDirectories(client, "1", $"{First},/nowhere", operation: 0);
         Assert.Equal(ErrorCode.InvalidRequest, error);
-        Assert.Equal($"Invalid value {First},/nowhere for configuration {Setting}: not among the log directories of this broker: /nowhere.", message);
+        Assert.Equal(
+            $"Invalid value {First},/nowhere for configuration {Setting}: not among the log directories of this broker: /nowhere.",
+            message);
         Assert.Equal(ErrorCode.InvalidRequest, SetCordonedDirectories(client, $"*,{First}"));
         Assert.Equal(ErrorCode.InvalidRequest, SetWithAlterConfigs(client, "/nowhere"));
         Assert.Equal(ErrorCode.InvalidRequest, AlterCordonedDirectories(client, "2", First, operation: 0).Error);
         Assert.Equal(ErrorCode.InvalidRequest, AlterCordonedDirectories(client, "", "*", operation: 0).Error);
         AwaitCordoned(client);
         var (exitCode, reported) = NodeProcess.RunToFailure(
-            "start", "--data", Path.Combine(_folder.FullName, "other"), "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0", "--set",
+            "start", "--data", Path.Combine(_folder.FullName, "other"), "--listen", "127.0.0.1:0", "--cluster-listen",
+            "127.0.0.1:0", "--set",
             $"{Setting}=/nowhere");
         Assert.Equal(2, exitCode);
         Assert.Contains("not among the log directories of this broker: /nowhere.", reported);
@@ -83,53 +88,80 @@ public sealed class CordoningTests : IDisposable
         Assert.Equal([Second], PathsOf(later, "taken"));
     }
 
-    private static ErrorCode SetCordonedDirectories(WireClient client, string value) => AlterCordonedDirectories(client, "1", value, operation: 0).Error;
+    private static ErrorCode SetCordonedDirectories(WireClient client, string value) =>
+        AlterCordonedDirectories(client, "1", value, operation: 0).Error;
 
-    private static ErrorCode AppendCordonedDirectory(WireClient client, string value) => AlterCordonedDirectories(client, "1", value, operation: 2).Error;
+    private static ErrorCode AppendCordonedDirectory(WireClient client, string value) =>
+        AlterCordonedDirectories(client, "1", value, operation: 2).Error;
 
-    private static (ErrorCode Error, string? Message) AlterCordonedDirectories(WireClient client, string broker, string? value, sbyte operation)
+    private static (ErrorCode Error, string? Message) AlterCordonedDirectories(
+        WireClient client, string broker, string? value, sbyte operation)
     {
-        var response = ((IncrementalAlterConfigsResponse)client.Ask(ApiKey.IncrementalAlterConfigs, 1, new IncrementalAlterConfigsRequest
-        {
-            Resources =
-            [
-                new() { ResourceType = 4, ResourceName = broker, Configs = [new() { Name = Setting, Value = value, ConfigOperation = operation }] }
-            ],
-        })!).Responses.Single();
+        var response = ((IncrementalAlterConfigsResponse)client.Ask(
+            ApiKey.IncrementalAlterConfigs, 1, new IncrementalAlterConfigsRequest
+            {
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = 4,
+                        ResourceName = broker,
+                        Configs = [new() { Name = Setting, Value = value, ConfigOperation = operation }],
+                    }
+                ],
+            })!).Responses.Single();
         return (response.ErrorCode, response.ErrorMessage);
     }
 
-    private static ErrorCode SetWithAlterConfigs(WireClient client, string value) => ((AlterConfigsResponse)client.Ask(ApiKey.AlterConfigs, 2, new AlterConfigsRequest
-    {
-        Resources = [new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = Setting, Value = value }] }],
-    })!).Responses.Single().ErrorCode;
+    private static ErrorCode SetWithAlterConfigs(WireClient client, string value) =>
+        ((AlterConfigsResponse)client.Ask(ApiKey.AlterConfigs, 2, new AlterConfigsRequest
+        {
+            Resources =
+            [
+                new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = Setting, Value = value }] },
+            ],
+        })!).Responses.Single().ErrorCode;
 
-    private static ErrorCode CreateTopic(WireClient client, string topic, int partitions, int[]? replicas = null) => ((CreateTopicsResponse)client.Ask(ApiKey.CreateTopics, 7, new CreateTopicsRequest
-    {
-        TimeoutMs = 60_000,
-        Topics =
-        [
-            replicas is null
-                ? new() { Name = topic, NumPartitions = partitions, ReplicationFactor = 1 }
-                : new() { Name = topic, NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [.. replicas] }] },
-        ],
-    })!).Topics.Single().ErrorCode;
+    private static ErrorCode CreateTopic(WireClient client, string topic, int partitions, int[]? replicas = null) =>
+        ((CreateTopicsResponse)client.Ask(ApiKey.CreateTopics, 7, new CreateTopicsRequest
+        {
+            TimeoutMs = 60_000,
+            Topics =
+            [
+                replicas is null
+                    ? new() { Name = topic, NumPartitions = partitions, ReplicationFactor = 1 }
+                    : new()
+                    {
+                        Name = topic,
+                        NumPartitions = -1,
+                        ReplicationFactor = -1,
+                        Assignments = [new() { BrokerIds = [.. replicas] }],
+                    },
+            ],
+        })!).Topics.Single().ErrorCode;
 
-    private static ErrorCode MoveReplica(WireClient client, string topic, string path) => ((AlterReplicaLogDirsResponse)client.Ask(ApiKey.AlterReplicaLogDirs, 2, new AlterReplicaLogDirsRequest
-    {
-        Dirs = [new() { Path = path, Topics = [new() { Name = topic, Partitions = [0] }] }],
-    })!).Results.Single().Partitions.Single().ErrorCode;
+    private static ErrorCode MoveReplica(WireClient client, string topic, string path) =>
+        ((AlterReplicaLogDirsResponse)client.Ask(ApiKey.AlterReplicaLogDirs, 2, new AlterReplicaLogDirsRequest
+        {
+            Dirs = [new() { Path = path, Topics = [new() { Name = topic, Partitions = [0] }] }],
+        })!).Results.Single().Partitions.Single().ErrorCode;
 
     private static DescribeLogDirsResponse DescribeLogDirs(WireClient client, short version = 5) =>
-        (DescribeLogDirsResponse)client.Ask(ApiKey.DescribeLogDirs, version, new DescribeLogDirsRequest { Topics = null })!;
+        (DescribeLogDirsResponse)client.Ask(
+            ApiKey.DescribeLogDirs, version, new DescribeLogDirsRequest { Topics = null })!;
 
     private static IEnumerable<string> PathsOf(WireClient client, string topic) =>
-        DescribeLogDirs(client).Results.Where(result => result.Topics.Exists(dirsTopic => dirsTopic.Name == topic)).Select(result => result.LogDir).Order();
+        DescribeLogDirs(client).Results.Where(result => result.Topics.Exists(dirsTopic => dirsTopic.Name == topic))
+            .Select(result => result.LogDir)
+            .Order();
 
     private static void AwaitCordoned(WireClient client, params string[] paths)
     {
         Await(
-            () => DescribeLogDirs(client).Results.Where(result => result.IsCordoned).Select(result => result.LogDir).Order().SequenceEqual(paths),
+            () => DescribeLogDirs(client).Results.Where(result => result.IsCordoned)
+                .Select(result => result.LogDir)
+                .Order()
+                .SequenceEqual(paths),
             $"[{string.Join(", ", paths)}] to be cordoned");
         Assert.DoesNotContain(DescribeLogDirs(client, version: 4).Results, result => result.IsCordoned);
     }
@@ -138,7 +170,9 @@ public sealed class CordoningTests : IDisposable
     private static void AwaitTopicCreationRejected(WireClient client)
     {
         var count = 0;
-        Await(() => CreateTopic(client, $"attempt-{count++}", 1) == ErrorCode.InvalidReplicationFactor, "a new topic to be refused");
+        Await(
+            () => CreateTopic(client, $"attempt-{count++}", 1) == ErrorCode.InvalidReplicationFactor,
+            "a new topic to be refused");
     }
 
     private static void AwaitCreated(WireClient client, string topic)

@@ -48,7 +48,8 @@ public sealed class DirectoryTests : IDisposable
         using var node = new NodeProcess($"{first}/,{PathOf("second")}/").Start();
         CreateTopic(node, "kept");
         using var client = new WireClient("127.0.0.1", node.Port);
-        var described = (DescribeLogDirsResponse)client.Ask(ApiKey.DescribeLogDirs, 5, new DescribeLogDirsRequest { Topics = null })!;
+        var described = (DescribeLogDirsResponse)client.Ask(
+            ApiKey.DescribeLogDirs, 5, new DescribeLogDirsRequest { Topics = null })!;
         Assert.Equal([first, PathOf("second")], described.Results.Select(result => result.LogDir).Order());
         Assert.Equal(3, described.Results.Sum(result => result.Topics.Sum(topic => topic.Partitions.Count)));
     }
@@ -57,7 +58,8 @@ public sealed class DirectoryTests : IDisposable
 
     private static void AssertRejected(string expected, string data)
     {
-        var (exitCode, error) = NodeProcess.RunToFailure("start", "--data", data, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0");
+        var (exitCode, error) = NodeProcess.RunToFailure(
+            "start", "--data", data, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0");
         Assert.Equal(2, exitCode);
         Assert.Contains(expected, error);
     }

@@ -2,7 +2,9 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Confluent's Go client with default settings, driven through its channels of events instead of by polling.</summary>
+/// <summary>
+/// Confluent's Go client with default settings, driven through its channels of events instead of by polling.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class GoEventChannelTests
 {
@@ -17,5 +19,6 @@ public sealed class GoEventChannelTests
     }
 
     private static string Build(string program) =>
-        ClientPrograms.BuildGo(Path.Combine(AppContext.BaseDirectory, "Conformance", "Programs", "go_events", program, "main.go"));
+        ClientPrograms.BuildGo(
+            Path.Combine(AppContext.BaseDirectory, "Conformance", "Programs", "go_events", program, "main.go"));
 }

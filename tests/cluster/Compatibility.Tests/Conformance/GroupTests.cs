@@ -11,9 +11,14 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
 {
     private const int Partitions = 6;
 
-    /// <summary>By day Kafka's own client, one of those on librdkafka, and ours: each takes three processes and a kill.</summary>
+    /// <summary>
+    /// By day Kafka's own client, one of those on librdkafka, and ours: each takes three processes and a kill.
+    /// </summary>
     public static TheoryData<string> Clients =>
-        [.. ClientPrograms.All.Where(client => TestProfile.IsNightly || client is "java" or "confluent-dotnet" or "milena-client")];
+        [
+            .. ClientPrograms.All.Where(
+                client => TestProfile.IsNightly || client is "java" or "confluent-dotnet" or "milena-client"),
+        ];
 
     [SkippableTheory]
     [MemberData(nameof(Clients))]
@@ -50,15 +55,26 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
 
     [SkippableFact]
     public Task Members_of_different_libraries_share_a_topic_and_take_over_from_each_other() =>
-        TakeOverAsync("of-all", ("milena-client", "classic"), ("confluent-dotnet", "classic"), ("kafkajs", "classic"), ("milena-client", "classic"));
+        TakeOverAsync(
+            "of-all",
+            ("milena-client", "classic"),
+            ("confluent-dotnet", "classic"),
+            ("kafkajs", "classic"),
+            ("milena-client", "classic"));
 
-    /// <summary>A member of the classic protocol joins last, and takes part until the others are gone and the group is its own.</summary>
+    /// <summary>
+    /// A member of the classic protocol joins last, and takes part until the others are gone and the group is its own.
+    /// </summary>
     [SkippableFact]
     public async Task Members_of_both_protocols_share_a_topic_and_take_over_from_each_other()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts four clients; PROFILE=nightly has it");
         await TakeOverAsync(
-            "of-both", ("confluent-dotnet", "consumer"), ("java", "consumer"), ("milena-client", "consumer"), ("confluent-dotnet", "classic"));
+            "of-both",
+            ("confluent-dotnet", "consumer"),
+            ("java", "consumer"),
+            ("milena-client", "consumer"),
+            ("confluent-dotnet", "classic"));
     }
 
     [SkippableFact]
@@ -171,13 +187,17 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             }
         }
 
-        /// <summary>Writes equally many to each partition, and returns when the members have seen all records so far.</summary>
+        /// <summary>
+        /// Writes equally many to each partition, and returns when the members have seen all records so far.
+        /// </summary>
         public async Task WriteAsync(int records)
         {
             // Retention would delete records with an old timestamp.
-            var batch = Batches.Plain(records / Partitions, timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            var batch = Batches.Plain(
+                records / Partitions, timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             var batches = Enumerable.Range(0, Partitions)
-                .Select(partition => new ProduceRequest.PartitionProduceData { Index = partition, Records = new(batch) });
+                .Select(
+                    partition => new ProduceRequest.PartitionProduceData { Index = partition, Records = new(batch) });
             using var client = new WireClient("127.0.0.1", node.Port);
             client.AwaitLeaders(topic, Partitions);
             var response = (ProduceResponse)client.Ask(ApiKey.Produce, 12, new ProduceRequest
@@ -186,7 +206,9 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
                 TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
                 TopicData = [new() { Name = topic, PartitionData = [.. batches] }],
             })!;
-            Assert.All(response.Responses[0].PartitionResponses, partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
+            Assert.All(
+                response.Responses[0].PartitionResponses,
+                partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
             Written += records;
             await WaitForAsync(Written);
         }
@@ -233,7 +255,8 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
 
         public Member(string client, string group, Flow seen, string protocol = "classic")
         {
-            var start = ClientPrograms.StartInfoInGroup(client, protocol, "group", seen.Node.Address, seen.Topic, group);
+            var start = ClientPrograms.StartInfoInGroup(
+                client, protocol, "group", seen.Node.Address, seen.Topic, group);
             start.RedirectStandardError = true;
             _client = client;
             _process = Process.Start(start)!;

@@ -23,5 +23,8 @@ internal static class KafkaTools
         ExternalProgram.Run("java", Command(libraries, tool, servers, arguments)).ExitCode;
 
     private static string[] Command(string libraries, string tool, string servers, string[] arguments) =>
-        [.. QuickJava.ClientOptions, "-Xmx256M", "-cp", $"{libraries}/*", tool, "--bootstrap-server", servers, .. arguments];
+        [
+            .. QuickJava.ClientOptions, "-Xmx256M", "-cp", $"{libraries}/*", tool, "--bootstrap-server", servers,
+            .. arguments,
+        ];
 }

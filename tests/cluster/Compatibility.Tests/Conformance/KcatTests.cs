@@ -9,7 +9,14 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
     private readonly NodeProcess _node = started.Node;
 
     public static TheoryData<string, int> Files => TestProfile.IsNightly
-        ? new() { { "none", 1_000_000 }, { "gzip", 200_000 }, { "snappy", 200_000 }, { "lz4", 200_000 }, { "zstd", 200_000 } }
+        ? new()
+        {
+            { "none", 1_000_000 },
+            { "gzip", 200_000 },
+            { "snappy", 200_000 },
+            { "lz4", 200_000 },
+            { "zstd", 200_000 },
+        }
         : new() { { "none", 200_000 }, { "zstd", 200_000 } };
 
     [SkippableTheory]
@@ -22,7 +29,8 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
             text.Append("line ").Append(line).Append(" of a file that goes through ").Append(codec).Append('\n');
         }
 
-        // kcat is not idempotent by default: batches that a starting partition rejects would be stored after later ones.
+        // kcat is not idempotent by default: batches that a starting partition rejects would be stored after later
+        // ones.
         using (var client = new WireClient("127.0.0.1", _node.Port))
         {
             client.CreateTopic(codec);
@@ -30,16 +38,19 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
 
         var file = Encoding.ASCII.GetBytes(text.ToString());
         Clients.Kcat(file, "-b", _node.Address, "-t", codec, "-P", "-z", codec);
-        Assert.Equal(text.ToString(), Clients.Kcat(null, "-b", _node.Address, "-t", codec, "-C", "-e", "-q", "-o", "beginning"));
+        Assert.Equal(
+            text.ToString(), Clients.Kcat(null, "-b", _node.Address, "-t", codec, "-C", "-e", "-q", "-o", "beginning"));
         _node.Kill();
         StartAgain(codec);
-        Assert.Equal(text.ToString(), Clients.Kcat(null, "-b", _node.Address, "-t", codec, "-C", "-e", "-q", "-o", "beginning"));
+        Assert.Equal(
+            text.ToString(), Clients.Kcat(null, "-b", _node.Address, "-t", codec, "-C", "-e", "-q", "-o", "beginning"));
     }
 
     [SkippableFact]
     public void Keys_headers_and_nulls_survive_a_clean_restart()
     {
-        Clients.Kcat("k1|v1\nk2|\n"u8.ToArray(), "-b", _node.Address, "-t", "keyed", "-P", "-K", "|", "-Z", "-H", "h=x");
+        Clients.Kcat(
+            "k1|v1\nk2|\n"u8.ToArray(), "-b", _node.Address, "-t", "keyed", "-P", "-K", "|", "-Z", "-H", "h=x");
         Assert.Equal(0, _node.Stop());
         StartAgain("keyed");
         var read = Clients.Kcat(null, "-b", _node.Address, "-t", "keyed", "-C", "-e", "-q", "-f", "%o %k %s %S %h\\n");
@@ -51,7 +62,8 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
     {
         Clients.Kcat("a\nb\nc\n"u8.ToArray(), "-b", _node.Address, "-t", "places", "-P");
         Assert.Equal("b\nc\n", Clients.Kcat(null, "-b", _node.Address, "-t", "places", "-C", "-e", "-q", "-o", "1"));
-        Assert.Equal("a\nb\nc\n", Clients.Kcat(null, "-b", _node.Address, "-t", "places", "-C", "-e", "-q", "-o", "s@1000"));
+        Assert.Equal(
+            "a\nb\nc\n", Clients.Kcat(null, "-b", _node.Address, "-t", "places", "-C", "-e", "-q", "-o", "s@1000"));
         Assert.Equal("c\n", Clients.Kcat(null, "-b", _node.Address, "-t", "places", "-C", "-e", "-q", "-o", "-1"));
     }
 
@@ -61,7 +73,9 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
         Clients.Kcat("one\n"u8.ToArray(), "-b", _node.Address, "-t", "acks", "-P", "-X", "enable.idempotence=true");
         Clients.Kcat("two\n"u8.ToArray(), "-b", _node.Address, "-t", "acks", "-P", "-X", "acks=1");
         Clients.Kcat("three\n"u8.ToArray(), "-b", _node.Address, "-t", "acks", "-P", "-X", "acks=0");
-        Assert.Equal("one\ntwo\nthree\n", Clients.Kcat(null, "-b", _node.Address, "-t", "acks", "-C", "-c", "3", "-q", "-o", "beginning"));
+        Assert.Equal(
+            "one\ntwo\nthree\n",
+            Clients.Kcat(null, "-b", _node.Address, "-t", "acks", "-C", "-c", "3", "-q", "-o", "beginning"));
     }
 
     private void StartAgain(string topic)

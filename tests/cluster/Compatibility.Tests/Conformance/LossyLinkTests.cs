@@ -8,7 +8,9 @@ using Fault = Milena.Compatibility.Tests.Conformance.LossyProxy.Fault;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Real members of every group protocol, behind a proxy that delays and drops the coordinator's responses.</summary>
+/// <summary>
+/// Real members of every group protocol, behind a proxy that delays and drops the coordinator's responses.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class LossyLinkTests : IDisposable
 {
@@ -16,7 +18,10 @@ public sealed class LossyLinkTests : IDisposable
     private const string Group = "counting";
     private const int Partitions = 4;
 
-    /// <summary>Less than the clients' rebalance timeout of five minutes, after which even a member that is stuck would start again.</summary>
+    /// <summary>
+    /// Less than the clients' rebalance timeout of five minutes, after which even a member that is stuck would start
+    /// again.
+    /// </summary>
     private static readonly TimeSpan MaxRebalanceTime = TimeSpan.FromMinutes(4);
 
     private readonly NodeProcess _node = new();
@@ -67,14 +72,16 @@ public sealed class LossyLinkTests : IDisposable
         var seen = new HashSet<string>();
         await using var proxy = new LossyProxy(_node.Port, (key, version, body) =>
         {
-            // Each assignment is lost when it is first sent, and so is the first response of each API. Others are hit by chance.
+            // Each assignment is lost when it is first sent, and so is the first response of each API. Others are hit
+            // by chance.
             var assignment = AssignmentOf(key, version, body);
             var isNew = seen.Add($"{key} {assignment}");
             var outcomes = TestProfile.IsNightly ? 12 : 40;
             var outcome = isNew ? 0 : random.Next(outcomes);
             return CountFault(outcome switch
             {
-                0 => new Fault(DelayMs: TestProfile.IsNightly && assignment is not null ? random.Next(7_000) : 0, IsDropped: true),
+                0 => new Fault(
+                    DelayMs: TestProfile.IsNightly && assignment is not null ? random.Next(7_000) : 0, IsDropped: true),
                 1 => new Fault(DelayMs: random.Next(1_500)),
                 _ => default,
             });
@@ -87,7 +94,8 @@ public sealed class LossyLinkTests : IDisposable
     public async Task Librdkafka_rebalances_when_every_heartbeat_response_is_late()
     {
         await using var proxy = new LossyProxy(
-            _node.Port, (key, _, _) => key == ApiKey.ConsumerGroupHeartbeat ? CountFault(new Fault(DelayMs: 1_300)) : default);
+            _node.Port,
+            (key, _, _) => key == ApiKey.ConsumerGroupHeartbeat ? CountFault(new Fault(DelayMs: 1_300)) : default);
         StartNode(proxy);
         await RebalanceAsync(proxy, "confluent-dotnet", "consumer", leaves: false);
     }
@@ -103,8 +111,10 @@ public sealed class LossyLinkTests : IDisposable
         Assert.True(ApiCatalog.TryReadResponse((short)key, version, body, out var response));
         var partitions = response switch
         {
-            ConsumerGroupHeartbeatResponse consumer => consumer.Assignment?.TopicPartitions.SelectMany(topic => topic.Partitions),
-            ShareGroupHeartbeatResponse share => share.Assignment?.TopicPartitions.SelectMany(topic => topic.Partitions),
+            ConsumerGroupHeartbeatResponse consumer =>
+                consumer.Assignment?.TopicPartitions.SelectMany(topic => topic.Partitions),
+            ShareGroupHeartbeatResponse share =>
+                share.Assignment?.TopicPartitions.SelectMany(topic => topic.Partitions),
             _ => ((StreamsGroupHeartbeatResponse)response).ActiveTasks?.SelectMany(tasks => tasks.Partitions),
         };
         return partitions is null ? null : $"[{string.Join(',', partitions)}]";
@@ -124,8 +134,11 @@ public sealed class LossyLinkTests : IDisposable
     {
         string[] settings =
         [
-            $"advertised.listeners=PLAINTEXT://{proxy.Address}", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
-            "share.coordinator.state.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0",
+            $"advertised.listeners=PLAINTEXT://{proxy.Address}",
+            "offsets.topic.num.partitions=1",
+            "transaction.state.log.num.partitions=1",
+            "share.coordinator.state.topic.num.partitions=1",
+            "group.initial.rebalance.delay.ms=0",
         ];
         _node.Start([.. settings.SelectMany(setting => (string[])["--set", setting])]);
         using var wire = new WireClient("127.0.0.1", _node.Port);
@@ -163,7 +176,10 @@ public sealed class LossyLinkTests : IDisposable
         _members.Add(member);
     }
 
-    /// <summary>Writes to all partitions, again and again, until the records of one round are each read by one member, and all read some.</summary>
+    /// <summary>
+    /// Writes to all partitions, again and again, until the records of one round are each read by one member, and all
+    /// read some.
+    /// </summary>
     private async Task AwaitReadersAsync(string protocol, params int[] members)
     {
         using var wire = new WireClient("127.0.0.1", _node.Port);
@@ -171,7 +187,8 @@ public sealed class LossyLinkTests : IDisposable
         using var roundInterval = new PeriodicTimer(TimeSpan.FromMilliseconds(300));
         for (var waited = Stopwatch.StartNew(); !rounds.Exists(IsShared) && waited.Elapsed < MaxRebalanceTime;)
         {
-            rounds.Add([.. Enumerable.Range(0, Partitions).Select(partition => $"{partition} {Produce(wire, partition)}")]);
+            rounds.Add(
+                [.. Enumerable.Range(0, Partitions).Select(partition => $"{partition} {Produce(wire, partition)}")]);
             await roundInterval.WaitForNextTickAsync();
         }
 
@@ -182,8 +199,10 @@ public sealed class LossyLinkTests : IDisposable
 
         bool IsShared(string[] round)
         {
-            var readers = round.Select(line => members.Where(member => _printed.ContainsKey((member, line))).ToList()).ToList();
-            return readers.TrueForAll(ofRecord => ofRecord.Count == 1) && readers.DistinctBy(ofRecord => ofRecord[0]).Count() == members.Length;
+            var readers = round.Select(line => members.Where(member => _printed.ContainsKey((member, line))).ToList())
+                .ToList();
+            return readers.TrueForAll(ofRecord => ofRecord.Count == 1)
+                && readers.DistinctBy(ofRecord => ofRecord[0]).Count() == members.Length;
         }
     }
 
@@ -196,7 +215,14 @@ public sealed class LossyLinkTests : IDisposable
         {
             Acks = -1,
             TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
-            TopicData = [new() { Name = Topic, PartitionData = [new() { Index = partition, Records = new Protocol.Records(batch.Build()) }] }],
+            TopicData =
+            [
+                new()
+                {
+                    Name = Topic,
+                    PartitionData = [new() { Index = partition, Records = new Protocol.Records(batch.Build()) }],
+                },
+            ],
         };
         var response = ((ProduceResponse)wire.Ask(ApiKey.Produce, 12, request)!).Responses[0].PartitionResponses[0];
         Assert.Equal(ErrorCode.None, response.ErrorCode);

@@ -6,8 +6,14 @@ using Milena.Protocol;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Stands between clients and one broker, which advertises the proxy's port, and delays or drops the responses of group APIs.</summary>
-/// <remarks>Responses come in order, so a lost response ends its connection: at once, or after a silence in which the client may give up.</remarks>
+/// <summary>
+/// Stands between clients and one broker, which advertises the proxy's port, and delays or drops the responses of group
+/// APIs.
+/// </summary>
+/// <remarks>
+/// Responses come in order, so a lost response ends its connection: at once, or after a silence in which the client may
+/// give up.
+/// </remarks>
 internal sealed class LossyProxy : IAsyncDisposable
 {
     private static readonly ApiKey[] GroupApis =
@@ -81,7 +87,9 @@ internal sealed class LossyProxy : IAsyncDisposable
             await broker.ConnectAsync(IPAddress.Loopback, _brokerPort, closing.Token);
             var near = client.GetStream();
             var far = broker.GetStream();
-            await Task.WhenAll(UntilClosedAsync(() => ForwardRequestsAsync(near, far)), UntilClosedAsync(() => ForwardResponsesAsync(far, near)));
+            await Task.WhenAll(
+                UntilClosedAsync(() => ForwardRequestsAsync(near, far)),
+                UntilClosedAsync(() => ForwardResponsesAsync(far, near)));
         });
 
         async Task UntilClosedAsync(Func<Task> forward)
@@ -131,7 +139,10 @@ internal sealed class LossyProxy : IAsyncDisposable
         }
     }
 
-    /// <summary>The body is right for the flexible versions, whose header has the correlation id and an empty list of tagged fields.</summary>
+    /// <summary>
+    /// The body is right for the flexible versions, whose header has the correlation id and an empty list of tagged
+    /// fields.
+    /// </summary>
     private Fault FaultOf(ApiKey key, short version, byte[] frame)
     {
         lock (_faultOf)

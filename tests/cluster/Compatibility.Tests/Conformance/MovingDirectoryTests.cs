@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Partitions that move between the log directories of a running node, as clients and Kafka's tools ask for it.</summary>
+/// <summary>
+/// Partitions that move between the log directories of a running node, as clients and Kafka's tools ask for it.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class MovingDirectoryTests : IDisposable
 {
@@ -60,7 +62,9 @@ public sealed class MovingDirectoryTests : IDisposable
         Produce(client);
         var plan = Path.Combine(_folder.FullName, "plan.json");
         var partitions = Enumerable.Range(0, Partitions)
-            .Select(partition => $$"""{"topic":"{{Topic}}","partition":{{partition}},"replicas":[1],"log_dirs":["{{First}}"]}""");
+            .Select(
+                partition =>
+                    $$"""{"topic":"{{Topic}}","partition":{{partition}},"replicas":[1],"log_dirs":["{{First}}"]}""");
         File.WriteAllText(plan, $$"""{"version":1,"partitions":[{{string.Join(',', partitions)}}]}""");
         var begun = KafkaTools.Run(libraries, Reassign, node.Address, "--reassignment-json-file", plan, "--execute");
         Assert.Contains($"{First} for replica {Topic}-0", begun);
@@ -68,7 +72,8 @@ public sealed class MovingDirectoryTests : IDisposable
         var verified = KafkaTools.Run(libraries, Reassign, node.Address, "--reassignment-json-file", plan, "--verify");
         Assert.All(
             Enumerable.Range(0, Partitions),
-            partition => Assert.Contains($"Reassignment of replica {Topic}-{partition}-1 completed successfully.", verified));
+            partition =>
+                Assert.Contains($"Reassignment of replica {Topic}-{partition}-1 completed successfully.", verified));
         var described = KafkaTools.Run(libraries, LogDirs, node.Address, "--describe", "--topic-list", Topic);
         Assert.Matches($$"""\{"partitions":\[\],"error":null,"logDir":"{{Second}}"\}""", described);
         Assert.Matches($$"""\{"partition":"{{Topic}}-0","size":\d+,"offsetLag":0,"isFuture":false\}""", described);
@@ -90,13 +95,18 @@ public sealed class MovingDirectoryTests : IDisposable
                     PartitionData =
                     [
                         .. Enumerable.Range(0, Partitions).Select(
-                            index => new ProduceRequest.PartitionProduceData { Index = index, Records = new Records(Batches.Plain(Batch, 1000)) })
+                            index => new ProduceRequest.PartitionProduceData
+                            {
+                                Index = index,
+                                Records = new Records(Batches.Plain(Batch, 1000)),
+                            })
                     ]
                 }
             ],
         };
         var response = (ProduceResponse)client.Ask(ApiKey.Produce, 12, request)!;
-        Assert.All(response.Responses[0].PartitionResponses, partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
+        Assert.All(
+            response.Responses[0].PartitionResponses, partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
     }
 
     private static IEnumerable<ErrorCode> MoveReplicas(WireClient client, string path, params int[] partitions) =>
@@ -105,32 +115,41 @@ public sealed class MovingDirectoryTests : IDisposable
             Dirs = [new() { Path = path, Topics = [new() { Name = Topic, Partitions = [.. partitions] }] }],
         })!).Results[0].Partitions.Select(partition => partition.ErrorCode);
 
-    private static IEnumerable<long> ListEndOffsets(WireClient client) => ((ListOffsetsResponse)client.Ask(ApiKey.ListOffsets, 7, new ListOffsetsRequest
-    {
-        ReplicaId = -1,
-        Topics =
-        [
-            new()
-            {
-                Name = Topic,
-                Partitions =
-                [
-                    .. Enumerable.Range(0, Partitions)
-                        .Select(index => new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = index, Timestamp = -1 })
-                ]
-            }
-        ],
-    })!).Topics[0].Partitions.Select(partition => partition.Offset);
+    private static IEnumerable<long> ListEndOffsets(WireClient client) =>
+        ((ListOffsetsResponse)client.Ask(ApiKey.ListOffsets, 7, new ListOffsetsRequest
+        {
+            ReplicaId = -1,
+            Topics =
+            [
+                new()
+                {
+                    Name = Topic,
+                    Partitions =
+                    [
+                        .. Enumerable.Range(0, Partitions)
+                            .Select(
+                                index => new ListOffsetsRequest.ListOffsetsPartition
+                                {
+                                    PartitionIndex = index,
+                                    Timestamp = -1,
+                                })
+                    ]
+                }
+            ],
+        })!).Topics[0].Partitions.Select(partition => partition.Offset);
 
-    private static void AwaitPartitionsInDirectory(WireClient client, string path) => Wait.Until(() => AreAllPartitionsInDirectory(client, path), () => path);
+    private static void AwaitPartitionsInDirectory(WireClient client, string path) =>
+        Wait.Until(() => AreAllPartitionsInDirectory(client, path), () => path);
 
     private static bool AreAllPartitionsInDirectory(WireClient client, string path)
     {
-        var described = (DescribeLogDirsResponse)client.Ask(ApiKey.DescribeLogDirs, 4, new DescribeLogDirsRequest { Topics = null })!;
+        var described = (DescribeLogDirsResponse)client.Ask(
+            ApiKey.DescribeLogDirs, 4, new DescribeLogDirsRequest { Topics = null })!;
         Assert.All(described.Results, result => Assert.Equal(ErrorCode.None, result.ErrorCode));
         Assert.All(described.Results, result => Assert.InRange(result.UsableBytes, 1, result.TotalBytes));
         return described.Results.TrueForAll(result => result.LogDir == path
-            ? result.Topics is [{ Partitions: { Count: Partitions } partitions }] && partitions.TrueForAll(partition => !partition.IsFutureKey)
+            ? result.Topics is [{ Partitions: { Count: Partitions } partitions }]
+                && partitions.TrueForAll(partition => !partition.IsFutureKey)
             : result.Topics.Count == 0);
     }
 }

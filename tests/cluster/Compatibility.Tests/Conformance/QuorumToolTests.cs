@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Kafka's own tools for the metadata's quorum and for features, against three nodes and a fourth that only follows.</summary>
+/// <summary>
+/// Kafka's own tools for the metadata's quorum and for features, against three nodes and a fourth that only follows.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed partial class QuorumToolTests : IDisposable
 {
@@ -35,7 +37,8 @@ public sealed partial class QuorumToolTests : IDisposable
         var status = Run(libraries, Quorum, "describe", "--status");
         Assert.Equal([1, 2, 3], ParseNodeIds(status, "CurrentVoters"));
         Assert.Equal([4], ParseNodeIds(status, "CurrentObservers"));
-        var roles = Run(libraries, Quorum, "describe", "--replication").Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..]
+        var roles = Run(libraries, Quorum, "describe", "--replication")
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..]
             .Select(line => line.TrimEnd().Split('\t'))
             .ToLookup(line => line[^1], line => int.Parse(line[0], System.Globalization.CultureInfo.InvariantCulture));
         Assert.Equal((1, 2, 1), (roles["Leader"].Count(), roles["Follower"].Count(), roles["Observer"].Count()));
@@ -44,14 +47,20 @@ public sealed partial class QuorumToolTests : IDisposable
         // leadership: the tool then asks the next leader, which reports an unknown voter. A newly elected leader
         // returns a retriable error, which the tool does not retry.
         var leader = roles["Leader"].Single();
-        string[] remove = ["remove-controller", "--controller-id", $"{leader}", "--controller-directory-id", ReadDirectoryId(_nodes[leader - 1])];
+        string[] remove =
+        [
+            "remove-controller", "--controller-id", $"{leader}", "--controller-directory-id",
+            ReadDirectoryId(_nodes[leader - 1]),
+        ];
         int[] left = [.. Enumerable.Range(1, 3).Where(id => id != leader)];
         Assert.True(
-            Enumerable.Range(0, 3).Any(_ => RunForExitCode(libraries, Quorum, remove) == 0 || GetVoterIds().SequenceEqual(left)),
+            Enumerable.Range(0, 3)
+                .Any(_ => RunForExitCode(libraries, Quorum, remove) == 0 || GetVoterIds().SequenceEqual(left)),
             $"The tool refuses {string.Join(' ', remove)}");
         Await(
             "the voter to be gone",
-            () => GetVoterIds().SequenceEqual(left) && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual(left));
+            () => GetVoterIds().SequenceEqual(left)
+                && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual(left));
         Assert.NotEqual(0, RunForExitCode(libraries, Quorum, remove));
 
         var properties = Path.Combine(_nodes[3].Data, "controller.properties");
@@ -67,7 +76,8 @@ public sealed partial class QuorumToolTests : IDisposable
             "the follower to vote",
             () =>
                 GetVoterIds().SequenceEqual([.. left, 4])
-                    && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual([.. left, 4]));
+                    && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters")
+                        .SequenceEqual([.. left, 4]));
         Assert.NotEqual(0, RunForExitCode(libraries, Quorum, "--command-config", properties, "add-controller"));
     }
 
@@ -83,11 +93,15 @@ public sealed partial class QuorumToolTests : IDisposable
         Await(
             "all three to vote",
             () =>
-                GetVoterIds().SequenceEqual([1, 2, 3]) && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual([1, 2, 3]));
+                GetVoterIds().SequenceEqual([1, 2, 3])
+                    && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters")
+                        .SequenceEqual([1, 2, 3]));
         _nodes[0].Kill();
         Await(
             "a topic to be made without the first",
-            () => RunForExitCode(libraries, Topics, "--create", "--topic", "late", "--replica-assignment", "2:3", "--if-not-exists") == 0);
+            () => RunForExitCode(
+                libraries, Topics, "--create", "--topic", "late", "--replica-assignment", "2:3", "--if-not-exists")
+                == 0);
         Assert.Contains("early", Run(libraries, Topics, "--list"));
         Assert.Equal([1, 2, 3], ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters"));
     }
@@ -107,14 +121,18 @@ public sealed partial class QuorumToolTests : IDisposable
             () =>
                 GetIsrAndEligibleReplicas() == ("3", "4")
                     && Regex.IsMatch(
-                        DescribeKeptTopic(libraries), @"Leader: 3\s+Replicas: 3,4\s+Isr: 3\s+Elr: 4\s+LastKnownElr:\s*$", RegexOptions.Multiline));
+                        DescribeKeptTopic(libraries),
+                        @"Leader: 3\s+Replicas: 3,4\s+Isr: 3\s+Elr: 4\s+LastKnownElr:\s*$",
+                        RegexOptions.Multiline));
         Assert.Equal(0, _nodes[2].Stop());
         Await(
             "both to be eligible",
             () =>
                 GetIsrAndEligibleReplicas() == ("", "3,4")
                     && Regex.IsMatch(
-                        DescribeKeptTopic(libraries), @"Leader: none\s+Replicas: 3,4\s+Isr:\s+Elr: 4,3\s+LastKnownElr: 3\s*$", RegexOptions.Multiline));
+                        DescribeKeptTopic(libraries),
+                        @"Leader: none\s+Replicas: 3,4\s+Isr:\s+Elr: 4,3\s+LastKnownElr: 3\s*$",
+                        RegexOptions.Multiline));
         // It was killed, and may lack records; the other one closed its log.
         Start(3, more: two);
         Await(
@@ -122,14 +140,18 @@ public sealed partial class QuorumToolTests : IDisposable
             () =>
                 GetIsrAndEligibleReplicas() == ("", "3")
                     && Regex.IsMatch(
-                        DescribeKeptTopic(libraries), @"Leader: none\s+Replicas: 3,4\s+Isr:\s+Elr: 3\s+LastKnownElr: 3\s*$", RegexOptions.Multiline));
+                        DescribeKeptTopic(libraries),
+                        @"Leader: none\s+Replicas: 3,4\s+Isr:\s+Elr: 3\s+LastKnownElr: 3\s*$",
+                        RegexOptions.Multiline));
         Start(2, more: two);
         Await(
             "both to be in sync",
             () =>
                 GetIsrAndEligibleReplicas() == ("3,4", "")
                     && Regex.IsMatch(
-                        DescribeKeptTopic(libraries), @"Leader: 3\s+Replicas: 3,4\s+Isr: 3,4\s+Elr:\s+LastKnownElr:\s*$", RegexOptions.Multiline));
+                        DescribeKeptTopic(libraries),
+                        @"Leader: 3\s+Replicas: 3,4\s+Isr: 3,4\s+Elr:\s+LastKnownElr:\s*$",
+                        RegexOptions.Multiline));
     }
 
     [SkippableFact]
@@ -143,8 +165,11 @@ public sealed partial class QuorumToolTests : IDisposable
             @"Feature: metadata\.version\s+SupportedMinVersion: 3\.3-IV3\s+SupportedMaxVersion: 4\.3-IV0\s+FinalizedVersionLevel: 4\.3-IV0",
             described);
         Assert.Matches(
-            @"Feature: eligible\.leader\.replicas\.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 1\s+FinalizedVersionLevel: 1", described);
-        Assert.Matches(@"Feature: kraft\.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 1\s+FinalizedVersionLevel: 1", described);
+            @"Feature: eligible\.leader\.replicas\.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 1\s+FinalizedVersionLevel: 1",
+            described);
+        Assert.Matches(
+            @"Feature: kraft\.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 1\s+FinalizedVersionLevel: 1",
+            described);
         Assert.Equal(0, RunForExitCode(libraries, Features, "upgrade", "--feature", "kraft.version=1", "--dry-run"));
         Assert.Equal(0, RunForExitCode(libraries, Features, "upgrade", "--feature", "metadata.version=30"));
         Assert.NotEqual(0, RunForExitCode(libraries, Features, "upgrade", "--feature", "metadata.version=31"));
@@ -161,23 +186,35 @@ public sealed partial class QuorumToolTests : IDisposable
         "--join", string.Join(',', _clusterPorts[..(alone ? 1 : 3)].Select(port => $"127.0.0.1:{port}")), .. more,
     ]);
 
-    private string Run(string libraries, string tool, params string[] arguments) => KafkaTools.Run(libraries, tool, Servers, arguments);
+    private string Run(string libraries, string tool, params string[] arguments) =>
+        KafkaTools.Run(libraries, tool, Servers, arguments);
 
     private int RunForExitCode(string libraries, string tool, params string[] arguments) =>
         KafkaTools.RunForExitCode(libraries, tool, Servers, arguments);
 
     private static void Await(string what, Func<bool> condition) => Wait.Until(condition, () => what);
 
-    /// <summary>Queries a node directly. The tool takes seconds, so it runs only once the voters are as expected.</summary>
+    /// <summary>
+    /// Queries a node directly. The tool takes seconds, so it runs only once the voters are as expected.
+    /// </summary>
     private IEnumerable<int> GetVoterIds() => Ask<DescribeQuorumResponse>(
-        ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] })
-        .Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.CurrentVoters).Select(voter => voter.ReplicaId).Order();
+        ApiKey.DescribeQuorum,
+        2,
+        new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] })
+        .Topics.SelectMany(topic => topic.Partitions)
+        .SelectMany(partition => partition.CurrentVoters)
+        .Select(voter => voter.ReplicaId)
+        .Order();
 
-    /// <summary>Likewise the replicas of the topic "kept" that are in sync, and those that are eligible beside them.</summary>
+    /// <summary>
+    /// Likewise the replicas of the topic "kept" that are in sync, and those that are eligible beside them.
+    /// </summary>
     private (string InSync, string Eligible) GetIsrAndEligibleReplicas()
     {
         var kept = Ask<DescribeTopicPartitionsResponse>(
-            ApiKey.DescribeTopicPartitions, 0, new DescribeTopicPartitionsRequest { Topics = [new() { Name = "kept" }] })
+            ApiKey.DescribeTopicPartitions,
+            0,
+            new DescribeTopicPartitionsRequest { Topics = [new() { Name = "kept" }] })
             .Topics.SelectMany(topic => topic.Partitions).ToList();
         return (
             string.Join(',', kept.SelectMany(partition => partition.IsrNodes).Order()),
@@ -195,7 +232,12 @@ public sealed partial class QuorumToolTests : IDisposable
     private static int[] ParseNodeIds(string status, string what)
     {
         var line = status.Split('\n').Single(line => line.StartsWith($"{what}:", StringComparison.Ordinal));
-        return [.. Id().Matches(line).Select(match => int.Parse(match.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture))];
+        return
+        [
+            .. Id()
+                .Matches(line)
+                .Select(match => int.Parse(match.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture)),
+        ];
     }
 
     private static string ReadDirectoryId(NodeProcess node) =>

@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>One node with a schema registry, to which every client writes its orders once, in each format it has.</summary>
+/// <summary>
+/// One node with a schema registry, to which every client writes its orders once, in each format it has.
+/// </summary>
 public sealed class OrdersOfEveryClient : IDisposable
 {
     private readonly ConcurrentDictionary<string, Lazy<string[]>> _written = new();
@@ -23,7 +25,10 @@ public sealed class OrdersOfEveryClient : IDisposable
 
     /// <summary>Each topic that the client wrote, and the registry's response to an incompatible schema.</summary>
     public IEnumerable<(string Topic, string Response)> WrittenBy(string client) =>
-        _written.GetOrAdd(client, name => new Lazy<string[]>(() => ClientPrograms.Run(name, "write-orders", Node.Address, Registry, name))).Value
+        _written.GetOrAdd(
+            client,
+            name => new Lazy<string[]>(() => ClientPrograms.Run(name, "write-orders", Node.Address, Registry, name)))
+            .Value
             .Select(line => line.Split(' ')).Select(words => (words[0], words[1]));
 
     public void Dispose() => Node.Dispose();
@@ -44,7 +49,9 @@ public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixtur
             {
                 // Each pair starts a program. So only the nightly tests try all pairs, and the others a ring.
                 var all = ClientPrograms.WithSchemas;
-                foreach (var reader in TestProfile.IsNightly ? all : [all[(Array.IndexOf(all, writer) + 1) % all.Length]])
+                foreach (var reader in TestProfile.IsNightly
+                    ? all
+                    : [all[(Array.IndexOf(all, writer) + 1) % all.Length]])
                 {
                     pairs.Add(writer, reader);
                 }
@@ -58,7 +65,12 @@ public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixtur
     [MemberData(nameof(Pairs))]
     public void What_one_client_writes_with_two_versions_of_a_schema_another_reads(string writer, string reader)
     {
-        string[] topics = [.. orders.WrittenBy(writer).Select(written => written.Topic).Where(topic => IsReadable(topic, writer, reader))];
+        string[] topics =
+        [
+            .. orders.WrittenBy(writer)
+                .Select(written => written.Topic)
+                .Where(topic => IsReadable(topic, writer, reader)),
+        ];
         var expected = topics.SelectMany(topic => new[]
         {
             // An Avro reader fills in the default of a field that the writer did not know.
@@ -68,7 +80,8 @@ public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixtur
         Assert.NotEmpty(topics);
         Assert.Equal(
             expected.Order(StringComparer.Ordinal),
-            ClientPrograms.Run(reader, ["read-orders", orders.Node.Address, orders.Registry, .. topics]).Order(StringComparer.Ordinal));
+            ClientPrograms.Run(reader, ["read-orders", orders.Node.Address, orders.Registry, .. topics])
+                .Order(StringComparer.Ordinal));
     }
 
     [SkippableTheory]
@@ -88,9 +101,15 @@ public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixtur
             foreach (var version in new[] { 1, 2 })
             {
                 var schema = await File.ReadAllTextAsync(
-                    Path.Combine(AppContext.BaseDirectory, "Conformance", "Programs", "schemas", $"order-{version}.{extension}"));
+                    Path.Combine(
+                        AppContext.BaseDirectory,
+                        "Conformance",
+                        "Programs",
+                        "schemas",
+                        $"order-{version}.{extension}"));
                 var response = await http.PostAsJsonAsync(
-                    $"{orders.Registry}/subjects/{topic}-value", new { schema, schemaType = format.ToUpperInvariant() });
+                    $"{orders.Registry}/subjects/{topic}-value",
+                    new { schema, schemaType = format.ToUpperInvariant() });
                 var found = await response.Content.ReadFromJsonAsync<JsonElement>();
                 Assert.True(response.IsSuccessStatusCode, $"{topic}, version {version}: {found}");
                 Assert.Equal(version, found.GetProperty("version").GetInt32());
@@ -99,8 +118,8 @@ public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixtur
     }
 
     /// <summary>
-    /// Confluent's serializers for .NET know generated Protobuf classes only. kafkajs leaves out which message of a Protobuf file it writes, so that
-    /// it alone reads them.
+    /// Confluent's serializers for .NET know generated Protobuf classes only. kafkajs leaves out which message of a
+    /// Protobuf file it writes, so that it alone reads them.
     /// </summary>
     private static bool IsReadable(string topic, string writer, string reader)
     {

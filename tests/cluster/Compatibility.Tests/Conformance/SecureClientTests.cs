@@ -14,7 +14,8 @@ public sealed class SecureNode : IDisposable
         Tls = $"localhost:{first}";
         Sasl = $"localhost:{first + 1}";
         _node.Start(
-            "--set", $"listeners=PLAINTEXT://127.0.0.1:{_node.Port},SSL://127.0.0.1:{first},SASL_SSL://127.0.0.1:{first + 1}",
+            "--set",
+            $"listeners=PLAINTEXT://127.0.0.1:{_node.Port},SSL://127.0.0.1:{first},SASL_SSL://127.0.0.1:{first + 1}",
             "--set", $"advertised.listeners=PLAINTEXT://127.0.0.1:{_node.Port},SSL://{Tls},SASL_SSL://{Sasl}",
             "--set", $"ssl.keystore.location={Certificates.IssueFile("node.pem", "CN=localhost")}",
             "--set", $"ssl.truststore.location={Certificates.Authority}",
@@ -58,7 +59,8 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
             $"ssl.certificate.location={own}", "-X", $"ssl.key.location={own}"
         ];
         Clients.Kcat("one\ntwo\n"u8.ToArray(), [.. connection, "-t", "by-kcat", "-P"]);
-        Assert.Equal("one\ntwo\n", Clients.Kcat(null, [.. connection, "-t", "by-kcat", "-C", "-e", "-q", "-o", "beginning"]));
+        Assert.Equal(
+            "one\ntwo\n", Clients.Kcat(null, [.. connection, "-t", "by-kcat", "-C", "-e", "-q", "-o", "beginning"]));
     }
 
     [SkippableFact]
@@ -73,7 +75,8 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
             sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="secret";
             """);
         var read = KafkaTools.Run(
-            KafkaTools.Libraries(), "org.apache.kafka.tools.consumer.ConsoleConsumer", node.Sasl, "--topic", "by-java", "--from-beginning",
+            KafkaTools.Libraries(), "org.apache.kafka.tools.consumer.ConsoleConsumer", node.Sasl, "--topic", "by-java",
+            "--from-beginning",
             "--max-messages", "1", "--command-config", settings);
         Assert.Equal("for java\n", read);
     }
@@ -114,25 +117,31 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
             "wrong user name or password",
             RunMilena(Unreachable, "topic", "list", "--command-config", WriteClientSettings("wrong", "wrong")),
             StringComparison.Ordinal);
-        Assert.Contains("expects TLS", RunMilena(Unreachable, "topic", "list", "--server", node.Sasl), StringComparison.Ordinal);
+        Assert.Contains(
+            "expects TLS", RunMilena(Unreachable, "topic", "list", "--server", node.Sasl), StringComparison.Ordinal);
         var strange = node.Certificates.Write(
             "strange.properties",
             $"bootstrap.servers={node.Sasl}\nsecurity.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=alice\nsasl.password=secret\n");
-        Assert.Contains("is not trusted here", RunMilena(Unreachable, "topic", "list", "--command-config", strange), StringComparison.Ordinal);
+        Assert.Contains(
+            "is not trusted here",
+            RunMilena(Unreachable, "topic", "list", "--command-config", strange),
+            StringComparison.Ordinal);
     }
 
     [SkippableFact]
     public void A_wrong_password_is_reported_to_the_client_and_the_operator()
     {
         Clients.Need("kcat", "apt-get install kcat");
-        using var kcat = new RunningProgram(["kcat", .. GetKcatLoginArguments("wrong"), "-L", "-m", Clients.KcatTimeout]);
+        using var kcat =
+            new RunningProgram(["kcat", .. GetKcatLoginArguments("wrong"), "-L", "-m", Clients.KcatTimeout]);
         kcat.AwaitOutput("wrong user name or password");
         node.AwaitOutput("unknown user 'alice'");
     }
 
     private string[] GetKcatLoginArguments(string password) =>
     [
-        "-b", node.Sasl, "-X", "security.protocol=SASL_SSL", "-X", $"ssl.ca.location={node.Certificates.Authority}", "-X", "sasl.mechanism=PLAIN",
+        "-b", node.Sasl, "-X", "security.protocol=SASL_SSL", "-X", $"ssl.ca.location={node.Certificates.Authority}",
+        "-X", "sasl.mechanism=PLAIN",
         "-X", "sasl.username=alice", "-X", $"sasl.password={password}",
     ];
 

@@ -37,7 +37,9 @@ public sealed class ShareGroupTests : IDisposable
                 ],
             };
             Assert.Equal(
-                ErrorCode.None, ((IncrementalAlterConfigsResponse)wire.Ask(ApiKey.IncrementalAlterConfigs, 1, settings)!).Responses[0].ErrorCode);
+                ErrorCode.None,
+                ((IncrementalAlterConfigsResponse)wire.Ask(ApiKey.IncrementalAlterConfigs, 1, settings)!)
+                    .Responses[0].ErrorCode);
             wire.CreateTopic("work");
             using var batch = new RecordBatchBuilder();
             for (var number = 0; number < Records; number++)
@@ -49,9 +51,14 @@ public sealed class ShareGroupTests : IDisposable
             {
                 Acks = -1,
                 TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
-                TopicData = [new() { Name = "work", PartitionData = [new() { Records = new Protocol.Records(batch.Build()) }] }]
+                TopicData =
+                [
+                    new() { Name = "work", PartitionData = [new() { Records = new Protocol.Records(batch.Build()) }] },
+                ]
             };
-            Assert.Equal(ErrorCode.None, ((ProduceResponse)wire.Ask(ApiKey.Produce, 12, produce)!).Responses[0].PartitionResponses[0].ErrorCode);
+            Assert.Equal(
+                ErrorCode.None,
+                ((ProduceResponse)wire.Ask(ApiKey.Produce, 12, produce)!).Responses[0].PartitionResponses[0].ErrorCode);
         }
 
         using var first = ClientPrograms.Start("java", "share", _node.Address, "work", "workers", "hold");
@@ -61,7 +68,9 @@ public sealed class ShareGroupTests : IDisposable
         try
         {
             // Odd numbers come back once more, but for those that are rejected.
-            var again = Enumerable.Range(0, Records).Where(number => number % 2 == 1 && number % 10 != 5).Select(number => (number, 3));
+            var again = Enumerable.Range(0, Records)
+                .Where(number => number % 2 == 1 && number % 10 != 5)
+                .Select(number => (number, 3));
             var expected = Enumerable.Range(0, Records).Select(number => (number, 2)).Concat(again).Order();
             Assert.Equal(expected, (await ReadAsync(second, expected.Count())).Order());
         }

@@ -7,7 +7,8 @@ public sealed class SharedNode : IDisposable
 {
     public NodeProcess Node { get; } = Start(new NodeProcess());
 
-    public static NodeProcess Start(NodeProcess node, params string[] arguments) => node.Start([.. NodeProcess.SmallCoordinators, .. arguments]);
+    public static NodeProcess Start(NodeProcess node, params string[] arguments) =>
+        node.Start([.. NodeProcess.SmallCoordinators, .. arguments]);
 
     public void Dispose() => Node.Dispose();
 }

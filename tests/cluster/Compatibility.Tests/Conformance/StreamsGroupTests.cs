@@ -19,9 +19,13 @@ public sealed class StreamsGroupTests : IDisposable
     [
         .. ((string[])
         [
-            "offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2", "group.streams.num.standby.replicas=1",
-            "group.streams.min.session.timeout.ms=20000", "group.streams.session.timeout.ms=20000",
-            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true",
+            "offsets.topic.num.partitions=2",
+            "transaction.state.log.num.partitions=2",
+            "group.streams.num.standby.replicas=1",
+            "group.streams.min.session.timeout.ms=20000",
+            "group.streams.session.timeout.ms=20000",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "allow.everyone.if.no.acl.found=true",
         ]).SelectMany(setting => new[] { "--set", setting }),
     ];
 
@@ -58,7 +62,13 @@ public sealed class StreamsGroupTests : IDisposable
         };
         using var wire = new WireClient("127.0.0.1", _node.Port);
         wire.CreateTopic("words", 3);
-        wire.Ask(ApiKey.CreateAcls, 3, new CreateAclsRequest { Creations = [CreateAllowAcl(topic, "seen", describe), CreateAllowAcl(cluster, "kafka-cluster", alter)] });
+        wire.Ask(
+            ApiKey.CreateAcls,
+            3,
+            new CreateAclsRequest
+            {
+                Creations = [CreateAllowAcl(topic, "seen", describe), CreateAllowAcl(cluster, "kafka-cluster", alter)],
+            });
         wire.Ask(ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { CoordinatorKeys = [Group] });
         List<StreamsGroupHeartbeatRequest.TopicInfo> changelogs =
             [new() { Name = "open" }, new() { Name = "seen" }, new() { Name = "wide", ReplicationFactor = 2 }];
@@ -67,7 +77,13 @@ public sealed class StreamsGroupTests : IDisposable
             GroupId = Group,
             MemberId = "thread",
             RebalanceTimeoutMs = 60_000,
-            Topology = new() { Subtopologies = [new() { SubtopologyId = "0", SourceTopics = ["words"], StateChangelogTopics = changelogs }] },
+            Topology = new()
+            {
+                Subtopologies =
+                [
+                    new() { SubtopologyId = "0", SourceTopics = ["words"], StateChangelogTopics = changelogs },
+                ],
+            },
             ActiveTasks = [],
             StandbyTasks = [],
             WarmupTasks = [],
@@ -83,7 +99,8 @@ public sealed class StreamsGroupTests : IDisposable
                     StringComparison.Ordinal);
             },
             () => $"only the topic 'open' is created; the status is {status}");
-        var metadata = (MetadataResponse)wire.Ask(ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = "open" }] })!;
+        var metadata = (MetadataResponse)wire.Ask(
+            ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = "open" }] })!;
         Assert.Equal(3, metadata.Topics[0].Partitions.Count);
 
         // A topic that has a rule is closed to those whom no rule allows.
@@ -93,7 +110,8 @@ public sealed class StreamsGroupTests : IDisposable
         Wait.Until(() => Describe().ErrorCode == ErrorCode.TopicAuthorizationFailed, () => "the group is hidden");
         Assert.Null(Describe().Topology);
         Assert.Equal(
-            ErrorCode.TopicAuthorizationFailed, ((StreamsGroupHeartbeatResponse)wire.Ask(ApiKey.StreamsGroupHeartbeat, 0, join)!).ErrorCode);
+            ErrorCode.TopicAuthorizationFailed,
+            ((StreamsGroupHeartbeatResponse)wire.Ask(ApiKey.StreamsGroupHeartbeat, 0, join)!).ErrorCode);
     }
 
     [SkippableFact]
@@ -121,7 +139,9 @@ public sealed class StreamsGroupTests : IDisposable
                 GenerationIdOrMemberEpoch = Join(wire, ErrorCode.None),
                 Topics = [new() { Name = "words", Partitions = [new() { CommittedOffset = 7 }] }],
             };
-            Assert.Equal(ErrorCode.None, ((OffsetCommitResponse)wire.Ask(ApiKey.OffsetCommit, 9, commit)!).Topics[0].Partitions[0].ErrorCode);
+            Assert.Equal(
+                ErrorCode.None,
+                ((OffsetCommitResponse)wire.Ask(ApiKey.OffsetCommit, 9, commit)!).Topics[0].Partitions[0].ErrorCode);
             SetLevel(wire, 0);
             Join(wire, ErrorCode.UnsupportedVersion);
         }
@@ -135,8 +155,10 @@ public sealed class StreamsGroupTests : IDisposable
         Join(again, ErrorCode.None);
         Assert.Equal(7, Offset());
 
-        long? Offset() => ((OffsetFetchResponse)again.Ask(ApiKey.OffsetFetch, 7, new OffsetFetchRequest { GroupId = Group, Topics = null })!)
-            .Topics.FirstOrDefault()?.Partitions[0].CommittedOffset;
+        long? Offset() =>
+            ((OffsetFetchResponse)again.Ask(
+                ApiKey.OffsetFetch, 7, new OffsetFetchRequest { GroupId = Group, Topics = null })!)
+                .Topics.FirstOrDefault()?.Partitions[0].CommittedOffset;
 
         int Join(WireClient wire, ErrorCode wanted)
         {
@@ -155,9 +177,18 @@ public sealed class StreamsGroupTests : IDisposable
         {
             var request = new UpdateFeaturesRequest
             {
-                FeatureUpdates = [new() { Feature = "streams.version", MaxVersionLevel = level, UpgradeType = (sbyte)(level == 0 ? 2 : 1) }],
+                FeatureUpdates =
+                [
+                    new()
+                    {
+                        Feature = "streams.version",
+                        MaxVersionLevel = level,
+                        UpgradeType = (sbyte)(level == 0 ? 2 : 1),
+                    },
+                ],
             };
-            Assert.Equal(ErrorCode.None, ((UpdateFeaturesResponse)wire.Ask(ApiKey.UpdateFeatures, 1, request)!).ErrorCode);
+            Assert.Equal(
+                ErrorCode.None, ((UpdateFeaturesResponse)wire.Ask(ApiKey.UpdateFeatures, 1, request)!).ErrorCode);
         }
     }
 
@@ -175,10 +206,13 @@ public sealed class StreamsGroupTests : IDisposable
         var first = StartInstance(1);
         var second = StartInstance(2);
         AwaitStable(members: 2);
-        Assert.All(Describe().Members, member => Assert.Equal(2, member.Assignment.StandbyTasks.Sum(tasks => tasks.Partitions.Count)));
+        Assert.All(
+            Describe().Members,
+            member => Assert.Equal(2, member.Assignment.StandbyTasks.Sum(tasks => tasks.Partitions.Count)));
         Produce();
         AssertCounts(rounds: 1);
-        Assert.Contains("STANDBY", KafkaTools.Run(libraries, Tool, _node.Address, "--describe", "--group", Group, "--members"));
+        Assert.Contains(
+            "STANDBY", KafkaTools.Run(libraries, Tool, _node.Address, "--describe", "--group", Group, "--members"));
 
         Produce();
         first.Kill();
@@ -211,7 +245,8 @@ public sealed class StreamsGroupTests : IDisposable
     private StreamsGroupDescribeResponse.DescribedGroup Describe()
     {
         using var wire = new WireClient("127.0.0.1", _node.Port);
-        return ((StreamsGroupDescribeResponse)wire.Ask(ApiKey.StreamsGroupDescribe, 0, new StreamsGroupDescribeRequest { GroupIds = [Group] })!)
+        return ((StreamsGroupDescribeResponse)wire.Ask(
+            ApiKey.StreamsGroupDescribe, 0, new StreamsGroupDescribeRequest { GroupIds = [Group] })!)
             .Groups[0];
     }
 
@@ -228,21 +263,33 @@ public sealed class StreamsGroupTests : IDisposable
             using var batch = new RecordBatchBuilder();
             for (var number = 0; number < RecordsOfRound / 4; number++)
             {
-                batch.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), null, Encoding.ASCII.GetBytes($"word{number % Words}"));
+                batch.Add(
+                    DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+                    null,
+                    Encoding.ASCII.GetBytes($"word{number % Words}"));
             }
 
             var request = new ProduceRequest
             {
                 Acks = -1,
                 TimeoutMs = 30_000,
-                TopicData = [new() { Name = "words", PartitionData = [new() { Index = partition, Records = new Protocol.Records(batch.Build()) }] }],
+                TopicData =
+                [
+                    new()
+                    {
+                        Name = "words",
+                        PartitionData = [new() { Index = partition, Records = new Protocol.Records(batch.Build()) }],
+                    },
+                ],
             };
             Wait.Until(
-                () => ((ProduceResponse)wire.Ask(ApiKey.Produce, 12, request)!).Responses[0].PartitionResponses[0].ErrorCode == ErrorCode.None,
+                () => ((ProduceResponse)wire.Ask(ApiKey.Produce, 12, request)!).Responses[0].PartitionResponses[0].ErrorCode
+                    == ErrorCode.None,
                 () => "the node takes records");
         }
     }
 
     private void AssertCounts(int rounds) => Assert.Equal(
-        $"[{rounds * RecordsOfRound / Words}]", ClientPrograms.Run("java-streams", "check", _node.Address, $"{rounds * RecordsOfRound}")[^1]);
+        $"[{rounds * RecordsOfRound / Words}]",
+        ClientPrograms.Run("java-streams", "check", _node.Address, $"{rounds * RecordsOfRound}")[^1]);
 }

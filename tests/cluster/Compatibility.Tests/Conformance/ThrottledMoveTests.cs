@@ -8,7 +8,8 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Conformance;
 
 /// <summary>
-/// A partition that Kafka's own tool moves between nodes, and between the log directories of one, within a limit (KIP-73, KIP-113).
+/// A partition that Kafka's own tool moves between nodes, and between the log directories of one, within a limit
+/// (KIP-73, KIP-113).
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ThrottledMoveTests : IDisposable
@@ -32,7 +33,8 @@ public sealed class ThrottledMoveTests : IDisposable
     private readonly int[] _clusterPorts = [.. Enumerable.Range(0, 3).Select(_ => FreePorts.InARow(2))];
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-throttled-");
 
-    public ThrottledMoveTests() => _nodes = [.. Enumerable.Range(1, 3).Select(id => new NodeProcess(string.Join(',', DirectoriesOf(id))))];
+    public ThrottledMoveTests() =>
+        _nodes = [.. Enumerable.Range(1, 3).Select(id => new NodeProcess(string.Join(',', DirectoriesOf(id))))];
 
     private string Servers => string.Join(',', _nodes.Select(node => node.Address));
 
@@ -63,8 +65,13 @@ public sealed class ThrottledMoveTests : IDisposable
         Assert.All(
             [1, 2, 3],
             broker =>
-                Assert.Null(SettingOf(broker, "leader.replication.throttled.rate") ?? SettingOf(broker, "follower.replication.throttled.rate")));
-        Assert.Equal("", SettingOfTopic("leader.replication.throttled.replicas") + SettingOfTopic("follower.replication.throttled.replicas"));
+                Assert.Null(
+                    SettingOf(broker, "leader.replication.throttled.rate")
+                        ?? SettingOf(broker, "follower.replication.throttled.rate")));
+        Assert.Equal(
+            "",
+            SettingOfTopic("leader.replication.throttled.replicas")
+                + SettingOfTopic("follower.replication.throttled.replicas"));
         Assert.Matches(@"Replicas: 3,2\s", Run(libraries, Topics, "--describe", "--topic", Topic));
     }
 
@@ -74,7 +81,8 @@ public sealed class ThrottledMoveTests : IDisposable
         Skip.IfNot(TestProfile.IsNightly, "it runs Kafka's tools for a minute; PROFILE=nightly has it");
         var libraries = StartClusterAndFillTopic("1:2");
         var to = DirectoriesOf(1).Single(path => !Directory.Exists(Path.Combine(path, $"{Topic}-0")));
-        var plan = WriteReassignmentPlan($$"""{"topic":"moved","partition":0,"replicas":[1,2],"log_dirs":["{{to}}","any"]}""");
+        var plan = WriteReassignmentPlan(
+            $$"""{"topic":"moved","partition":0,"replicas":[1,2],"log_dirs":["{{to}}","any"]}""");
         using var move = new Move(() => BytesIn(to));
         Run(libraries, Reassign, "--reassignment-json-file", plan, "--execute", "--replica-alter-log-dirs-throttle", $"{BytesPerSecond}");
         Assert.Equal($"{BytesPerSecond}", SettingOf(1, "replica.alter.log.dirs.io.max.bytes.per.second"));
@@ -84,7 +92,8 @@ public sealed class ThrottledMoveTests : IDisposable
         Assert.True(Directory.Exists(Path.Combine(to, $"{Topic}-0")));
     }
 
-    private string[] DirectoriesOf(int id) => [Path.Combine(_folder.FullName, $"{id}", "first"), Path.Combine(_folder.FullName, $"{id}", "second")];
+    private string[] DirectoriesOf(int id) =>
+        [Path.Combine(_folder.FullName, $"{id}", "first"), Path.Combine(_folder.FullName, $"{id}", "second")];
 
     /// <summary>Three nodes, and the topic with all that is to move.</summary>
     private string StartClusterAndFillTopic(string replicas)
@@ -103,7 +112,14 @@ public sealed class ThrottledMoveTests : IDisposable
                 TimeoutMs = 10_000,
                 TopicData =
                 [
-                    new() { Name = Topic, PartitionData = [new() { Records = new Records(Support.Batches.Plain(valueBytes: BatchBytes)) }] }
+                    new()
+                    {
+                        Name = Topic,
+                        PartitionData =
+                        [
+                            new() { Records = new Records(Support.Batches.Plain(valueBytes: BatchBytes)) },
+                        ],
+                    }
                 ],
             })!;
             Assert.Equal(ErrorCode.None, response.Responses[0].PartitionResponses[0].ErrorCode);
@@ -120,9 +136,12 @@ public sealed class ThrottledMoveTests : IDisposable
     }
 
     private void AwaitVerified(string libraries, string plan, string what) =>
-        Wait.Until(() => Regex.IsMatch(Run(libraries, Reassign, "--reassignment-json-file", plan, "--verify"), what), expected: what);
+        Wait.Until(
+            () => Regex.IsMatch(Run(libraries, Reassign, "--reassignment-json-file", plan, "--verify"), what),
+            expected: what);
 
-    private string? SettingOf(int broker, string name) => Setting(broker, BrokerType, broker.ToString(CultureInfo.InvariantCulture), name);
+    private string? SettingOf(int broker, string name) =>
+        Setting(broker, BrokerType, broker.ToString(CultureInfo.InvariantCulture), name);
 
     private string? SettingOfTopic(string name) => Setting(1, TopicType, Topic, name);
 
@@ -138,7 +157,8 @@ public sealed class ThrottledMoveTests : IDisposable
         return response.Results[0].Configs.SingleOrDefault()?.Value;
     }
 
-    private string Run(string libraries, string tool, params string[] arguments) => KafkaTools.Run(libraries, tool, Servers, arguments);
+    private string Run(string libraries, string tool, params string[] arguments) =>
+        KafkaTools.Run(libraries, tool, Servers, arguments);
 
     /// <summary>Null while the partition has no folder there, whether it is a copy or the replica itself.</summary>
     private static long? BytesIn(params string[] directories)
@@ -148,7 +168,8 @@ public sealed class ThrottledMoveTests : IDisposable
         {
             return folders.Length == 0
                 ? null
-                : folders.SelectMany(folder => Directory.GetFiles(folder, "*.log")).Sum(file => new FileInfo(file).Length);
+                : folders.SelectMany(folder => Directory.GetFiles(folder, "*.log"))
+                    .Sum(file => new FileInfo(file).Length);
         }
         catch (IOException) when (!Array.TrueForAll(folders, Directory.Exists))
         {
@@ -190,7 +211,9 @@ public sealed class ThrottledMoveTests : IDisposable
 
                 moved = now;
                 var passed = clock.Elapsed - began;
-                Assert.True(moved <= (BytesPerSecond * Math.Max(1, passed.TotalSeconds)) + AtOnce, $"{moved} bytes have moved within {passed}.");
+                Assert.True(
+                    moved <= (BytesPerSecond * Math.Max(1, passed.TotalSeconds)) + AtOnce,
+                    $"{moved} bytes have moved within {passed}.");
             }
         }
     }

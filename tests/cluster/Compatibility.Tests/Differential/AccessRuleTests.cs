@@ -4,7 +4,11 @@ namespace Milena.Compatibility.Tests.Differential;
 
 /// <summary>Both systems with an authorizer. Clients are anonymous, and may do what no rule speaks of.</summary>
 public sealed class GuardedPeers()
-    : Peers(["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true"]);
+    : Peers(
+    [
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found=true",
+    ]);
 
 /// <summary>The rules of tests.</summary>
 internal static class Rules
@@ -19,7 +23,12 @@ internal static class Rules
     private const string Client = "User:ANONYMOUS";
 
     public static CreateAclsRequest.AclCreation Topic(
-        string name, sbyte operation, bool denies = false, sbyte pattern = Literal, string principal = Client, sbyte type = 2,
+        string name,
+        sbyte operation,
+        bool denies = false,
+        sbyte pattern = Literal,
+        string principal = Client,
+        sbyte type = 2,
         string host = "*") => new()
         {
             ResourceType = type,
@@ -31,7 +40,8 @@ internal static class Rules
             PermissionType = denies ? Deny : Allow,
         };
 
-    public static DescribeAclsRequest Filter(string? name = null, sbyte pattern = 1, sbyte type = 1, sbyte operation = 1, string? principal = null) =>
+    public static DescribeAclsRequest Filter(
+        string? name = null, sbyte pattern = 1, sbyte type = 1, sbyte operation = 1, string? principal = null) =>
         new()
         {
             ResourceTypeFilter = type,
@@ -68,21 +78,31 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
         {
             Creations =
             [
-                Rules.Topic("kept", Rules.Read), Rules.Topic("kept", Rules.Read), Rules.Topic("ke", Rules.All, pattern: 4),
-                Rules.Topic("", Rules.Read), Rules.Topic("kept", Rules.Read, principal: "alice"),
-                Rules.Topic("other-cluster", Rules.Describe, type: 4), Rules.Topic("kept", Rules.Describe, denies: true, host: "10.0.0.1"),
+                Rules.Topic("kept", Rules.Read),
+                Rules.Topic("kept", Rules.Read),
+                Rules.Topic("ke", Rules.All, pattern: 4),
+                Rules.Topic("", Rules.Read),
+                Rules.Topic("kept", Rules.Read, principal: "alice"),
+                Rules.Topic("other-cluster", Rules.Describe, type: 4),
+                Rules.Topic("kept", Rules.Describe, denies: true, host: "10.0.0.1"),
             ],
         }),
-        (ApiKey.DescribeAcls, Rule, session => AwaitAclBeforeRequest(session, "kept", Rules.Describe, Rules.Filter("kept"))),
+        (ApiKey.DescribeAcls, Rule,
+            session => AwaitAclBeforeRequest(session, "kept", Rules.Describe, Rules.Filter("kept"))),
         (ApiKey.DescribeAcls, Rule, _ => Rules.Filter("kept", pattern: 2, operation: Rules.All)),
         (ApiKey.DescribeAcls, Rule, _ => Rules.Filter("ke", pattern: 4)),
         (ApiKey.DescribeAcls, Rule, _ => Rules.Filter("kept", principal: "User:nobody")),
-        (ApiKey.DeleteAcls, Rule, _ => new DeleteAclsRequest { Filters = [Rules.Deletion("kept", pattern: 4), Rules.Deletion("ke", pattern: 4)] }),
+        (ApiKey.DeleteAcls, Rule,
+            _ => new DeleteAclsRequest
+            {
+                Filters = [Rules.Deletion("kept", pattern: 4), Rules.Deletion("ke", pattern: 4)],
+            }),
         (ApiKey.DeleteAcls, Rule, _ => new DeleteAclsRequest { Filters = [Rules.Deletion("kept")] }),
     ]);
 
     /// <summary>
-    /// Each API with a topic, a group or a transactional id that the client may not use, may only describe, or may use by a prefix.
+    /// Each API with a topic, a group or a transactional id that the client may not use, may only describe, or may use
+    /// by a prefix.
     /// </summary>
     [SkippableFact]
     public void What_is_denied_gets_the_same_error_from_every_api()
@@ -102,9 +122,12 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
                 {
                     Creations =
                     [
-                        Rules.Topic("denied", Rules.All, denies: true), Rules.Topic("missing-denied", Rules.All, denies: true),
-                        Rules.Topic("seen", Rules.Describe), Rules.Topic("prefixed", Rules.Read, pattern: 4),
-                        Rules.Topic("denied", Rules.All, denies: true, type: 3), Rules.Topic("seen", Rules.Describe, type: 3),
+                        Rules.Topic("denied", Rules.All, denies: true),
+                        Rules.Topic("missing-denied", Rules.All, denies: true),
+                        Rules.Topic("seen", Rules.Describe),
+                        Rules.Topic("prefixed", Rules.Read, pattern: 4),
+                        Rules.Topic("denied", Rules.All, denies: true, type: 3),
+                        Rules.Topic("seen", Rules.Describe, type: 3),
                         Rules.Topic("denied", Rules.All, denies: true, type: 5),
                         Rules.Topic("*", Rules.Read, principal: "User:somebody"),
                     ],
@@ -114,15 +137,20 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
             [.. Requests(topics)]);
     }
 
-    /// <summary>Waits until the broker knows the rule that was added last. Kafka applies the rules of one request one by one.</summary>
-    private static DescribeAclsRequest AwaitAclBeforeRequest(Session session, string name, sbyte operation, DescribeAclsRequest next)
+    /// <summary>
+    /// Waits until the broker knows the rule that was added last. Kafka applies the rules of one request one by one.
+    /// </summary>
+    private static DescribeAclsRequest AwaitAclBeforeRequest(
+        Session session, string name, sbyte operation, DescribeAclsRequest next)
     {
         var last = Rules.Filter(name, pattern: 3, operation: operation);
-        Session.Await("rule", () => session.Prepare<DescribeAclsResponse>(ApiKey.DescribeAcls, Rule, last).Resources.Count > 0);
+        Session.Await(
+            "rule", () => session.Prepare<DescribeAclsResponse>(ApiKey.DescribeAcls, Rule, last).Resources.Count > 0);
         return next;
     }
 
-    private static IEnumerable<(ApiKey Key, short Version, Func<Session, IRequestMessage> Request)> Requests(string[] topics)
+    private static IEnumerable<(ApiKey Key, short Version, Func<Session, IRequestMessage> Request)> Requests(
+        string[] topics)
     {
         yield return (
             ApiKey.Metadata,
@@ -139,16 +167,24 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
             _ =>
                 new DescribeTopicPartitionsRequest
                 {
-                    Topics = [.. topics.Select(topic => new DescribeTopicPartitionsRequest.TopicRequest { Name = topic })],
+                    Topics =
+                    [
+                        .. topics.Select(topic => new DescribeTopicPartitionsRequest.TopicRequest { Name = topic }),
+                    ],
                     ResponsePartitionLimit = 10
                 });
-        yield return (ApiKey.DescribeCluster, 2, _ => new DescribeClusterRequest { EndpointType = 1, IncludeClusterAuthorizedOperations = true });
+        yield return (ApiKey.DescribeCluster, 2,
+            _ => new DescribeClusterRequest { EndpointType = 1, IncludeClusterAuthorizedOperations = true });
         foreach (var topic in topics)
         {
             yield return (
                 ApiKey.ListOffsets,
                 8,
-                _ => new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = topic, Partitions = [new() { Timestamp = -1 }] }] });
+                _ => new ListOffsetsRequest
+                {
+                    ReplicaId = -1,
+                    Topics = [new() { Name = topic, Partitions = [new() { Timestamp = -1 }] }],
+                });
             yield return (
                 ApiKey.Fetch,
                 12,
@@ -167,14 +203,27 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
                     {
                         Acks = -1,
                         TimeoutMs = 60_000,
-                        TopicData = [new() { Name = topic, PartitionData = [new() { Records = new Records(Support.Batches.Plain()) }] }]
+                        TopicData =
+                        [
+                            new()
+                            {
+                                Name = topic,
+                                PartitionData = [new() { Records = new Records(Support.Batches.Plain()) }],
+                            },
+                        ]
                     });
             yield return (
                 ApiKey.DeleteRecords,
                 2,
-                _ => new DeleteRecordsRequest { TimeoutMs = 60_000, Topics = [new() { Name = topic, Partitions = [new()] }] });
+                _ => new DeleteRecordsRequest
+                {
+                    TimeoutMs = 60_000,
+                    Topics = [new() { Name = topic, Partitions = [new()] }],
+                });
             yield return (
-                ApiKey.DescribeProducers, 0, _ => new DescribeProducersRequest { Topics = [new() { Name = topic, PartitionIndexes = [0] }] });
+                ApiKey.DescribeProducers,
+                0,
+                _ => new DescribeProducersRequest { Topics = [new() { Name = topic, PartitionIndexes = [0] }] });
             yield return (
                 ApiKey.OffsetForLeaderEpoch,
                 4,
@@ -190,14 +239,22 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
                 _ =>
                     new DescribeConfigsRequest
                     {
-                        Resources = [new() { ResourceType = 2, ResourceName = topic, ConfigurationKeys = ["retention.ms"] }]
+                        Resources =
+                        [
+                            new() { ResourceType = 2, ResourceName = topic, ConfigurationKeys = ["retention.ms"] },
+                        ]
                     });
             yield return (
                 ApiKey.IncrementalAlterConfigs,
                 1,
-                _ => new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = 2, ResourceName = topic }] });
+                _ => new IncrementalAlterConfigsRequest
+                {
+                    Resources = [new() { ResourceType = 2, ResourceName = topic }],
+                });
             yield return (
-                ApiKey.CreatePartitions, 3, _ => new CreatePartitionsRequest { TimeoutMs = 60_000, Topics = [new() { Name = topic, Count = 1 }] });
+                ApiKey.CreatePartitions,
+                3,
+                _ => new CreatePartitionsRequest { TimeoutMs = 60_000, Topics = [new() { Name = topic, Count = 1 }] });
             yield return (
                 ApiKey.OffsetCommit,
                 8,
@@ -208,14 +265,17 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
                         GenerationIdOrMemberEpoch = -1,
                         Topics = [new() { Name = topic, Partitions = [new() { CommittedOffset = 1 }] }]
                     });
-            yield return (ApiKey.DeleteTopics, 6, _ => new DeleteTopicsRequest { TimeoutMs = 60_000, Topics = [new() { Name = topic }] });
+            yield return (ApiKey.DeleteTopics, 6,
+                _ => new DeleteTopicsRequest { TimeoutMs = 60_000, Topics = [new() { Name = topic }] });
         }
 
         foreach (var group in new[] { "denied", "seen" })
         {
             yield return (ApiKey.FindCoordinator, 4, _ => new FindCoordinatorRequest { CoordinatorKeys = [group] });
-            yield return (ApiKey.OffsetFetch, 8, _ => new OffsetFetchRequest { Groups = [new() { GroupId = group, Topics = null }] });
-            yield return (ApiKey.DescribeGroups, 5, _ => new DescribeGroupsRequest { Groups = [group], IncludeAuthorizedOperations = true });
+            yield return (ApiKey.OffsetFetch, 8,
+                _ => new OffsetFetchRequest { Groups = [new() { GroupId = group, Topics = null }] });
+            yield return (ApiKey.DescribeGroups, 5,
+                _ => new DescribeGroupsRequest { Groups = [group], IncludeAuthorizedOperations = true });
             yield return (
                 ApiKey.JoinGroup,
                 9,
@@ -232,9 +292,12 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
             yield return (ApiKey.DeleteGroups, 2, _ => new DeleteGroupsRequest { GroupsNames = [group] });
         }
 
-        yield return (ApiKey.FindCoordinator, 4, _ => new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["denied"] });
-        yield return (ApiKey.InitProducerId, 5, _ => new InitProducerIdRequest { TransactionalId = "denied", TransactionTimeoutMs = 10_000 });
+        yield return (ApiKey.FindCoordinator, 4,
+            _ => new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["denied"] });
+        yield return (ApiKey.InitProducerId, 5,
+            _ => new InitProducerIdRequest { TransactionalId = "denied", TransactionTimeoutMs = 10_000 });
         yield return (ApiKey.EndTxn, 4, _ => new EndTxnRequest { TransactionalId = "denied" });
-        yield return (ApiKey.DescribeTransactions, 0, _ => new DescribeTransactionsRequest { TransactionalIds = ["denied"] });
+        yield return (ApiKey.DescribeTransactions, 0,
+            _ => new DescribeTransactionsRequest { TransactionalIds = ["denied"] });
     }
 }

@@ -2,7 +2,10 @@ using Milena.Protocol;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Requests that only validate a change of a broker setting: each setting that Kafka describes, and values at Kafka's limits.</summary>
+/// <summary>
+/// Requests that only validate a change of a broker setting: each setting that Kafka describes, and values at Kafka's
+/// limits.
+/// </summary>
 public sealed class BrokerSettingChanges
 {
     private const sbyte Broker = 4;
@@ -13,19 +16,45 @@ public sealed class BrokerSettingChanges
     /// <summary>Each is one request, with spaces between its settings.</summary>
     private static readonly string[] AtLimits =
     [
-        "num.io.threads=16", "num.io.threads=17", "num.io.threads=4", "num.io.threads=3", "num.network.threads=1", "num.network.threads=7",
-        "background.threads=21", "num.replica.fetchers=2", "num.replica.fetchers=3", "remote.log.reader.threads=21",
-        "remote.log.manager.copier.thread.pool.size=21", "remote.log.manager.expiration.thread.pool.size=4",
-        "remote.log.manager.follower.thread.pool.size=5", "producer.id.expiration.ms=0", "group.consumer.assignment.interval.ms=15000",
-        "group.consumer.assignment.interval.ms=15001", "group.share.assignment.interval.ms=15001", "group.streams.assignment.interval.ms=15001",
-        "log.retention.ms=0", "log.retention.ms=1", "log.retention.ms=-5", "log.retention.ms=1000 log.local.retention.ms=1000",
-        "log.retention.ms=1000 log.local.retention.ms=1001", "log.retention.ms=1000 log.local.retention.ms=-1",
-        "log.retention.bytes=1000 log.local.retention.bytes=1001", "log.roll.ms=0", "log.roll.jitter.ms=-1", "log.roll.jitter.ms=0",
-        "log.cleaner.dedupe.buffer.size=1048576", "log.cleaner.dedupe.buffer.size=1048577", "max.connections.per.ip=0",
-        "max.connections.per.ip=0 max.connections.per.ip.overrides=127.0.0.1:100", "max.connections.per.ip.overrides=127.0.0.1",
-        "listener.name.plaintext.max.connections=100", "listener.name.plaintext.max.connection.creation.rate=100",
-        "listener.name.plaintext.num.network.threads=4", "listener.name.plaintext.connections.max.reauth.ms=1000",
-        "listener.name.other.plain.sasl.jaas.config=x", "listener.name.other.ssl.keystore.location=x",
+        "num.io.threads=16",
+        "num.io.threads=17",
+        "num.io.threads=4",
+        "num.io.threads=3",
+        "num.network.threads=1",
+        "num.network.threads=7",
+        "background.threads=21",
+        "num.replica.fetchers=2",
+        "num.replica.fetchers=3",
+        "remote.log.reader.threads=21",
+        "remote.log.manager.copier.thread.pool.size=21",
+        "remote.log.manager.expiration.thread.pool.size=4",
+        "remote.log.manager.follower.thread.pool.size=5",
+        "producer.id.expiration.ms=0",
+        "group.consumer.assignment.interval.ms=15000",
+        "group.consumer.assignment.interval.ms=15001",
+        "group.share.assignment.interval.ms=15001",
+        "group.streams.assignment.interval.ms=15001",
+        "log.retention.ms=0",
+        "log.retention.ms=1",
+        "log.retention.ms=-5",
+        "log.retention.ms=1000 log.local.retention.ms=1000",
+        "log.retention.ms=1000 log.local.retention.ms=1001",
+        "log.retention.ms=1000 log.local.retention.ms=-1",
+        "log.retention.bytes=1000 log.local.retention.bytes=1001",
+        "log.roll.ms=0",
+        "log.roll.jitter.ms=-1",
+        "log.roll.jitter.ms=0",
+        "log.cleaner.dedupe.buffer.size=1048576",
+        "log.cleaner.dedupe.buffer.size=1048577",
+        "max.connections.per.ip=0",
+        "max.connections.per.ip=0 max.connections.per.ip.overrides=127.0.0.1:100",
+        "max.connections.per.ip.overrides=127.0.0.1",
+        "listener.name.plaintext.max.connections=100",
+        "listener.name.plaintext.max.connection.creation.rate=100",
+        "listener.name.plaintext.num.network.threads=4",
+        "listener.name.plaintext.connections.max.reauth.ms=1000",
+        "listener.name.other.plain.sasl.jaas.config=x",
+        "listener.name.other.ssl.keystore.location=x",
     ];
 
     private List<DescribeConfigsResponse.DescribeConfigsResourceResult>? _described;
@@ -33,7 +62,10 @@ public sealed class BrokerSettingChanges
     /// <summary>Takes the settings from the first side, which is Kafka.</summary>
     public void Prepare(Session session)
     {
-        var request = new DescribeConfigsRequest { Resources = [new() { ResourceType = Broker, ResourceName = "1", ConfigurationKeys = null }] };
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [new() { ResourceType = Broker, ResourceName = "1", ConfigurationKeys = null }],
+        };
         _described ??= session.Prepare<DescribeConfigsResponse>(ApiKey.DescribeConfigs, 4, request).Results[0].Configs;
     }
 
@@ -67,7 +99,12 @@ public sealed class BrokerSettingChanges
                 ResourceType = Broker,
                 ResourceName = broker,
                 Configs = [.. settings.Select(setting => setting.Split('=', 2))
-                    .Select(pair => new IncrementalAlterConfigsRequest.AlterableConfig { Name = pair[0], Value = pair[1] })],
+                    .Select(
+                        pair => new IncrementalAlterConfigsRequest.AlterableConfig
+                        {
+                            Name = pair[0],
+                            Value = pair[1],
+                        })],
             },
         ],
     };

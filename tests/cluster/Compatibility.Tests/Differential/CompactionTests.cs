@@ -60,27 +60,38 @@ public sealed class CompactionTests : IDiskErrorSink
         OverwriteKeysAndCompact(kafka.Data);
     }
 
-    /// <summary>Every key gets a new value in the directory that Kafka has left: of its own records none is to stay.</summary>
+    /// <summary>
+    /// Every key gets a new value in the directory that Kafka has left: of its own records none is to stay.
+    /// </summary>
     private void OverwriteKeysAndCompact(string data)
     {
         var environment = new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), this);
-        Assert.True(LogDirectory.TryOpen(data, KafkaProcess.ClusterId, 1, environment, out var directory, out var problem), problem);
+        Assert.True(
+            LogDirectory.TryOpen(data, KafkaProcess.ClusterId, 1, environment, out var directory, out var problem),
+            problem);
         using (directory)
         {
-            directory!.LoadLogs(_ => new LogSettings { CleanupPolicy = CleanupPolicies.Compact, MinCleanableDirtyRatio = 0 }, threads: 1);
+            directory!.LoadLogs(
+                _ => new LogSettings { CleanupPolicy = CleanupPolicies.Compact, MinCleanableDirtyRatio = 0 },
+                threads: 1);
             var log = directory.Logs[new TopicPartition(Topic, 0)];
             Assert.InRange(log.CleanedOffset, 1, log.LogEndOffset);
             log.Roll();
             var from = log.LogEndOffset;
             using (var builder = new RecordBatchBuilder())
             {
-                for (var key = 0; key < Keys; key++) builder.Add(Now, Encoding.ASCII.GetBytes($"key {key}"), [1]);
+                for (var key = 0; key < Keys; key++)
+                {
+                    builder.Add(Now, Encoding.ASCII.GetBytes($"key {key}"), [1]);
+                }
+
                 log.Append(builder.Build(), log.LeaderEpochs.Latest!.Value);
             }
 
             log.Roll();
             log.OnHighWatermark(log.LogEndOffset);
-            using var cleaner = new LogCleaner(() => [directory], () => new CleanerSettings(), TimeProvider.System, NullLogger.Instance);
+            using var cleaner = new LogCleaner(
+                () => [directory], () => new CleanerSettings(), TimeProvider.System, NullLogger.Instance);
             while (cleaner.CleanNext())
             {
             }
@@ -110,28 +121,41 @@ public sealed class CompactionTests : IDiskErrorSink
             {
                 var value = new byte[random.Next(600)];
                 random.NextBytes(value);
-                builder.Add(Now + (batch * 1000) + i, Encoding.ASCII.GetBytes($"key {random.Next(Keys)}"), random.Next(9) == 0 ? null : value);
+                builder.Add(
+                    Now + (batch * 1000) + i,
+                    Encoding.ASCII.GetBytes($"key {random.Next(Keys)}"),
+                    random.Next(9) == 0 ? null : value);
             }
 
             var response = session.Prepare<ProduceResponse>(ApiKey.Produce, 12, new ProduceRequest
             {
                 Acks = -1,
                 TimeoutMs = 60_000,
-                TopicData = [new() { Name = Topic, PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }] }],
+                TopicData =
+                [
+                    new()
+                    {
+                        Name = Topic,
+                        PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }],
+                    },
+                ],
             });
             Assert.Equal(ErrorCode.None, response.Responses[0].PartitionResponses[0].ErrorCode);
         }
 
-        var altered = session.Prepare<IncrementalAlterConfigsResponse>(ApiKey.IncrementalAlterConfigs, 1, new IncrementalAlterConfigsRequest
-        {
-            Resources =
-            [
-                new()
-                {
-                    ResourceType = 2, ResourceName = Topic, Configs = [new() { Name = "cleanup.policy", ConfigOperation = 0, Value = "compact" }]
-                }
-            ],
-        });
+        var altered = session.Prepare<IncrementalAlterConfigsResponse>(
+            ApiKey.IncrementalAlterConfigs, 1, new IncrementalAlterConfigsRequest
+            {
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = 2,
+                        ResourceName = Topic,
+                        Configs = [new() { Name = "cleanup.policy", ConfigOperation = 0, Value = "compact" }]
+                    }
+                ],
+            });
         Assert.Equal(ErrorCode.None, altered.Responses[0].ErrorCode);
         return records;
     }
@@ -141,12 +165,15 @@ public sealed class CompactionTests : IDiskErrorSink
         var checkpoint = Path.Combine(data, OffsetCheckpoint.CleanedOffsets);
         var active = Directory.GetFiles(Path.Combine(data, $"{Topic}-0"), "*.log")
             .Max(file => long.Parse(Path.GetFileNameWithoutExtension(file), CultureInfo.InvariantCulture));
-        return File.Exists(checkpoint) && File.ReadLines(checkpoint).Contains(string.Create(CultureInfo.InvariantCulture, $"{Topic} 0 {active}"));
+        return File.Exists(checkpoint)
+            && File.ReadLines(checkpoint).Contains(string.Create(CultureInfo.InvariantCulture, $"{Topic} 0 {active}"));
     }, () => $"the partition in {data} is compacted");
 
     private Log Open(string folder) => Log.Open(
-        folder, new LogSettings { CleanupPolicy = CleanupPolicies.Compact },
-        new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), this), new LogRecovery(CleanShutdown: true));
+        folder,
+        new LogSettings { CleanupPolicy = CleanupPolicies.Compact },
+        new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), this),
+        new LogRecovery(CleanShutdown: true));
 
     private List<string> ReadRecords(string folder)
     {
@@ -158,8 +185,12 @@ public sealed class CompactionTests : IDiskErrorSink
     private static List<string> ReadRecords(Log log)
     {
         var records = new List<string>();
-        LogReplay.Run(log, log.LogStartOffset, log.LogEndOffset, (in RecordBatchHeader header, in RecordView record) => records.Add(
-            $"{header.BaseOffset + record.OffsetDelta} {header.BaseTimestamp + record.TimestampDelta} {Convert.ToHexString(record.Key)} {(record.HasValue ? Convert.ToHexString(record.Value) : "-")}"));
+        LogReplay.Run(
+            log,
+            log.LogStartOffset,
+            log.LogEndOffset,
+            (in RecordBatchHeader header, in RecordView record) => records.Add(
+                $"{header.BaseOffset + record.OffsetDelta} {header.BaseTimestamp + record.TimestampDelta} {Convert.ToHexString(record.Key)} {(record.HasValue ? Convert.ToHexString(record.Value) : "-")}"));
         return records;
     }
 }

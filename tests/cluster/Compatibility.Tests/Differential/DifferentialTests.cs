@@ -51,6 +51,7 @@ public sealed class DifferentialTests(Peers peers) : IClassFixture<Peers>
     public void Both_serve_random_requests_alike(int seed)
     {
         var generated = new GeneratedRequests(seed);
-        peers.Compare($"seed {seed}", generated.Prepare, Enumerable.Range(0, RandomRequests).Select(_ => generated.Next()));
+        peers.Compare(
+            $"seed {seed}", generated.Prepare, Enumerable.Range(0, RandomRequests).Select(_ => generated.Next()));
     }
 }

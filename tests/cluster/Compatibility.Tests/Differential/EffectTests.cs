@@ -5,33 +5,47 @@ using Xunit.Abstractions;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Compares what quotas and tuned clients cause at both brokers: bytes delivered and read, requests made, and pauses.</summary>
+/// <summary>
+/// Compares what quotas and tuned clients cause at both brokers: bytes delivered and read, requests made, and pauses.
+/// </summary>
 [Trait("Set", "Full")]
-public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper output) : IClassFixture<EffectTests.LongWindows>
+public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper output)
+    : IClassFixture<EffectTests.LongWindows>
 {
     private const sbyte GroupResource = 32;
 
     /// <summary>With the long windows, this makes a burst of 1 MB.</summary>
     private const int BytesPerSecond = 1000;
 
-    /// <summary>Long windows, so that the speed of the machine hardly changes what a quota allows. No scrubber adds to the reads.</summary>
+    /// <summary>
+    /// Long windows, so that the speed of the machine hardly changes what a quota allows. No scrubber adds to the
+    /// reads.
+    /// </summary>
     public sealed class LongWindows()
-        : Peers(["quota.window.size.seconds=100", "controller.quota.window.size.seconds=1000", "milena.scrub.bytes-per-second=0"]);
+        : Peers(
+        [
+            "quota.window.size.seconds=100",
+            "controller.quota.window.size.seconds=1000",
+            "milena.scrub.bytes-per-second=0",
+        ]);
 
     [SkippableTheory]
     [InlineData(1, 0)]
     [InlineData(5_000_000, 1)]
-    public void A_consumer_that_ignores_its_throttle_time_gets_one_burst(int minBytes, sbyte isolationLevel) => AssertClose(0.35, broker =>
-    {
-        var name = $"consumer-{minBytes}";
-        var batch = Batches.Plain(valueBytes: 90_000);
-        broker.Append(name, partitions: 20, batch, count: 20);
-        broker.SetQuota(name, "consumer_byte_rate", BytesPerSecond);
-        var request = CreateFetch(name, partitions: 20, minBytes, isolationLevel);
-        var responses = Enumerable.Range(0, 10).Select(_ => broker.SendAs<FetchResponse>(name, ApiKey.Fetch, 12, request)).ToList();
-        Assert.Contains(responses, response => response.ThrottleTimeMs > 0 && CountBytes(response) == 0);
-        return responses.Sum(CountBytes);
-    });
+    public void A_consumer_that_ignores_its_throttle_time_gets_one_burst(int minBytes, sbyte isolationLevel) =>
+        AssertClose(0.35, broker =>
+        {
+            var name = $"consumer-{minBytes}";
+            var batch = Batches.Plain(valueBytes: 90_000);
+            broker.Append(name, partitions: 20, batch, count: 20);
+            broker.SetQuota(name, "consumer_byte_rate", BytesPerSecond);
+            var request = CreateFetch(name, partitions: 20, minBytes, isolationLevel);
+            var responses = Enumerable.Range(0, 10)
+                .Select(_ => broker.SendAs<FetchResponse>(name, ApiKey.Fetch, 12, request))
+                .ToList();
+            Assert.Contains(responses, response => response.ThrottleTimeMs > 0 && CountBytes(response) == 0);
+            return responses.Sum(CountBytes);
+        });
 
     [SkippableFact]
     public void A_producer_pauses_until_its_request_is_paid_for() => AssertClose(0.01, broker =>
@@ -64,27 +78,29 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
     [SkippableTheory]
     [InlineData(5, ErrorCode.None)]
     [InlineData(7, ErrorCode.ThrottlingQuotaExceeded)]
-    public void Only_partitions_that_are_created_count_as_mutations(short version, ErrorCode beyondQuota) => AssertClose(0.05, broker =>
-    {
-        var name = $"creator-{version}";
-        broker.SetQuota(name, "controller_mutation_rate", 0.0002);
-        Create("invalid", replicas: 5, ErrorCode.InvalidReplicationFactor);
-        Create("first", replicas: 1, ErrorCode.None);
-        Create("first", replicas: 1, ErrorCode.TopicAlreadyExists);
-        Create("second", replicas: 1, ErrorCode.None);
-        return Create("third", replicas: 1, beyondQuota);
-
-        int Create(string suffix, short replicas, ErrorCode expected)
+    public void Only_partitions_that_are_created_count_as_mutations(short version, ErrorCode beyondQuota) =>
+        AssertClose(0.05, broker =>
         {
-            var response = broker.SendAs<CreateTopicsResponse>(name, ApiKey.CreateTopics, version, new CreateTopicsRequest
+            var name = $"creator-{version}";
+            broker.SetQuota(name, "controller_mutation_rate", 0.0002);
+            Create("invalid", replicas: 5, ErrorCode.InvalidReplicationFactor);
+            Create("first", replicas: 1, ErrorCode.None);
+            Create("first", replicas: 1, ErrorCode.TopicAlreadyExists);
+            Create("second", replicas: 1, ErrorCode.None);
+            return Create("third", replicas: 1, beyondQuota);
+
+            int Create(string suffix, short replicas, ErrorCode expected)
             {
-                TimeoutMs = 60_000,
-                Topics = [new() { Name = $"{name}-{suffix}", NumPartitions = 2, ReplicationFactor = replicas }],
-            });
-            Assert.Equal(expected, response.Topics[0].ErrorCode);
-            return response.ThrottleTimeMs;
-        }
-    });
+                var response = broker.SendAs<CreateTopicsResponse>(
+                    name, ApiKey.CreateTopics, version, new CreateTopicsRequest
+                    {
+                        TimeoutMs = 60_000,
+                        Topics = [new() { Name = $"{name}-{suffix}", NumPartitions = 2, ReplicationFactor = replicas }],
+                    });
+                Assert.Equal(expected, response.Topics[0].ErrorCode);
+                return response.ThrottleTimeMs;
+            }
+        });
 
     [SkippableFact]
     public void An_address_opens_as_many_connections() => AssertClose(0.3, broker =>
@@ -94,7 +110,8 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
         try
         {
             var request = new MetadataRequest { Topics = [] };
-            return CountWhile(() => broker.SendAs<MetadataResponse?>("connecting", ApiKey.Metadata, 12, request) is not null);
+            return CountWhile(
+                () => broker.SendAs<MetadataResponse?>("connecting", ApiKey.Metadata, 12, request) is not null);
         }
         finally
         {
@@ -105,7 +122,8 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
     [SkippableTheory]
     [InlineData(1, 0)]
     [InlineData(10, 1)]
-    public void A_fetch_that_waits_for_its_minimum_takes_one_request_and_few_reads(int partitions, sbyte isolationLevel) => AssertReads(broker =>
+    public void A_fetch_that_waits_for_its_minimum_takes_one_request_and_few_reads(
+        int partitions, sbyte isolationLevel) => AssertReads(broker =>
     {
         const int Appends = 200;
         var name = $"waiting-{partitions}";
@@ -161,7 +179,12 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
         broker.Append(name, partitions: 1, Batches.Plain(records: 10, valueBytes: 10_000), count: 50);
         broker.Configure(GroupResource, name, "share.auto.offset.reset", "earliest");
         Scenarios.AwaitGroupCoordinators(broker.Admin);
-        var heartbeat = new ShareGroupHeartbeatRequest { GroupId = name, MemberId = Member, SubscribedTopicNames = [name] };
+        var heartbeat = new ShareGroupHeartbeatRequest
+        {
+            GroupId = name,
+            MemberId = Member,
+            SubscribedTopicNames = [name],
+        };
         Session.Await("an assignment", () =>
         {
             var response = broker.Admin.Prepare<ShareGroupHeartbeatResponse>(ApiKey.ShareGroupHeartbeat, 1, heartbeat);
@@ -179,7 +202,9 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
             BatchSize = 10,
             Topics = [new() { TopicId = broker.Admin.Topic(name), Partitions = [new() { PartitionIndex = 0 }] }],
         };
-        Session.Await("the first records", () => FetchShare(client, request).Exists(partition => partition.AcquiredRecords.Count > 0));
+        Session.Await(
+            "the first records",
+            () => FetchShare(client, request).Exists(partition => partition.AcquiredRecords.Count > 0));
         return request;
     }
 
@@ -219,7 +244,10 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
         Assert.InRange(milena, kafka * (1 - tolerance), kafka * (1 + tolerance));
     }
 
-    /// <summary>Milena reads records twice, to check and to send them. The rest of the margin is for the background work of both.</summary>
+    /// <summary>
+    /// Milena reads records twice, to check and to send them. The rest of the margin is for the background work of
+    /// both.
+    /// </summary>
     private void AssertReads(Func<ObservedBroker, long> experiment)
     {
         Skip.IfNot(File.Exists("/proc/self/io"), "the system does not count the bytes that a process reads");

@@ -4,10 +4,13 @@ using Milena.Protocol;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Random requests, valid and invalid, about three topics and two groups that no other run touches; the same for the same seed.</summary>
+/// <summary>
+/// Random requests, valid and invalid, about three topics and two groups that no other run touches; the same for the
+/// same seed.
+/// </summary>
 /// <remarks>
-/// What the controller would change is only validated: a broker learns of a change a moment after its client, and when is not a
-/// matter of agreement.
+/// What the controller would change is only validated: a broker learns of a change a moment after its client, and when
+/// is not a matter of agreement.
 /// </remarks>
 public sealed class GeneratedRequests(int seed)
 {
@@ -24,7 +27,8 @@ public sealed class GeneratedRequests(int seed)
         session.Topic(_topics[1], 2, ("message.timestamp.type", "LogAppendTime"));
         session.Topic(_topics[2], 2, ("cleanup.policy", "compact"));
         Scenarios.AwaitGroupCoordinators(session);
-        // Both groups are there from the start: a commit that is refused makes a group in Kafka's memory, and none here.
+        // Both groups are there from the start: a commit that is refused makes a group in Kafka's memory, and none
+        // here.
         Array.ForEach(_groups, group => Scenarios.CommitOffset(session, group, _topics[0]));
     }
 
@@ -98,7 +102,12 @@ public sealed class GeneratedRequests(int seed)
         }
 
         // zstd is left out: whether it is understood depends on the version, which a scenario looks at.
-        var codec = PickOne(CompressionCodec.None, CompressionCodec.None, CompressionCodec.Gzip, CompressionCodec.Lz4, CompressionCodec.Snappy);
+        var codec = PickOne(
+            CompressionCodec.None,
+            CompressionCodec.None,
+            CompressionCodec.Gzip,
+            CompressionCodec.Lz4,
+            CompressionCodec.Snappy);
         var idempotent = _random.Next(3) == 0;
         long producerId = RecordBatchHeader.None;
         var producerEpoch = (short)RecordBatchHeader.None;
@@ -178,7 +187,8 @@ public sealed class GeneratedRequests(int seed)
             [
                 new()
                 {
-                    // Times that a broker stamped are its own; and of the largest timestamp Kafka tells even when its record was deleted.
+                    // Times that a broker stamped are its own; and of the largest timestamp Kafka tells even when its
+                    // record was deleted.
                     Name = PickOne(_topics[0], _topics[2], "no-such-topic"),
                     Partitions =
                     [
@@ -202,7 +212,19 @@ public sealed class GeneratedRequests(int seed)
             ReplicaId = -1,
             Topics =
             [
-                new() { Topic = PickTopic(), Partitions = [new() { Partition = PickPartition(), CurrentLeaderEpoch = PickEpoch(), LeaderEpoch = PickEpoch() }] }
+                new()
+                {
+                    Topic = PickTopic(),
+                    Partitions =
+                    [
+                        new()
+                        {
+                            Partition = PickPartition(),
+                            CurrentLeaderEpoch = PickEpoch(),
+                            LeaderEpoch = PickEpoch(),
+                        },
+                    ],
+                }
             ],
         };
         return _ => request;
@@ -213,7 +235,17 @@ public sealed class GeneratedRequests(int seed)
         var request = new DeleteRecordsRequest
         {
             TimeoutMs = 60_000,
-            Topics = [new() { Name = PickTopic(), Partitions = [new() { PartitionIndex = PickOne(0, 1, 2), Offset = PickOne(0L, 1, 2, 3, -1, -2, 1000) }] }],
+            Topics =
+            [
+                new()
+                {
+                    Name = PickTopic(),
+                    Partitions =
+                    [
+                        new() { PartitionIndex = PickOne(0, 1, 2), Offset = PickOne(0L, 1, 2, 3, -1, -2, 1000) },
+                    ],
+                },
+            ],
         };
         return _ => request;
     }
@@ -239,7 +271,10 @@ public sealed class GeneratedRequests(int seed)
                 {
                     Name = nameInRequest,
                     TopicId = version >= 10 ? IdOf(session, topic) : Guid.Empty,
-                    Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata }],
+                    Partitions =
+                    [
+                        new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata },
+                    ],
                 },
             ],
         };
@@ -294,14 +329,16 @@ public sealed class GeneratedRequests(int seed)
             [
                 new()
                 {
-                    Name = PickOne("fresh", _topics[0], "", "a/b", "a.b", "a_b", new string('n', 249), new string('n', 250)),
+                    Name = PickOne(
+                        "fresh", _topics[0], "", "a/b", "a.b", "a_b", new string('n', 249), new string('n', 250)),
                     NumPartitions = PickOne(-1, 1, 1, 3, 0, -5),
                     ReplicationFactor = PickOne<short>(-1, 1, 1, 0, 2),
                     Configs =
                     [
                         new()
                         {
-                            Name = PickOne("retention.ms", "cleanup.policy", "segment.bytes", "compression.type", "nonsense"),
+                            Name = PickOne(
+                                "retention.ms", "cleanup.policy", "segment.bytes", "compression.type", "nonsense"),
                             Value = PickOne("1", "-1", "delete", "gzip", "2000000", "")
                         }
                     ],
@@ -326,7 +363,12 @@ public sealed class GeneratedRequests(int seed)
                     [
                         new()
                         {
-                            Name = PickOne("retention.ms", "cleanup.policy", "max.message.bytes", "min.compaction.lag.ms", "nonsense"),
+                            Name = PickOne(
+                                "retention.ms",
+                                "cleanup.policy",
+                                "max.message.bytes",
+                                "min.compaction.lag.ms",
+                                "nonsense"),
                             ConfigOperation = PickOne<sbyte>(0, 0, 1, 2, 3),
                             Value = PickOne("1", "-1", "compact", "delete", "compact,delete", "", "soon", null),
                         },

@@ -4,12 +4,17 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Apache Kafka, one broker with its controller, from the jars in <c>KAFKA_LIBS</c>; with a folder of its own.</summary>
+/// <summary>
+/// Apache Kafka, one broker with its controller, from the jars in <c>KAFKA_LIBS</c>; with a folder of its own.
+/// </summary>
 public sealed class KafkaProcess : IDisposable
 {
     public const string ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
 
-    /// <summary>With it, no pause of the machine fences the broker. Not for <see cref="Restart"/>, which waits for the old session.</summary>
+    /// <summary>
+    /// With it, no pause of the machine fences the broker. Not for <see cref="Restart"/>, which waits for the old
+    /// session.
+    /// </summary>
     public const string LongSession = "broker.session.timeout.ms=600000";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("kafka-").FullName;
@@ -30,7 +35,12 @@ public sealed class KafkaProcess : IDisposable
         var quorumOption = "--no-initial-controllers";
         if (first is null)
         {
-            identity = ["process.roles=broker,controller", "node.id=1", $"{listeners},CONTROLLER://127.0.0.1:{_controllerPort}"];
+            identity =
+            [
+                "process.roles=broker,controller",
+                "node.id=1",
+                $"{listeners},CONTROLLER://127.0.0.1:{_controllerPort}",
+            ];
             // A quorum whose voters can be changed, as Milena's are.
             quorumOption = "--standalone";
         }
@@ -53,7 +63,8 @@ public sealed class KafkaProcess : IDisposable
         Wait.Until(Responds);
     }
 
-    public static string? Libraries => Environment.GetEnvironmentVariable("KAFKA_LIBS") is { Length: > 0 } path ? path : null;
+    public static string? Libraries =>
+        Environment.GetEnvironmentVariable("KAFKA_LIBS") is { Length: > 0 } path ? path : null;
 
     public int Port { get; }
 
@@ -81,7 +92,9 @@ public sealed class KafkaProcess : IDisposable
     /// <summary>Runs one of Kafka's own tools.</summary>
     /// <returns>What it printed.</returns>
     public static string RunTool(string mainClass, params string[] arguments) =>
-        ExternalProgram.Run("java", [.. QuickJava.ClientOptions, "-Xmx512M", "-cp", $"{Libraries}/*", mainClass, .. arguments]).EnsureSuccess();
+        ExternalProgram.Run(
+            "java",
+            [.. QuickJava.ClientOptions, "-Xmx512M", "-cp", $"{Libraries}/*", mainClass, .. arguments]).EnsureSuccess();
 
     public void Dispose()
     {
@@ -97,7 +110,8 @@ public sealed class KafkaProcess : IDisposable
         try
         {
             using var client = new WireClient("127.0.0.1", Port, Wait.Timeout);
-            return client.Ask(ApiKey.Metadata, 12, new MetadataRequest { Topics = [] }) is MetadataResponse { Brokers.Count: > 0 };
+            return client.Ask(ApiKey.Metadata, 12, new MetadataRequest { Topics = [] })
+                is MetadataResponse { Brokers.Count: > 0 };
         }
         catch (Exception e) when (e is SocketException or IOException)
         {

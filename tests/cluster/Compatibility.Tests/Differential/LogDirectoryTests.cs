@@ -12,8 +12,10 @@ public sealed class LogDirectoryTests
 {
     private const string Topic = "kept";
     private const long Now = 1_700_000_000_000;
-    // Its records are years old: on a machine that takes half a minute over this, retention would have deleted the first segments.
-    private static readonly (string, string)[] Settings = [("segment.bytes", "1048576"), ("index.interval.bytes", "1000"), ("retention.ms", "-1")];
+    // Its records are years old: on a machine that takes half a minute over this, retention would have deleted the
+    // first segments.
+    private static readonly (string, string)[] Settings =
+        [("segment.bytes", "1048576"), ("index.interval.bytes", "1000"), ("retention.ms", "-1")];
 
     [SkippableFact]
     public void What_either_writes_the_other_opens_and_finds_the_same_records_in()
@@ -58,14 +60,24 @@ public sealed class LogDirectoryTests
             {
                 var value = new byte[random.Next(600)];
                 random.NextBytes(value);
-                builder.Add(Now + (batch * 1000) + i, Encoding.ASCII.GetBytes($"key {sequence}"), sequence % 9 == 0 ? null : value);
+                builder.Add(
+                    Now + (batch * 1000) + i,
+                    Encoding.ASCII.GetBytes($"key {sequence}"),
+                    sequence % 9 == 0 ? null : value);
             }
 
             var response = session.Prepare<ProduceResponse>(ApiKey.Produce, 12, new ProduceRequest
             {
                 Acks = -1,
                 TimeoutMs = 60_000,
-                TopicData = [new() { Name = Topic, PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }] }],
+                TopicData =
+                [
+                    new()
+                    {
+                        Name = Topic,
+                        PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }],
+                    },
+                ],
             });
             Assert.Equal(ErrorCode.None, response.Responses[0].PartitionResponses[0].ErrorCode);
         }
@@ -74,13 +86,18 @@ public sealed class LogDirectoryTests
     private static string[] ListFileNames(string folder, string pattern) =>
         [.. Directory.GetFiles(folder, pattern).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
 
-    /// <summary>What Kafka's own tool says of the segments, their indexes, and every record; without the folder's name.</summary>
+    /// <summary>
+    /// What Kafka's own tool says of the segments, their indexes, and every record; without the folder's name.
+    /// </summary>
     private static string Dump(string folder)
     {
-        var files = ListFileNames(folder, "*.log").Concat(ListFileNames(folder, "*.index")).Concat(ListFileNames(folder, "*.timeindex"))
+        var files = ListFileNames(folder, "*.log")
+            .Concat(ListFileNames(folder, "*.index"))
+            .Concat(ListFileNames(folder, "*.timeindex"))
             .Select(name => Path.Combine(folder, name));
         return KafkaProcess.RunTool(
-            "org.apache.kafka.tools.DumpLogSegments", "--deep-iteration", "--print-data-log", "--files", string.Join(',', files))
+            "org.apache.kafka.tools.DumpLogSegments", "--deep-iteration", "--print-data-log", "--files",
+            string.Join(',', files))
             .Replace(folder, "", StringComparison.Ordinal);
     }
 
@@ -91,7 +108,8 @@ public sealed class LogDirectoryTests
         using var log = Log.Open(folder, new LogSettings(), environment, new LogRecovery(true, 0, 0));
         var records = new List<string>();
         LogReplay.Run(log, log.LogStartOffset, log.LogEndOffset, (in RecordBatchHeader header, in RecordView record) =>
-            records.Add($"{header.BaseOffset + record.OffsetDelta} {header.BaseTimestamp + record.TimestampDelta} {Convert.ToHexString(record.Key)} {(record.HasValue ? Convert.ToHexString(record.Value) : "null")}"));
+            records.Add(
+                $"{header.BaseOffset + record.OffsetDelta} {header.BaseTimestamp + record.TimestampDelta} {Convert.ToHexString(record.Key)} {(record.HasValue ? Convert.ToHexString(record.Value) : "null")}"));
         return records;
     }
 

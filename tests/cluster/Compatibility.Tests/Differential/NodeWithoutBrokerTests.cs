@@ -12,7 +12,8 @@ public sealed class NodeWithoutBrokerTests : IDisposable
 {
     private const int Keys = 12;
 
-    private static readonly string[] Settings = ["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4"];
+    private static readonly string[] Settings =
+        ["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4"];
 
     private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
     private readonly List<NodeProcess> _nodes = [];
@@ -20,11 +21,13 @@ public sealed class NodeWithoutBrokerTests : IDisposable
     [Fact]
     public async Task The_services_work_together_on_Milena()
     {
-        using var broker = new NodeProcess().Start(["--roles", "broker", .. Settings.SelectMany(setting => new[] { "--set", setting })]);
+        using var broker = new NodeProcess()
+            .Start(["--roles", "broker", .. Settings.SelectMany(setting => new[] { "--set", setting })]);
         var health = await RunPipelineAsync(broker.Address);
 
         broker.Kill();
-        await Wait.UntilAsync(() => StatusAsync($"{health}/health/ready"), status => status == HttpStatusCode.ServiceUnavailable);
+        await Wait.UntilAsync(
+            () => StatusAsync($"{health}/health/ready"), status => status == HttpStatusCode.ServiceUnavailable);
         broker.Start("--roles", "broker");
         await Wait.UntilAsync(() => StatusAsync($"{health}/health/ready"), status => status == HttpStatusCode.OK);
     }
@@ -35,8 +38,11 @@ public sealed class NodeWithoutBrokerTests : IDisposable
         Skip.If(KafkaProcess.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
         using var kafka = new KafkaProcess(
         [
-            KafkaProcess.LongSession, .. Settings,
-            "transaction.state.log.num.partitions=4", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+            KafkaProcess.LongSession,
+            .. Settings,
+            "transaction.state.log.num.partitions=4",
+            "transaction.state.log.replication.factor=1",
+            "transaction.state.log.min.isr=1",
         ]);
         await RunPipelineAsync($"127.0.0.1:{kafka.Port}");
     }
@@ -62,7 +68,8 @@ public sealed class NodeWithoutBrokerTests : IDisposable
         using var first = new SqlClient(servers[0]).With("auto.offset.reset", "earliest");
         using var second = new SqlClient(servers[1]);
 
-        await first.ExecuteAsync("CREATE STREAM orders (id INT, amount INT) WITH (kafka_topic='orders', partitions=4, value_format='AVRO');");
+        await first.ExecuteAsync(
+            "CREATE STREAM orders (id INT, amount INT) WITH (kafka_topic='orders', partitions=4, value_format='AVRO');");
         await first.ExecuteAsync("CREATE TABLE totals AS SELECT id, SUM(amount) AS total FROM orders GROUP BY id;");
         var file = Path.Combine(_nodes[0].Data, "orders.txt");
         await first.ExecuteAsync(
@@ -70,21 +77,28 @@ public sealed class NodeWithoutBrokerTests : IDisposable
             CREATE SINK CONNECTOR `to-file` WITH ('connector.class'='FileStreamSink', 'topics'='orders', 'file'={file},
               'key.converter'='org.apache.kafka.connect.storage.StringConverter', 'value.converter'='io.confluent.connect.avro.AvroConverter');
             """);
-        var schema = (await _http.GetFromJsonAsync<JsonElement>($"{registry}/subjects/orders-value/versions/latest")).GetProperty("id").GetInt32();
+        var schema = (await _http.GetFromJsonAsync<JsonElement>($"{registry}/subjects/orders-value/versions/latest"))
+            .GetProperty("id")
+            .GetInt32();
         var records = Enumerable.Range(0, 2 * Keys)
             .Select(index => new { value = new { ID = new { @int = index % Keys }, AMOUNT = new { @int = 5 } } });
         using var body = JsonContent.Create(
-            new { value_schema_id = schema, records }, new("application/vnd.kafka.avro.v2+json"), new JsonSerializerOptions());
+            new { value_schema_id = schema, records },
+            new("application/vnd.kafka.avro.v2+json"),
+            new JsonSerializerOptions());
         using var produced = await _http.PostAsync($"{rest}/topics/orders", body);
         Assert.True(produced.IsSuccessStatusCode, await produced.Content.ReadAsStringAsync());
 
         foreach (var server in new[] { first, second })
         {
-            await Wait.UntilAsync(() => TotalsAsync(server), totals => totals == string.Join(' ', Enumerable.Repeat(10, Keys)));
+            await Wait.UntilAsync(
+                () => TotalsAsync(server), totals => totals == string.Join(' ', Enumerable.Repeat(10, Keys)));
         }
 
         await Wait.UntilAsync(() => File.Exists(file) && File.ReadAllLines(file).Length >= 2 * Keys);
-        await Wait.UntilAsync(() => _http.GetStringAsync(console), page => page.Contains("of 1 in the cluster", StringComparison.Ordinal));
+        await Wait.UntilAsync(
+            () => _http.GetStringAsync(console),
+            page => page.Contains("of 1 in the cluster", StringComparison.Ordinal));
         Assert.Equal(HttpStatusCode.NotFound, await StatusAsync($"http://{health}/drain"));
         Assert.Contains("process_", await _http.GetStringAsync($"http://{health}/metrics"), StringComparison.Ordinal);
         Assert.All(_nodes.Where(node => node != _nodes[2]).Reverse(), node => Assert.Equal(0, node.Stop()));
@@ -96,7 +110,8 @@ public sealed class NodeWithoutBrokerTests : IDisposable
     {
         try
         {
-            return string.Join(' ', await server.QueryAsync("SELECT total FROM totals;").Select(row => row.Get<int>(0)).ToListAsync());
+            return string.Join(
+                ' ', await server.QueryAsync("SELECT total FROM totals;").Select(row => row.Get<int>(0)).ToListAsync());
         }
         catch (SqlClientException e)
         {

@@ -11,14 +11,20 @@ public sealed class ObservedBroker(int port, int processId) : IDisposable
     /// <summary>A connection without a quota.</summary>
     public Session Admin { get; } = new("127.0.0.1", port);
 
-    /// <summary>What the process has read so far, as Linux counts it. Bytes that it sends straight from a file count too.</summary>
-    public long BytesRead => long.Parse(File.ReadLines($"/proc/{processId}/io").First().Split(' ')[1], CultureInfo.InvariantCulture);
+    /// <summary>
+    /// What the process has read so far, as Linux counts it. Bytes that it sends straight from a file count too.
+    /// </summary>
+    public long BytesRead =>
+        long.Parse(File.ReadLines($"/proc/{processId}/io").First().Split(' ')[1], CultureInfo.InvariantCulture);
 
     public static ProduceRequest CreateProduce(string topic, int partition, byte[] batch) => new()
     {
         Acks = -1,
         TimeoutMs = 60_000,
-        TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = new Records(batch) }] }],
+        TopicData =
+        [
+            new() { Name = topic, PartitionData = [new() { Index = partition, Records = new Records(batch) }] },
+        ],
     };
 
     public WireClient Connect(string clientId) => new("127.0.0.1", port) { ClientId = clientId };
@@ -36,7 +42,8 @@ public sealed class ObservedBroker(int port, int processId) : IDisposable
         Admin.Topic(topic, partitions);
         for (var index = 0; index < count; index++)
         {
-            var response = Admin.Prepare<ProduceResponse>(ApiKey.Produce, 12, CreateProduce(topic, index % partitions, batch));
+            var response = Admin.Prepare<ProduceResponse>(
+                ApiKey.Produce, 12, CreateProduce(topic, index % partitions, batch));
             Assert.Equal(ErrorCode.None, response.Responses[0].PartitionResponses[0].ErrorCode);
         }
     }
@@ -44,27 +51,37 @@ public sealed class ObservedBroker(int port, int processId) : IDisposable
     /// <param name="value">Null removes the quota.</param>
     public void SetQuota(string name, string key, double? value, string entityType = "client-id")
     {
-        var response = Admin.Prepare<AlterClientQuotasResponse>(ApiKey.AlterClientQuotas, 1, new AlterClientQuotasRequest
-        {
-            Entries =
-            [
-                new()
-                {
-                    Entity = [new() { EntityType = entityType, EntityName = name }],
-                    Ops = [new() { Key = key, Value = value ?? 0, Remove = value is null }],
-                },
-            ],
-        });
+        var response = Admin.Prepare<AlterClientQuotasResponse>(
+            ApiKey.AlterClientQuotas, 1, new AlterClientQuotasRequest
+            {
+                Entries =
+                [
+                    new()
+                    {
+                        Entity = [new() { EntityType = entityType, EntityName = name }],
+                        Ops = [new() { Key = key, Value = value ?? 0, Remove = value is null }],
+                    },
+                ],
+            });
         Assert.Equal(ErrorCode.None, response.Entries[0].ErrorCode);
         AwaitMetadata();
     }
 
     public void Configure(sbyte resourceType, string resource, string name, string value)
     {
-        var response = Admin.Prepare<IncrementalAlterConfigsResponse>(ApiKey.IncrementalAlterConfigs, 1, new IncrementalAlterConfigsRequest
-        {
-            Resources = [new() { ResourceType = resourceType, ResourceName = resource, Configs = [new() { Name = name, Value = value }] }],
-        });
+        var response = Admin.Prepare<IncrementalAlterConfigsResponse>(
+            ApiKey.IncrementalAlterConfigs, 1, new IncrementalAlterConfigsRequest
+            {
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = resourceType,
+                        ResourceName = resource,
+                        Configs = [new() { Name = name, Value = value }],
+                    },
+                ],
+            });
         Assert.Equal(ErrorCode.None, response.Responses[0].ErrorCode);
         AwaitMetadata();
     }
@@ -72,7 +89,8 @@ public sealed class ObservedBroker(int port, int processId) : IDisposable
     public void Dispose() => Admin.Dispose();
 
     /// <summary>
-    /// Kafka describes a change before it applies it. It may apply the first of these topics in the same step as the change, but not the second.
+    /// Kafka describes a change before it applies it. It may apply the first of these topics in the same step as the
+    /// change, but not the second.
     /// </summary>
     private void AwaitMetadata()
     {

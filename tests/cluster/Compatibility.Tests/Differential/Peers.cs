@@ -7,13 +7,21 @@ namespace Milena.Compatibility.Tests.Differential;
 /// <summary>Both systems, started once, with the same settings.</summary>
 public class Peers : IDisposable
 {
-    /// <summary>Records are years old here, so that retention, which works at its own times, would take them away.</summary>
+    /// <summary>
+    /// Records are years old here, so that retention, which works at its own times, would take them away.
+    /// </summary>
     private static readonly string[] Settings =
     [
-        "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4", "auto.create.topics.enable=false",
-        "log.retention.ms=-1", "transaction.state.log.num.partitions=4", "transaction.state.log.replication.factor=1",
+        "group.initial.rebalance.delay.ms=0",
+        "offsets.topic.num.partitions=4",
+        "auto.create.topics.enable=false",
+        "log.retention.ms=-1",
+        "transaction.state.log.num.partitions=4",
+        "transaction.state.log.replication.factor=1",
         "transaction.state.log.min.isr=1",
-        "group.consumer.assignment.interval.ms=0", "group.streams.assignment.interval.ms=0", "group.streams.initial.rebalance.delay.ms=0",
+        "group.consumer.assignment.interval.ms=0",
+        "group.streams.assignment.interval.ms=0",
+        "group.streams.initial.rebalance.delay.ms=0",
     ];
 
     /// <summary>
@@ -21,9 +29,16 @@ public class Peers : IDisposable
     /// </summary>
     private static readonly ErrorCode[] RetriableErrors =
     [
-        ErrorCode.UnknownTopicOrPartition, ErrorCode.LeaderNotAvailable, ErrorCode.NotLeaderOrFollower, ErrorCode.RequestTimedOut,
-        ErrorCode.NetworkException, ErrorCode.CoordinatorLoadInProgress,
-        ErrorCode.CoordinatorNotAvailable, ErrorCode.NotCoordinator, ErrorCode.NotController, ErrorCode.ConcurrentTransactions,
+        ErrorCode.UnknownTopicOrPartition,
+        ErrorCode.LeaderNotAvailable,
+        ErrorCode.NotLeaderOrFollower,
+        ErrorCode.RequestTimedOut,
+        ErrorCode.NetworkException,
+        ErrorCode.CoordinatorLoadInProgress,
+        ErrorCode.CoordinatorNotAvailable,
+        ErrorCode.NotCoordinator,
+        ErrorCode.NotController,
+        ErrorCode.ConcurrentTransactions,
         ErrorCode.UnknownTopicId,
     ];
 
@@ -42,18 +57,29 @@ public class Peers : IDisposable
         {
             // By default Kafka reports a group's write as failed after 5 s, and may still apply it.
             // It also forgets the producers of old records every ten minutes, even in the middle of a comparison.
-            string[] timers = [KafkaProcess.LongSession, "offsets.commit.timeout.ms=120000", "producer.id.expiration.check.interval.ms=86400000"];
+            string[] timers =
+            [
+                KafkaProcess.LongSession,
+                "offsets.commit.timeout.ms=120000",
+                "producer.id.expiration.check.interval.ms=86400000",
+            ];
             _kafka = new KafkaProcess([.. timers, .. Settings, .. settings]);
-            _milena = new NodeProcess().Start([.. Settings.Concat(settings).SelectMany(setting => new[] { "--set", setting })]);
+            _milena = new NodeProcess()
+                .Start([.. Settings.Concat(settings).SelectMany(setting => new[] { "--set", setting })]);
         }
     }
 
-    /// <summary>Sends the requests of one API and version to both, over a connection each, and compares the responses.</summary>
+    /// <summary>
+    /// Sends the requests of one API and version to both, over a connection each, and compares the responses.
+    /// </summary>
     public void Compare(string name, ApiKey key, short version, IEnumerable<Func<Session, IRequestMessage>> steps) =>
         Compare(name, _ => { }, steps.Select(step => (key, version, step)));
 
     /// <inheritdoc cref="Compare(string, ApiKey, short, IEnumerable{Func{Session, IRequestMessage}})"/>
-    public void Compare(string name, Action<Session> prepare, IEnumerable<(ApiKey Key, short Version, Func<Session, IRequestMessage> Request)> steps)
+    public void Compare(
+        string name,
+        Action<Session> prepare,
+        IEnumerable<(ApiKey Key, short Version, Func<Session, IRequestMessage> Request)> steps)
     {
         Skip.If(_kafka is null, "KAFKA_LIBS names no folder of Kafka's jars");
         using var kafka = new Session("127.0.0.1", _kafka!.Port);
@@ -77,7 +103,10 @@ public class Peers : IDisposable
             if (difference.Count > 0)
             {
                 differences.AddRange(
-                    [$"{name}, {key} version {version}, request {index}: {string.Join("; ", Rendering.Of(toMilena))}", .. difference]);
+                    [
+                        $"{name}, {key} version {version}, request {index}: {string.Join("; ", Rendering.Of(toMilena))}",
+                        .. difference,
+                    ]);
             }
 
             index++;
@@ -112,7 +141,8 @@ public class Peers : IDisposable
 
     /// <summary>Whether one side alone says that it is not ready.</summary>
     private static bool HasUnmatchedRetriableError(List<string> response, List<string> other) =>
-        response.Except(other).Any(line => RetriableErrors.Any(error => line.EndsWith($"ErrorCode = {error}", StringComparison.Ordinal)));
+        response.Except(other)
+            .Any(line => RetriableErrors.Any(error => line.EndsWith($"ErrorCode = {error}", StringComparison.Ordinal)));
 
     public void Dispose()
     {
@@ -122,7 +152,9 @@ public class Peers : IDisposable
     }
 }
 
-/// <summary>One side of a comparison: a connection, and what earlier responses said that later requests repeat.</summary>
+/// <summary>
+/// One side of a comparison: a connection, and what earlier responses said that later requests repeat.
+/// </summary>
 public sealed class Session(string host, int port) : IDisposable
 {
     private readonly string _host = host;
@@ -166,16 +198,26 @@ public sealed class Session(string host, int port) : IDisposable
                     Name = name,
                     NumPartitions = partitions,
                     ReplicationFactor = 1,
-                    Configs = [.. configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
+                    Configs =
+                    [
+                        .. configs.Select(
+                            config => new CreateTopicsRequest.CreatableTopicConfig
+                            {
+                                Name = config.Key,
+                                Value = config.Value,
+                            }),
+                    ],
                 },
             ],
         });
         var id = Guid.Empty;
         Await($"leaders of {name}", () =>
         {
-            var described = Prepare<MetadataResponse>(ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = name }] }).Topics[0];
+            var described = Prepare<MetadataResponse>(
+                ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = name }] }).Topics[0];
             id = described.TopicId;
-            return described.Partitions.Count > 0 && described.Partitions.TrueForAll(partition => IsServed(name, partition.PartitionIndex));
+            return described.Partitions.Count > 0
+                && described.Partitions.TrueForAll(partition => IsServed(name, partition.PartitionIndex));
         });
         _topicIds[name] = id;
         return id;
@@ -192,7 +234,8 @@ public sealed class Session(string host, int port) : IDisposable
             ReplicaId = -1,
             Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = partition, Timestamp = -1 }] }]
         };
-        return Prepare<ListOffsetsResponse>(ApiKey.ListOffsets, 5, request).Topics[0].Partitions[0].ErrorCode == Model.ErrorCode.None;
+        return Prepare<ListOffsetsResponse>(ApiKey.ListOffsets, 5, request).Topics[0].Partitions[0].ErrorCode
+            == Model.ErrorCode.None;
     }
 
     public void Dispose() => _client.Dispose();

@@ -2,7 +2,10 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>The generated records are years old. A retention check between two requests must not make a partition forget their producers.</summary>
+/// <summary>
+/// The generated records are years old. A retention check between two requests must not make a partition forget their
+/// producers.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class ProducerExpirationTests
 {

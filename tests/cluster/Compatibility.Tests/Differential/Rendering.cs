@@ -6,13 +6,17 @@ using Milena.Protocol;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Prints a response a field a line, such as <c>Topics[0].ErrorCode = None</c>; free fields as <c>*</c> unless null or empty.</summary>
+/// <summary>
+/// Prints a response a field a line, such as <c>Topics[0].ErrorCode = None</c>; free fields as <c>*</c> unless null or
+/// empty.
+/// </summary>
 public static class Rendering
 {
     /// <summary>Ids, times and addresses, which differ from run to run, and texts for people.</summary>
     private static readonly HashSet<string> FreeFields =
     [
-        "TopicId", "ClusterId", "Port", "ErrorMessage", "LogAppendTimeMs", "ProducerId", "MemberId", "Leader", "ThrottleTimeMs",
+        "TopicId", "ClusterId", "Port", "ErrorMessage", "LogAppendTimeMs", "ProducerId", "MemberId", "Leader",
+        "ThrottleTimeMs",
         "FinalizedFeaturesEpoch",
         "SessionId", "LeaderEpoch", "LogDir", "TotalBytes", "UsableBytes", "BatchIndexErrorMessage", "StatusDetail",
     ];
@@ -48,7 +52,8 @@ public static class Rendering
             if (property.GetIndexParameters().Length == 0)
             {
                 var value = property.GetValue(message);
-                var isFree = FreeWhenKnown.Contains($"{message.GetType().DeclaringType?.Name}.{property.Name}") && value is not -1L
+                var isFree = FreeWhenKnown.Contains($"{message.GetType().DeclaringType?.Name}.{property.Name}")
+                    && value is not -1L
                     && !Guid.Empty.Equals(value);
                 if (property.Name == "ErrorMessage")
                 {
@@ -62,8 +67,8 @@ public static class Rendering
     }
 
     /// <summary>
-    /// Without an error, a message is null or empty; Kafka's "NONE" counts as null. With an error, it is free whether there is a text, but an
-    /// empty one is still distinguished.
+    /// Without an error, a message is null or empty; Kafka's "NONE" counts as null. With an error, it is free whether
+    /// there is a text, but an empty one is still distinguished.
     /// </summary>
     private static string? NormalizeErrorMessage(object message, string? text)
     {
@@ -93,7 +98,8 @@ public static class Rendering
                 lines.Add($"{path} = {number.ToString(null, CultureInfo.InvariantCulture)}");
                 break;
             case Records records:
-                lines.Add($"{path} = {(records.IsNull ? "null" : Convert.ToHexString(ClearBrokerAssignedFields(records.Memory.ToArray())))}");
+                lines.Add(
+                    $"{path} = {(records.IsNull ? "null" : Convert.ToHexString(ClearBrokerAssignedFields(records.Memory.ToArray())))}");
                 break;
             case ReadOnlyMemory<byte> bytes:
                 lines.Add($"{path} = {Convert.ToHexString(bytes.Span)}");
@@ -142,7 +148,9 @@ public static class Rendering
         return string.Join('\n', lines);
     }
 
-    /// <summary>The leader epoch in a batch is the broker's, and so is the time in one that is stamped with it.</summary>
+    /// <summary>
+    /// The leader epoch in a batch is the broker's, and so is the time in one that is stamped with it.
+    /// </summary>
     private static byte[] ClearBrokerAssignedFields(byte[] records)
     {
         var rest = records.AsSpan();

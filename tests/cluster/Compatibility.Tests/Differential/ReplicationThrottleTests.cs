@@ -94,6 +94,8 @@ public sealed class ReplicationThrottleTests(ITestOutputHelper output) : IDispos
     private static async Task<long> SumReplicaSizesAsync(AdminClient admin)
     {
         var directories = await admin.DescribeLogDirectoriesAsync([1, 2], [Partition]);
-        return directories[1].Concat(directories[2]).SelectMany(directory => directory.Replicas).Sum(replica => replica.SizeBytes);
+        return directories[1].Concat(directories[2])
+            .SelectMany(directory => directory.Replicas)
+            .Sum(replica => replica.SizeBytes);
     }
 }

@@ -7,7 +7,8 @@ public static partial class Scenarios
 {
     private static IEnumerable<Func<Session, IRequestMessage>> AlterUserScramCredentials(short version)
     {
-        AlterUserScramCredentialsRequest.ScramCredentialUpsertion Add(string name, sbyte mechanism = 1, int iterations = 4096) =>
+        AlterUserScramCredentialsRequest.ScramCredentialUpsertion Add(
+            string name, sbyte mechanism = 1, int iterations = 4096) =>
             new()
             {
                 Name = name,
@@ -26,7 +27,8 @@ public static partial class Scenarios
         yield return _ => new AlterUserScramCredentialsRequest { Upsertions = [Add("alter-b", 0)] };
         yield return _ => new AlterUserScramCredentialsRequest { Upsertions = [Add("alter-b", 3)] };
         yield return _ => new AlterUserScramCredentialsRequest { Upsertions = [Add("alter-b"), Add("alter-b", 2)] };
-        yield return _ => new AlterUserScramCredentialsRequest { Deletions = [Remove("alter-a")], Upsertions = [Add("alter-a", 2)] };
+        yield return _ =>
+            new AlterUserScramCredentialsRequest { Deletions = [Remove("alter-a")], Upsertions = [Add("alter-a", 2)] };
         yield return _ => new AlterUserScramCredentialsRequest { Deletions = [Remove("nobody")] };
         yield return _ => new AlterUserScramCredentialsRequest { Deletions = [Remove("alter-a", 3)] };
         yield return _ => new AlterUserScramCredentialsRequest { Deletions = [Remove("")] };
@@ -39,13 +41,27 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeUserScramCredentials(short version)
     {
         DescribeUserScramCredentialsRequest Of(params string[] names) =>
-            new() { Users = [.. names.Select(name => new DescribeUserScramCredentialsRequest.UserName { Name = name })] };
+            new()
+            {
+                Users = [.. names.Select(name => new DescribeUserScramCredentialsRequest.UserName { Name = name })],
+            };
         yield return session =>
         {
-            session.Prepare<AlterUserScramCredentialsResponse>(ApiKey.AlterUserScramCredentials, 0, new AlterUserScramCredentialsRequest
-            {
-                Upsertions = [new() { Name = "described", Mechanism = 2, Iterations = 5000, Salt = new byte[16], SaltedPassword = new byte[64] }],
-            });
+            session.Prepare<AlterUserScramCredentialsResponse>(
+                ApiKey.AlterUserScramCredentials, 0, new AlterUserScramCredentialsRequest
+                {
+                    Upsertions =
+                    [
+                        new()
+                        {
+                            Name = "described",
+                            Mechanism = 2,
+                            Iterations = 5000,
+                            Salt = new byte[16],
+                            SaltedPassword = new byte[64],
+                        },
+                    ],
+                });
             Session.Await(
                 "user",
                 () =>
@@ -60,21 +76,35 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> AlterClientQuotas(short version)
     {
-        AlterClientQuotasRequest Of((string Type, string? Name)[] entity, params (string Key, double? Value)[] quotas) => new()
-        {
-            Entries =
+        AlterClientQuotasRequest Of(
+            (string Type, string? Name)[] entity, params (string Key, double? Value)[] quotas) => new()
+            {
+                Entries =
             [
                 new()
                 {
-                    Entity = [.. entity.Select(part => new AlterClientQuotasRequest.EntityData { EntityType = part.Type, EntityName = part.Name })],
+                    Entity =
+                    [
+                        .. entity.Select(
+                            part => new AlterClientQuotasRequest.EntityData
+                            {
+                                EntityType = part.Type,
+                                EntityName = part.Name,
+                            }),
+                    ],
                     Ops =
                     [
                         .. quotas.Select(
-                            quota => new AlterClientQuotasRequest.OpData { Key = quota.Key, Value = quota.Value ?? 0, Remove = quota.Value is null })
+                            quota => new AlterClientQuotasRequest.OpData
+                            {
+                                Key = quota.Key,
+                                Value = quota.Value ?? 0,
+                                Remove = quota.Value is null,
+                            })
                     ],
                 },
             ],
-        };
+            };
         (string, string?)[] user = [("user", $"quota-{version}")];
         yield return _ => Of(user, ("producer_byte_rate", 1e9), ("request_percentage", 1000.5));
         yield return _ => Of([.. user, ("client-id", null)], ("consumer_byte_rate", 1e9));
@@ -86,7 +116,8 @@ public static partial class Scenarios
         yield return _ => Of([("group", "a")], ("producer_byte_rate", 1));
         yield return _ => Of([.. user, ("ip", "10.0.0.1")], ("connection_creation_rate", 1));
         yield return _ => Of([("ip", "10.0.0.1")], ("producer_byte_rate", 1));
-        yield return _ => Of(user, ("producer_byte_rate", null), ("request_percentage", null), ("consumer_byte_rate", null));
+        yield return _ =>
+            Of(user, ("producer_byte_rate", null), ("request_percentage", null), ("consumer_byte_rate", null));
         yield return _ => Of([.. user, ("client-id", null)], ("consumer_byte_rate", null));
         yield return _ => new AlterClientQuotasRequest();
     }
@@ -99,7 +130,12 @@ public static partial class Scenarios
             Components =
             [
                 .. parts.Select(
-                    part => new DescribeClientQuotasRequest.ComponentData { EntityType = part.Type, MatchType = part.Match, Match = part.Name })
+                    part => new DescribeClientQuotasRequest.ComponentData
+                    {
+                        EntityType = part.Type,
+                        MatchType = part.Match,
+                        Match = part.Name,
+                    })
             ],
         };
         var name = $"described-{version}";
@@ -111,7 +147,8 @@ public static partial class Scenarios
                 [
                     new()
                     {
-                        Entity = [new() { EntityType = "client-id", EntityName = name }], Ops = [new() { Key = "producer_byte_rate", Value = 1e9 }]
+                        Entity = [new() { EntityType = "client-id", EntityName = name }],
+                        Ops = [new() { Key = "producer_byte_rate", Value = 1e9 }]
                     }
                 ],
             });

@@ -12,9 +12,13 @@ public static partial class Scenarios
         yield return session =>
         {
             session.Topic($"elected-{version}");
-            return new ElectLeadersRequest { TopicPartitions = [new() { Topic = $"elected-{version}", Partitions = [0, 4] }] };
+            return new ElectLeadersRequest
+            {
+                TopicPartitions = [new() { Topic = $"elected-{version}", Partitions = [0, 4] }],
+            };
         };
-        yield return _ => new ElectLeadersRequest { TopicPartitions = [new() { Topic = "no-such-topic", Partitions = [0] }] };
+        yield return _ =>
+            new ElectLeadersRequest { TopicPartitions = [new() { Topic = "no-such-topic", Partitions = [0] }] };
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> AlterPartitionReassignments(short version)
@@ -37,7 +41,11 @@ public static partial class Scenarios
         {
             var topic = $"cut-at-once-{version}-{timeoutMs}";
             FillTopic(session, topic);
-            return new DeleteRecordsRequest { TimeoutMs = timeoutMs, Topics = [new() { Name = topic, Partitions = [new() { Offset = 2 }] }] };
+            return new DeleteRecordsRequest
+            {
+                TimeoutMs = timeoutMs,
+                Topics = [new() { Name = topic, Partitions = [new() { Offset = 2 }] }],
+            };
         }));
 
     private static IEnumerable<Func<Session, IRequestMessage>> ProduceAtOnce(short version) =>

@@ -2,7 +2,10 @@ using Milena.Protocol;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Scenarios of the metadata's quorum and of feature levels. What would change them for good is refused or only checked.</summary>
+/// <summary>
+/// Scenarios of the metadata's quorum and of feature levels. What would change them for good is refused or only
+/// checked.
+/// </summary>
 public static partial class Scenarios
 {
     private const string MetadataTopic = "__cluster_metadata";
@@ -19,7 +22,11 @@ public static partial class Scenarios
             Topics = [.. topics.Select(topic => new DescribeQuorumRequest.TopicData
             {
                 TopicName = topic.Topic,
-                Partitions = [.. topic.Partitions.Select(index => new DescribeQuorumRequest.PartitionData { PartitionIndex = index })],
+                Partitions =
+                [
+                    .. topic.Partitions.Select(
+                        index => new DescribeQuorumRequest.PartitionData { PartitionIndex = index }),
+                ],
             })],
         };
         yield return _ => Of((MetadataTopic, [0]));
@@ -33,15 +40,21 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> AddRaftVoter(short version)
     {
-        AddRaftVoterRequest Add(int id, Guid directory, params (string Name, string Host, ushort Port)[] listeners) => new()
-        {
-            ClusterId = null,
-            TimeoutMs = 5000,
-            VoterId = id,
-            VoterDirectoryId = directory,
-            Listeners = [.. listeners.Select(listener =>
-                new AddRaftVoterRequest.Listener { Name = listener.Name, Host = listener.Host, Port = listener.Port })],
-        };
+        AddRaftVoterRequest Add(int id, Guid directory, params (string Name, string Host, ushort Port)[] listeners) =>
+            new()
+            {
+                ClusterId = null,
+                TimeoutMs = 5000,
+                VoterId = id,
+                VoterDirectoryId = directory,
+                Listeners = [.. listeners.Select(listener =>
+                    new AddRaftVoterRequest.Listener
+                    {
+                        Name = listener.Name,
+                        Host = listener.Host,
+                        Port = listener.Port,
+                    })],
+            };
         (string, string, ushort) somewhere = ("CONTROLLER", "127.0.0.1", 1);
         yield return _ => Add(1, Unknown, somewhere);
         yield return _ => Add(1, Guid.Empty, somewhere);
@@ -65,11 +78,18 @@ public static partial class Scenarios
         yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = Guid.Empty };
         yield return _ => new RemoveRaftVoterRequest { ClusterId = null, VoterId = -1, VoterDirectoryId = Unknown };
         yield return _ => new RemoveRaftVoterRequest { ClusterId = "another", VoterId = 1, VoterDirectoryId = Unknown };
-        yield return session => new RemoveRaftVoterRequest { ClusterId = null, VoterId = 1, VoterDirectoryId = GetSoleVoterDirectoryId(session) };
+        yield return session => new RemoveRaftVoterRequest
+        {
+            ClusterId = null,
+            VoterId = 1,
+            VoterDirectoryId = GetSoleVoterDirectoryId(session),
+        };
     }
 
     private static Guid GetSoleVoterDirectoryId(Session session) => session.Prepare<DescribeQuorumResponse>(
-        ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest { Topics = [new() { TopicName = MetadataTopic, Partitions = [new()] }] })
+        ApiKey.DescribeQuorum,
+        2,
+        new DescribeQuorumRequest { Topics = [new() { TopicName = MetadataTopic, Partitions = [new()] }] })
         .Topics[0].Partitions[0].CurrentVoters.Single().ReplicaDirectoryId;
 
     private static IEnumerable<Func<Session, IRequestMessage>> UpdateFeatures(short version)
@@ -87,11 +107,24 @@ public static partial class Scenarios
         };
         var cases = new (string Feature, short Level, sbyte Type)[]
         {
-            ("metadata.version", 30, Upgrade), ("metadata.version", 30, SafeDowngrade), ("metadata.version", 29, Upgrade), ("metadata.version", 29, SafeDowngrade),
-            ("metadata.version", 29, UnsafeDowngrade), ("metadata.version", 31, Upgrade), ("metadata.version", 6, SafeDowngrade), ("metadata.version", 0, SafeDowngrade),
-            ("metadata.version", -1, Upgrade), ("metadata.version", 30, 0), ("metadata.version", 30, 4), ("kraft.version", 1, Upgrade),
+            ("metadata.version", 30, Upgrade),
+            ("metadata.version", 30, SafeDowngrade),
+            ("metadata.version", 29, Upgrade),
+            ("metadata.version", 29, SafeDowngrade),
+            ("metadata.version", 29, UnsafeDowngrade),
+            ("metadata.version", 31, Upgrade),
+            ("metadata.version", 6, SafeDowngrade),
+            ("metadata.version", 0, SafeDowngrade),
+            ("metadata.version", -1, Upgrade),
+            ("metadata.version", 30, 0),
+            ("metadata.version", 30, 4),
+            ("kraft.version", 1, Upgrade),
             ("kraft.version", 2, Upgrade),
-            ("kraft.version", 0, SafeDowngrade), ("no.such.version", 1, Upgrade), ("no.such.version", 0, Upgrade), ("no.such.version", 0, SafeDowngrade), ("", 1, Upgrade),
+            ("kraft.version", 0, SafeDowngrade),
+            ("no.such.version", 1, Upgrade),
+            ("no.such.version", 0, Upgrade),
+            ("no.such.version", 0, SafeDowngrade),
+            ("", 1, Upgrade),
         };
         foreach (var entry in cases)
         {

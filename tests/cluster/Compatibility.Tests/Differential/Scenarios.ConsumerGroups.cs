@@ -21,7 +21,8 @@ public static partial class Scenarios
 
             return CreateJoinHeartbeat(group, "one", topic);
         };
-        yield return session => CreateHeartbeat(group, "one", GetLastMemberEpoch(session), [0, 1, 2], session.Topic(topic));
+        yield return session =>
+            CreateHeartbeat(group, "one", GetLastMemberEpoch(session), [0, 1, 2], session.Topic(topic));
 
         // Another one comes, and the first gives a partition up.
         yield return _ => CreateJoinHeartbeat(group, "two", topic);
@@ -53,7 +54,8 @@ public static partial class Scenarios
         yield return _ => CreateHeartbeat($"static-{version}", "two", -1, instance: "i");
         if (version >= 1)
         {
-            // Kafka looks for an expression's topics after it has responded, so there must be none, and another topic must move the group.
+            // Kafka looks for an expression's topics after it has responded, so there must be none, and another topic
+            // must move the group.
             yield return _ => CreateJoinHeartbeat($"regex-{version}", "one", topic, pattern: "no-such-.*");
             yield return _ => CreateJoinHeartbeat($"regex-{version}", "two", null, pattern: "(");
             yield return _ => CreateJoinHeartbeat($"regex-{version}", "two", null);
@@ -64,13 +66,15 @@ public static partial class Scenarios
     {
         var group = $"told-{version}";
         var topic = $"told-{version}";
-        ConsumerGroupDescribeRequest Of(params string[] groups) => new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
+        ConsumerGroupDescribeRequest Of(params string[] groups) =>
+            new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
             session.Topic(topic, 2);
             AwaitTopicAtCoordinator(session, group, topic);
-            session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, CreateJoinHeartbeat(group, "one", topic));
+            session.Prepare<ConsumerGroupHeartbeatResponse>(
+                ApiKey.ConsumerGroupHeartbeat, 1, CreateJoinHeartbeat(group, "one", topic));
             return Of(group);
         };
         yield return _ => Of("no-such-group");
@@ -78,33 +82,46 @@ public static partial class Scenarios
         yield return session => Of(JoinClassicGroup(session, $"classic-{version}"));
         yield return session =>
         {
-            session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, CreateHeartbeat(group, "one", -1));
+            session.Prepare<ConsumerGroupHeartbeatResponse>(
+                ApiKey.ConsumerGroupHeartbeat, 1, CreateHeartbeat(group, "one", -1));
             return Of(group);
         };
     }
 
     /// <summary>
-    /// Waits until the group's coordinator has heard of the topic: in Kafka, its brokers serve one earlier. The group that asks has the same
-    /// coordinator.
+    /// Waits until the group's coordinator has heard of the topic: in Kafka, its brokers serve one earlier. The group
+    /// that asks has the same coordinator.
     /// </summary>
     private static void AwaitTopicAtCoordinator(Session session, string group, string topic)
     {
         var asking = Enumerable.Range(0, 10).Select(digit => $"{group}-asking-{digit}")
             .First(name => OffsetsPartitionOf(name) == OffsetsPartitionOf(group));
-        Session.Await($"topic {topic} at the coordinator of {group}", () => session.Prepare<ConsumerGroupHeartbeatResponse>(
-            ApiKey.ConsumerGroupHeartbeat, 1, CreateJoinHeartbeat(asking, "asking", topic)).Assignment is { TopicPartitions.Count: > 0 });
-        session.Prepare<ConsumerGroupHeartbeatResponse>(ApiKey.ConsumerGroupHeartbeat, 1, CreateHeartbeat(asking, "asking", -1));
-        var deleted = session.Prepare<DeleteGroupsResponse>(ApiKey.DeleteGroups, 2, new DeleteGroupsRequest { GroupsNames = [asking] });
+        Session.Await(
+            $"topic {topic} at the coordinator of {group}", () => session.Prepare<ConsumerGroupHeartbeatResponse>(
+                ApiKey.ConsumerGroupHeartbeat,
+                1,
+                CreateJoinHeartbeat(asking, "asking", topic)).Assignment is { TopicPartitions.Count: > 0 });
+        session.Prepare<ConsumerGroupHeartbeatResponse>(
+            ApiKey.ConsumerGroupHeartbeat, 1, CreateHeartbeat(asking, "asking", -1));
+        var deleted = session.Prepare<DeleteGroupsResponse>(
+            ApiKey.DeleteGroups, 2, new DeleteGroupsRequest { GroupsNames = [asking] });
         Assert.Equal(ErrorCode.None, deleted.Results[0].ErrorCode);
     }
 
     /// <summary>Which of the four partitions of offsets has the group, by Java's hash of its name.</summary>
-    private static int OffsetsPartitionOf(string group) => Math.Abs(group.Aggregate(0, (hash, unit) => unchecked((31 * hash) + unit)) % 4);
+    private static int OffsetsPartitionOf(string group) =>
+        Math.Abs(group.Aggregate(0, (hash, unit) => unchecked((31 * hash) + unit)) % 4);
 
-    private static int GetLastMemberEpoch(Session session) => ((ConsumerGroupHeartbeatResponse)session.Last!).MemberEpoch;
+    private static int GetLastMemberEpoch(Session session) =>
+        ((ConsumerGroupHeartbeatResponse)session.Last!).MemberEpoch;
 
     private static ConsumerGroupHeartbeatRequest CreateJoinHeartbeat(
-        string group, string member, string? topic, string? assignor = null, string? instance = null, string? pattern = null) => new()
+        string group,
+        string member,
+        string? topic,
+        string? assignor = null,
+        string? instance = null,
+        string? pattern = null) => new()
         {
             GroupId = group,
             MemberId = member,
@@ -117,12 +134,13 @@ public static partial class Scenarios
         };
 
     private static ConsumerGroupHeartbeatRequest CreateHeartbeat(
-        string group, string member, int epoch, int[]? owned = null, Guid topic = default, string? instance = null) => new()
-        {
-            GroupId = group,
-            MemberId = member,
-            MemberEpoch = epoch,
-            InstanceId = instance,
-            TopicPartitions = owned is null ? null : [new() { TopicId = topic, Partitions = [.. owned] }],
-        };
+        string group, string member, int epoch, int[]? owned = null, Guid topic = default, string? instance = null) =>
+            new()
+            {
+                GroupId = group,
+                MemberId = member,
+                MemberEpoch = epoch,
+                InstanceId = instance,
+                TopicPartitions = owned is null ? null : [new() { TopicId = topic, Partitions = [.. owned] }],
+            };
 }

@@ -30,15 +30,19 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> JoinGroup(short version)
     {
         var rebalanceTimeoutMs = version >= 1 ? 60_000 : -1;
-        JoinGroupRequest Of(string group, string member = "", int session = 60_000, string type = "consumer", bool protocols = true) => new()
-        {
-            GroupId = group,
-            MemberId = member,
-            SessionTimeoutMs = session,
-            RebalanceTimeoutMs = rebalanceTimeoutMs,
-            ProtocolType = type,
-            Protocols = protocols ? [new() { Name = "range", Metadata = new byte[] { 0, 1, 0, 0, 0, 0, 0, 0, 0, 0 } }] : [],
-        };
+        JoinGroupRequest Of(
+            string group, string member = "", int session = 60_000, string type = "consumer", bool protocols = true) =>
+                new()
+                {
+                    GroupId = group,
+                    MemberId = member,
+                    SessionTimeoutMs = session,
+                    RebalanceTimeoutMs = rebalanceTimeoutMs,
+                    ProtocolType = type,
+                    Protocols = protocols
+                    ? [new() { Name = "range", Metadata = new byte[] { 0, 1, 0, 0, 0, 0, 0, 0, 0, 0 } }]
+                    : [],
+                };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
@@ -61,7 +65,8 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> SyncGroup(short version)
     {
-        SyncGroupRequest Of(string group, string member) => new() { GroupId = group, MemberId = member, GenerationId = 1 };
+        SyncGroupRequest Of(string group, string member) =>
+            new() { GroupId = group, MemberId = member, GenerationId = 1 };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
@@ -73,7 +78,8 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> Heartbeat(short version)
     {
-        HeartbeatRequest Of(string group, string member) => new() { GroupId = group, MemberId = member, GenerationId = 1 };
+        HeartbeatRequest Of(string group, string member) =>
+            new() { GroupId = group, MemberId = member, GenerationId = 1 };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
@@ -99,7 +105,8 @@ public static partial class Scenarios
 
     /// <summary>Offset requests identify a topic by its id from version 10 on, and by its name before.</summary>
     /// <param name="unknownTopic">If set, the request is for this missing topic instead.</param>
-    private static (string Name, Guid Id) IdentifyTopic(Session session, short version, string topic, string? unknownTopic)
+    private static (string Name, Guid Id) IdentifyTopic(
+        Session session, short version, string topic, string? unknownTopic)
     {
         if (version < 10)
         {
@@ -114,7 +121,13 @@ public static partial class Scenarios
     {
         var topic = $"commit-{version}";
         OffsetCommitRequest Of(
-            Session session, string group, long offset, string? name = null, int partition = 0, int generation = -1, string member = "",
+            Session session,
+            string group,
+            long offset,
+            string? name = null,
+            int partition = 0,
+            int generation = -1,
+            string member = "",
             string? metadata = "m")
         {
             var (topicName, topicId) = IdentifyTopic(session, version, topic, name);
@@ -129,7 +142,15 @@ public static partial class Scenarios
                     {
                         Name = topicName,
                         TopicId = topicId,
-                        Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata }],
+                        Partitions =
+                        [
+                            new()
+                            {
+                                PartitionIndex = partition,
+                                CommittedOffset = offset,
+                                CommittedMetadata = metadata,
+                            },
+                        ],
                     },
                 ],
             };
@@ -163,13 +184,20 @@ public static partial class Scenarios
                 if (!all)
                 {
                     var (topicName, topicId) = IdentifyTopic(session, version, topic, name);
-                    request.Groups[0].Topics = [new() { Name = topicName, TopicId = topicId, PartitionIndexes = [0, 1, 7] }];
+                    request.Groups[0].Topics =
+                    [
+                        new() { Name = topicName, TopicId = topicId, PartitionIndexes = [0, 1, 7] },
+                    ];
                 }
 
                 return request;
             }
 
-            return new() { GroupId = of, Topics = all ? null : [new() { Name = name ?? topic, PartitionIndexes = [0, 1, 7] }] };
+            return new()
+            {
+                GroupId = of,
+                Topics = all ? null : [new() { Name = name ?? topic, PartitionIndexes = [0, 1, 7] }],
+            };
         }
 
         yield return session =>
@@ -211,7 +239,8 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeGroups(short version)
     {
-        DescribeGroupsRequest Of(params string[] groups) => new() { Groups = [.. groups], IncludeAuthorizedOperations = version >= 3 };
+        DescribeGroupsRequest Of(params string[] groups) =>
+            new() { Groups = [.. groups], IncludeAuthorizedOperations = version >= 3 };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
@@ -239,8 +268,8 @@ public static partial class Scenarios
 
     internal static void AwaitGroupCoordinators(Session session)
     {
-        // The offsets topic is made on the way, and its coordinators load a moment later, each at its own time. These groups lie in its four
-        // partitions.
+        // The offsets topic is made on the way, and its coordinators load a moment later, each at its own time. These
+        // groups lie in its four partitions.
         foreach (var group in (string[])["a", "b", "c", "d"])
         {
             Session.Await($"coordinator of the group {group}", () =>
@@ -248,9 +277,11 @@ public static partial class Scenarios
                 var found = session.Prepare<FindCoordinatorResponse>(
                     ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { CoordinatorKeys = [group] });
                 // Heartbeats succeed also while it loads.
-                var described = session.Prepare<DescribeGroupsResponse>(ApiKey.DescribeGroups, 5, new DescribeGroupsRequest { Groups = [group] });
+                var described = session.Prepare<DescribeGroupsResponse>(
+                    ApiKey.DescribeGroups, 5, new DescribeGroupsRequest { Groups = [group] });
                 return found.Coordinators[0].ErrorCode == ErrorCode.None
-                    && described.Groups[0].ErrorCode is not (ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress);
+                    && described.Groups[0].ErrorCode is not (ErrorCode.NotCoordinator
+                        or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress);
             });
         }
     }
@@ -261,7 +292,14 @@ public static partial class Scenarios
         var committed = session.Prepare<OffsetCommitResponse>(ApiKey.OffsetCommit, 8, new OffsetCommitRequest
         {
             GroupId = group,
-            Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 42, CommittedMetadata = "note" }] }],
+            Topics =
+            [
+                new()
+                {
+                    Name = topic,
+                    Partitions = [new() { PartitionIndex = 0, CommittedOffset = 42, CommittedMetadata = "note" }],
+                },
+            ],
         });
         Assert.Equal(ErrorCode.None, committed.Topics[0].Partitions[0].ErrorCode);
     }
@@ -280,7 +318,9 @@ public static partial class Scenarios
         join.MemberId = session.Prepare<JoinGroupResponse>(ApiKey.JoinGroup, 4, join).MemberId;
         var joined = session.Prepare<JoinGroupResponse>(ApiKey.JoinGroup, 4, join);
         session.Prepare<SyncGroupResponse>(
-            ApiKey.SyncGroup, 3, new SyncGroupRequest { GroupId = group, MemberId = join.MemberId, GenerationId = joined.GenerationId });
+            ApiKey.SyncGroup,
+            3,
+            new SyncGroupRequest { GroupId = group, MemberId = join.MemberId, GenerationId = joined.GenerationId });
         return group;
     }
 }

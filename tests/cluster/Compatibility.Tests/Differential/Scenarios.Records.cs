@@ -30,7 +30,8 @@ public static partial class Scenarios
             };
         }
 
-        Func<Session, IRequestMessage> Batch(Func<byte[]> make) => session => To(topic, session.Topic(topic), 0, make());
+        Func<Session, IRequestMessage> Batch(Func<byte[]> make) =>
+            session => To(topic, session.Topic(topic), 0, make());
         yield return Batch(() => Wrong.Batch());
         foreach (var codec in Enum.GetValues<CompressionCodec>())
         {
@@ -47,20 +48,34 @@ public static partial class Scenarios
         yield return _ => To("no-such-topic", Guid.NewGuid(), 0, Wrong.Batch());
         yield return session => To(topic, session.Topic(topic), 0, Wrong.Batch(), acks: 2);
         yield return session => To(topic, session.Topic(topic), 0, []);
-        yield return session => To($"compacted-{version}", session.Topic($"compacted-{version}", 1, ("cleanup.policy", "compact")), 0, Wrong.Batch());
-        yield return session => To($"small-{version}", session.Topic($"small-{version}", 1, ("max.message.bytes", "100")), 0, Wrong.Batch());
+        yield return session => To(
+            $"compacted-{version}",
+            session.Topic($"compacted-{version}", 1, ("cleanup.policy", "compact")),
+            0,
+            Wrong.Batch());
+        yield return session => To(
+            $"small-{version}", session.Topic($"small-{version}", 1, ("max.message.bytes", "100")), 0, Wrong.Batch());
         yield return session =>
-            To($"stamped-{version}", session.Topic($"stamped-{version}", 1, ("message.timestamp.type", "LogAppendTime")), 0, Wrong.Batch());
+            To($"stamped-{version}", session.Topic(
+                $"stamped-{version}", 1, ("message.timestamp.type", "LogAppendTime")), 0, Wrong.Batch());
         yield return session =>
-            To($"young-{version}", session.Topic($"young-{version}", 1, ("message.timestamp.before.max.ms", "1000")), 0, Wrong.Batch());
+            To($"young-{version}", session.Topic(
+                $"young-{version}", 1, ("message.timestamp.before.max.ms", "1000")), 0, Wrong.Batch());
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> Fetch(short version)
     {
         var topic = $"fetch-{version}";
         FetchRequest From(
-            Session session, long offset, int partition = 0, string? name = null, int maxBytes = 1 << 20, int partitionMaxBytes = 1 << 20,
-            int epoch = -1, sbyte isolation = 0, Guid? id = null)
+            Session session,
+            long offset,
+            int partition = 0,
+            string? name = null,
+            int maxBytes = 1 << 20,
+            int partitionMaxBytes = 1 << 20,
+            int epoch = -1,
+            sbyte isolation = 0,
+            Guid? id = null)
         {
             var topicName = name ?? topic;
             var topicId = Guid.Empty;
@@ -109,7 +124,8 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> ListOffsets(short version)
     {
         var topic = $"places-{version}";
-        ListOffsetsRequest At(long timestamp, int partition = 0, string? name = null, sbyte isolation = 0, int epoch = -1)
+        ListOffsetsRequest At(
+            long timestamp, int partition = 0, string? name = null, sbyte isolation = 0, int epoch = -1)
         {
             var requestedPartition = new ListOffsetsRequest.ListOffsetsPartition
             {
@@ -157,7 +173,14 @@ public static partial class Scenarios
         OffsetForLeaderEpochRequest Of(int epoch, int current = -1, int partition = 0) => new()
         {
             ReplicaId = -1,
-            Topics = [new() { Topic = topic, Partitions = [new() { Partition = partition, LeaderEpoch = epoch, CurrentLeaderEpoch = current }] }],
+            Topics =
+            [
+                new()
+                {
+                    Topic = topic,
+                    Partitions = [new() { Partition = partition, LeaderEpoch = epoch, CurrentLeaderEpoch = current }],
+                },
+            ],
         };
         yield return session =>
         {
@@ -176,7 +199,10 @@ public static partial class Scenarios
         DeleteRecordsRequest Below(long offset, int partition = 0, string? name = null) => new()
         {
             TimeoutMs = 60_000,
-            Topics = [new() { Name = name ?? topic, Partitions = [new() { PartitionIndex = partition, Offset = offset }] }],
+            Topics =
+            [
+                new() { Name = name ?? topic, Partitions = [new() { PartitionIndex = partition, Offset = offset }] },
+            ],
         };
         yield return session =>
         {
@@ -206,13 +232,23 @@ public static partial class Scenarios
             // The first block of ids may still be on its way to the broker.
             Session.Await("a producer id", () => session.Prepare<InitProducerIdResponse>(
                 ApiKey.InitProducerId, 4,
-                new InitProducerIdRequest { TransactionalId = null, TransactionTimeoutMs = 1000 }).ErrorCode == ErrorCode.None);
+                new InitProducerIdRequest
+                {
+                    TransactionalId = null,
+                    TransactionTimeoutMs = 1000,
+                }).ErrorCode == ErrorCode.None);
 
             return new InitProducerIdRequest { TransactionalId = null, TransactionTimeoutMs = 1000 };
         };
         if (version >= 3)
         {
-            yield return _ => new InitProducerIdRequest { TransactionalId = null, TransactionTimeoutMs = 1000, ProducerId = 5, ProducerEpoch = 1 };
+            yield return _ => new InitProducerIdRequest
+            {
+                TransactionalId = null,
+                TransactionTimeoutMs = 1000,
+                ProducerId = 5,
+                ProducerEpoch = 1,
+            };
         }
     }
 }

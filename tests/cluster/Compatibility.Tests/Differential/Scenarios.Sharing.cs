@@ -10,7 +10,8 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> ShareGroupHeartbeat(short version)
     {
-        static ShareGroupHeartbeatRequest Of(string group, int epoch, string member = Member, List<string>? topics = null) =>
+        static ShareGroupHeartbeatRequest Of(
+            string group, int epoch, string member = Member, List<string>? topics = null) =>
             new() { GroupId = group, MemberId = member, MemberEpoch = epoch, SubscribedTopicNames = topics };
         yield return session =>
         {
@@ -49,7 +50,9 @@ public static partial class Scenarios
             MinBytes = 1,
             MaxRecords = 10,
             BatchSize = 10,
-            Topics = topic == Guid.Empty ? [] : [new() { TopicId = topic, Partitions = [new() { PartitionIndex = 0 }] }],
+            Topics = topic == Guid.Empty
+                ? []
+                : [new() { TopicId = topic, Partitions = [new() { PartitionIndex = 0 }] }],
         };
         yield return _ => Of(Guid.Empty, 1);
         yield return _ => Of(Guid.Empty, -1);
@@ -58,7 +61,8 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> ShareAcknowledge(short version)
     {
-        static ShareAcknowledgeRequest Of(int epoch) => new() { GroupId = "acknowledging", MemberId = Member, ShareSessionEpoch = epoch };
+        static ShareAcknowledgeRequest Of(int epoch) =>
+            new() { GroupId = "acknowledging", MemberId = Member, ShareSessionEpoch = epoch };
         yield return _ => Of(0);
         yield return _ => Of(1);
         yield return _ => Of(-1);
@@ -83,7 +87,16 @@ public static partial class Scenarios
                             StateEpoch = stateEpoch,
                             LeaderEpoch = leaderEpoch,
                             StartOffset = start,
-                            StateBatches = [new() { FirstOffset = start + 1, LastOffset = start + 3, DeliveryState = 2, DeliveryCount = 1 }]
+                            StateBatches =
+                            [
+                                new()
+                                {
+                                    FirstOffset = start + 1,
+                                    LastOffset = start + 3,
+                                    DeliveryState = 2,
+                                    DeliveryCount = 1,
+                                },
+                            ]
                         }
                     ],
                 },
@@ -102,7 +115,10 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            return new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = "no-such-group", Topics = null }] };
+            return new DescribeShareGroupOffsetsRequest
+            {
+                Groups = [new() { GroupId = "no-such-group", Topics = null }],
+            };
         };
         yield return _ => new DescribeShareGroupOffsetsRequest();
     }
@@ -112,7 +128,11 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            return new AlterShareGroupOffsetsRequest { GroupId = "no-such-group", Topics = [new() { TopicName = "x", Partitions = [new()] }] };
+            return new AlterShareGroupOffsetsRequest
+            {
+                GroupId = "no-such-group",
+                Topics = [new() { TopicName = "x", Partitions = [new()] }],
+            };
         };
     }
 
@@ -121,7 +141,11 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            return new DeleteShareGroupOffsetsRequest { GroupId = "no-such-group", Topics = [new() { TopicName = "x" }] };
+            return new DeleteShareGroupOffsetsRequest
+            {
+                GroupId = "no-such-group",
+                Topics = [new() { TopicName = "x" }],
+            };
         };
     }
 
@@ -143,7 +167,8 @@ public static partial class Scenarios
                 GroupId = group,
                 Topics = [new() { TopicId = topic, Partitions = [new() { Partition = 0 }] }]
             };
-            var summary = session.Prepare<ReadShareGroupStateSummaryResponse>(ApiKey.ReadShareGroupStateSummary, 0, request);
+            var summary = session.Prepare<ReadShareGroupStateSummaryResponse>(
+                ApiKey.ReadShareGroupStateSummary, 0, request);
             return summary.Results[0].Partitions[0].ErrorCode == ErrorCode.None;
         });
     }

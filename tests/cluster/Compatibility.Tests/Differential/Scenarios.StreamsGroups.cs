@@ -3,7 +3,9 @@ using Subtopology = Milena.Protocol.StreamsGroupHeartbeatRequest.Subtopology;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Scenarios of streams groups (KIP-1071). The assignors may choose differently, so there is little to choose.</summary>
+/// <summary>
+/// Scenarios of streams groups (KIP-1071). The assignors may choose differently, so there is little to choose.
+/// </summary>
 public static partial class Scenarios
 {
     private static IEnumerable<Func<Session, IRequestMessage>> StreamsGroupHeartbeat(short version)
@@ -40,47 +42,59 @@ public static partial class Scenarios
         yield return _ => CreateModifiedJoin(request => request.InstanceId = "static");
         yield return _ => CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopicRegex = ["a.*"]);
         yield return _ => CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopics = ["a/b"]);
-        yield return _ => CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopics = ["__consumer_offsets"]);
+        yield return _ =>
+            CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopics = ["__consumer_offsets"]);
         yield return _ => CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopics = ["another"]);
         yield return _ => CreateModifiedJoin(request => request.ShutdownApplication = true);
-        yield return _ => CreateStreamsJoin("streams-without-source", "one", new() { SubtopologyId = "0", SourceTopics = ["no-such-topic"] });
-        yield return session => CreateStreamsJoin(JoinClassicGroup(session, "streams-classic"), "one", CreateSubtopology());
+        yield return _ => CreateStreamsJoin(
+            "streams-without-source", "one", new() { SubtopologyId = "0", SourceTopics = ["no-such-topic"] });
+        yield return session =>
+            CreateStreamsJoin(JoinClassicGroup(session, "streams-classic"), "one", CreateSubtopology());
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> StreamsGroupDescribe(short version)
     {
         const string group = "streams-told";
-        static StreamsGroupDescribeRequest Of(params string[] groups) => new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
+        static StreamsGroupDescribeRequest Of(params string[] groups) =>
+            new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
             session.Topic($"{group}-log", 2);
             session.Topic(group, 2);
             AwaitTopicAtCoordinator(session, group, group);
-            var part = new Subtopology { SubtopologyId = "0", SourceTopics = [group], StateChangelogTopics = [new() { Name = $"{group}-log" }] };
-            session.Prepare<StreamsGroupHeartbeatResponse>(ApiKey.StreamsGroupHeartbeat, 0, CreateStreamsJoin(group, "one", part));
+            var part = new Subtopology
+            {
+                SubtopologyId = "0",
+                SourceTopics = [group],
+                StateChangelogTopics = [new() { Name = $"{group}-log" }],
+            };
+            session.Prepare<StreamsGroupHeartbeatResponse>(
+                ApiKey.StreamsGroupHeartbeat, 0, CreateStreamsJoin(group, "one", part));
             return Of(group);
         };
         yield return _ => Of("no-such-group");
         yield return session => Of(JoinClassicGroup(session, "streams-told-classic"));
         yield return session =>
         {
-            session.Prepare<StreamsGroupHeartbeatResponse>(ApiKey.StreamsGroupHeartbeat, 0, CreateStreamsHeartbeat(group, "one", -1));
+            session.Prepare<StreamsGroupHeartbeatResponse>(
+                ApiKey.StreamsGroupHeartbeat, 0, CreateStreamsHeartbeat(group, "one", -1));
             return Of(group);
         };
     }
 
-    private static StreamsGroupHeartbeatRequest CreateStreamsJoin(string group, string member, Subtopology subtopology) => new()
-    {
-        GroupId = group,
-        MemberId = member,
-        ProcessId = member,
-        RebalanceTimeoutMs = 60_000,
-        Topology = new() { Subtopologies = [subtopology] },
-        ActiveTasks = [],
-        StandbyTasks = [],
-        WarmupTasks = [],
-    };
+    private static StreamsGroupHeartbeatRequest CreateStreamsJoin(
+        string group, string member, Subtopology subtopology) => new()
+        {
+            GroupId = group,
+            MemberId = member,
+            ProcessId = member,
+            RebalanceTimeoutMs = 60_000,
+            Topology = new() { Subtopologies = [subtopology] },
+            ActiveTasks = [],
+            StandbyTasks = [],
+            WarmupTasks = [],
+        };
 
     private static StreamsGroupHeartbeatRequest CreateStreamsHeartbeat(string group, string member, int epoch) =>
         new() { GroupId = group, MemberId = member, MemberEpoch = epoch };

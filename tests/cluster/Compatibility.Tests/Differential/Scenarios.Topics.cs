@@ -30,7 +30,12 @@ public static partial class Scenarios
 
         if (version is >= 8 and <= 10)
         {
-            yield return _ => new MetadataRequest { Topics = [], AllowAutoTopicCreation = false, IncludeClusterAuthorizedOperations = true };
+            yield return _ => new MetadataRequest
+            {
+                Topics = [],
+                AllowAutoTopicCreation = false,
+                IncludeClusterAuthorizedOperations = true,
+            };
         }
 
         if (version >= 8)
@@ -44,13 +49,18 @@ public static partial class Scenarios
                 };
         }
 
-        MetadataRequest Ask(string name) => new() { Topics = [new() { Name = name }], AllowAutoTopicCreation = version < 4 };
+        MetadataRequest Ask(string name) =>
+            new() { Topics = [new() { Name = name }], AllowAutoTopicCreation = version < 4 };
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> CreateTopics(short version)
     {
         CreateTopicsRequest One(
-            string name, int partitions = 1, short replicas = 1, bool validateOnly = false, params (string, string?)[] configs) => new()
+            string name,
+            int partitions = 1,
+            short replicas = 1,
+            bool validateOnly = false,
+            params (string, string?)[] configs) => new()
             {
                 TimeoutMs = 60_000,
                 ValidateOnly = validateOnly,
@@ -63,7 +73,12 @@ public static partial class Scenarios
                     ReplicationFactor = replicas,
                     Configs =
                     [
-                        .. configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Item1, Value = config.Item2 })
+                        .. configs.Select(
+                            config => new CreateTopicsRequest.CreatableTopicConfig
+                            {
+                                Name = config.Item1,
+                                Value = config.Item2,
+                            })
                     ],
                 },
             ],
@@ -77,7 +92,8 @@ public static partial class Scenarios
         yield return _ => One($"create-dry-{version}", 1, 0);
         yield return _ => One($"create-dry-{version}", 1, 2);
         yield return _ => One($"create-default-{version}", -1, -1);
-        yield return _ => One($"create-config-{version}", configs: [("retention.ms", "1234"), ("cleanup.policy", "compact")]);
+        yield return _ =>
+            One($"create-config-{version}", configs: [("retention.ms", "1234"), ("cleanup.policy", "compact")]);
         yield return _ => One($"create-config-x-{version}", configs: [("no.such.setting", "1")]);
         yield return _ => One($"create-config-x-{version}", configs: [("retention.ms", "soon")]);
         yield return _ => One($"create-config-x-{version}", configs: [("retention.ms", null)]);
@@ -108,7 +124,11 @@ public static partial class Scenarios
                     [
                         .. partitions.Select(
                             (brokers, index) =>
-                                new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = index, BrokerIds = [.. brokers] })
+                                new CreateTopicsRequest.CreatableReplicaAssignment
+                                {
+                                    PartitionIndex = index,
+                                    BrokerIds = [.. brokers],
+                                })
                     ],
                 },
             ],
@@ -128,22 +148,30 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> CreatePartitions(short version)
     {
         var topic = $"partitions-{version}";
-        CreatePartitionsRequest To(int count, string? name = null, bool validateOnly = false, params int[] assigned) => new()
-        {
-            TimeoutMs = 60_000,
-            ValidateOnly = validateOnly,
-            Topics =
-            [
-                new()
-                {
-                    Name = name ?? topic,
-                    Count = count,
-                    Assignments = assigned.Length == 0
-                        ? null
-                        : [.. assigned.Select(broker => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = [broker] })],
-                },
-            ],
-        };
+        CreatePartitionsRequest To(int count, string? name = null, bool validateOnly = false, params int[] assigned) =>
+            new()
+            {
+                TimeoutMs = 60_000,
+                ValidateOnly = validateOnly,
+                Topics =
+                [
+                    new()
+                    {
+                        Name = name ?? topic,
+                        Count = count,
+                        Assignments = assigned.Length == 0
+                            ? null
+                            :
+                            [
+                                .. assigned.Select(
+                                    broker => new CreatePartitionsRequest.CreatePartitionsAssignment
+                                    {
+                                        BrokerIds = [broker],
+                                    }),
+                            ],
+                    },
+                ],
+            };
         yield return session =>
         {
             session.Topic(topic, 2);
@@ -162,7 +190,11 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> DeleteTopics(short version)
     {
         DeleteTopicsRequest Named(params string[] names) => version >= 6
-            ? new() { TimeoutMs = 60_000, Topics = [.. names.Select(name => new DeleteTopicsRequest.DeleteTopicState { Name = name })] }
+            ? new()
+            {
+                TimeoutMs = 60_000,
+                Topics = [.. names.Select(name => new DeleteTopicsRequest.DeleteTopicState { Name = name })],
+            }
             : new() { TimeoutMs = 60_000, TopicNames = [.. names] };
         yield return session =>
         {
@@ -177,8 +209,13 @@ public static partial class Scenarios
         if (version >= 6)
         {
             yield return session =>
-                new DeleteTopicsRequest { TimeoutMs = 60_000, Topics = [new() { TopicId = session.Topic($"delete-id-{version}") }] };
-            yield return _ => new DeleteTopicsRequest { TimeoutMs = 60_000, Topics = [new() { TopicId = Guid.NewGuid() }] };
+                new DeleteTopicsRequest
+                {
+                    TimeoutMs = 60_000,
+                    Topics = [new() { TopicId = session.Topic($"delete-id-{version}") }],
+                };
+            yield return _ =>
+                new DeleteTopicsRequest { TimeoutMs = 60_000, Topics = [new() { TopicId = Guid.NewGuid() }] };
         }
     }
 
@@ -187,7 +224,11 @@ public static partial class Scenarios
         yield return session =>
         {
             session.Topic("paged", 5);
-            return new DescribeTopicPartitionsRequest { Topics = [new() { Name = "paged" }], ResponsePartitionLimit = 3 };
+            return new DescribeTopicPartitionsRequest
+            {
+                Topics = [new() { Name = "paged" }],
+                ResponsePartitionLimit = 3,
+            };
         };
         yield return _ =>
             new DescribeTopicPartitionsRequest
@@ -196,9 +237,15 @@ public static partial class Scenarios
                 ResponsePartitionLimit = 3,
                 Cursor = new() { TopicName = "paged", PartitionIndex = 3 }
             };
-        yield return _ => new DescribeTopicPartitionsRequest { Topics = [new() { Name = "no-such-topic" }], ResponsePartitionLimit = 3 };
-        yield return _ => new DescribeTopicPartitionsRequest { Topics = [new() { Name = "a/b" }], ResponsePartitionLimit = 3 };
-        yield return _ => new DescribeTopicPartitionsRequest { Topics = [new() { Name = "paged" }], ResponsePartitionLimit = 0 };
+        yield return _ => new DescribeTopicPartitionsRequest
+        {
+            Topics = [new() { Name = "no-such-topic" }],
+            ResponsePartitionLimit = 3,
+        };
+        yield return _ =>
+            new DescribeTopicPartitionsRequest { Topics = [new() { Name = "a/b" }], ResponsePartitionLimit = 3 };
+        yield return _ =>
+            new DescribeTopicPartitionsRequest { Topics = [new() { Name = "paged" }], ResponsePartitionLimit = 0 };
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeConfigs(short version)
@@ -207,15 +254,31 @@ public static partial class Scenarios
         DescribeConfigsRequest Of(string name, sbyte type = 2, params string[] keys) => new()
         {
             IncludeSynonyms = version >= 1,
-            Resources = [new() { ResourceType = type, ResourceName = name, ConfigurationKeys = keys.Length == 0 ? null : [.. keys] }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = type,
+                    ResourceName = name,
+                    ConfigurationKeys = keys.Length == 0 ? null : [.. keys],
+                },
+            ],
         };
         yield return session =>
         {
-            session.Topic(topic, 1, ("retention.ms", " 777 "), ("unclean.leader.election.enable", "True"), ("cleanup.policy", "compact, delete"));
+            session.Topic(
+                topic,
+                1,
+                ("retention.ms", " 777 "),
+                ("unclean.leader.election.enable", "True"),
+                ("cleanup.policy", "compact, delete"));
             return Of(topic);
         };
         yield return _ => Of(topic, 2, "retention.ms", "no.such.setting", "cleanup.policy");
-        yield return _ => new DescribeConfigsRequest { Resources = [new() { ResourceType = 2, ResourceName = topic, ConfigurationKeys = [] }] };
+        yield return _ => new DescribeConfigsRequest
+        {
+            Resources = [new() { ResourceType = 2, ResourceName = topic, ConfigurationKeys = [] }],
+        };
         yield return _ => Of("no-such-topic");
         yield return _ => Of("a/b");
         yield return _ => Of("77", 4);
@@ -227,14 +290,20 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> IncrementalAlterConfigs(short version)
     {
         var topic = $"increments-{version}";
-        IncrementalAlterConfigsRequest Do(string name, sbyte operation, string key, string? value, sbyte type = 2, bool validateOnly = false) => new()
-        {
-            ValidateOnly = validateOnly,
-            Resources =
+        IncrementalAlterConfigsRequest Do(
+            string name, sbyte operation, string key, string? value, sbyte type = 2, bool validateOnly = false) => new()
+            {
+                ValidateOnly = validateOnly,
+                Resources =
             [
-                new() { ResourceType = type, ResourceName = name, Configs = [new() { Name = key, ConfigOperation = operation, Value = value }] }
+                new()
+                {
+                    ResourceType = type,
+                    ResourceName = name,
+                    Configs = [new() { Name = key, ConfigOperation = operation, Value = value }],
+                }
             ],
-        };
+            };
         yield return session =>
         {
             session.Topic(topic);
@@ -260,7 +329,10 @@ public static partial class Scenarios
         var topic = $"replaced-{version}";
         AlterConfigsRequest Do(string name, string key, string? value, sbyte type = 2) => new()
         {
-            Resources = [new() { ResourceType = type, ResourceName = name, Configs = [new() { Name = key, Value = value }] }],
+            Resources =
+            [
+                new() { ResourceType = type, ResourceName = name, Configs = [new() { Name = key, Value = value }] },
+            ],
         };
         yield return session =>
         {

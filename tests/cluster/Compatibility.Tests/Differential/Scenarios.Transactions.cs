@@ -4,13 +4,15 @@ using Milena.Protocol;
 namespace Milena.Compatibility.Tests.Differential;
 
 /// <summary>
-/// Scenarios of transactions. Each step makes a producer of its own where it needs one, because ids differ between the two systems.
+/// Scenarios of transactions. Each step makes a producer of its own where it needs one, because ids differ between the
+/// two systems.
 /// </summary>
 public static partial class Scenarios
 {
     private static IEnumerable<Func<Session, IRequestMessage>> InitTransactionalId(short version)
     {
-        InitProducerIdRequest Of(string id, int timeoutMs = 60_000) => new() { TransactionalId = id, TransactionTimeoutMs = timeoutMs };
+        InitProducerIdRequest Of(string id, int timeoutMs = 60_000) =>
+            new() { TransactionalId = id, TransactionTimeoutMs = timeoutMs };
         yield return session =>
         {
             InitTransactionalProducer(session, $"init-{version}");
@@ -34,7 +36,12 @@ public static partial class Scenarios
                 };
             }
 
-            yield return _ => new InitProducerIdRequest { TransactionalId = $"init-{version}", TransactionTimeoutMs = 60_000, ProducerId = 5 };
+            yield return _ => new InitProducerIdRequest
+            {
+                TransactionalId = $"init-{version}",
+                TransactionTimeoutMs = 60_000,
+                ProducerId = 5,
+            };
         }
     }
 
@@ -45,14 +52,22 @@ public static partial class Scenarios
         {
             List<AddPartitionsToTxnRequest.AddPartitionsToTxnTopic> named =
             [
-                .. topics.Select(name => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic { Name = name, Partitions = [0] })
+                .. topics.Select(
+                    name => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic { Name = name, Partitions = [0] })
             ];
             return version >= 4
                 ? new()
                 {
                     Transactions =
                     [
-                        new() { TransactionalId = id, ProducerId = producerId, ProducerEpoch = (short)epoch, VerifyOnly = verify, Topics = named }
+                        new()
+                        {
+                            TransactionalId = id,
+                            ProducerId = producerId,
+                            ProducerEpoch = (short)epoch,
+                            VerifyOnly = verify,
+                            Topics = named,
+                        }
                     ]
                 }
                 : new()
@@ -76,7 +91,11 @@ public static partial class Scenarios
             yield return session =>
             {
                 var producer = InitTransactionalProducer(session, $"add-wrong-{version}");
-                return Of($"add-wrong-{version}", producer.ProducerId + idStep, producer.ProducerEpoch + epochStep, topics: topic);
+                return Of(
+                    $"add-wrong-{version}",
+                    producer.ProducerId + idStep,
+                    producer.ProducerEpoch + epochStep,
+                    topics: topic);
             };
         }
 
@@ -85,7 +104,8 @@ public static partial class Scenarios
             yield return session =>
             {
                 var producer = InitTransactionalProducer(session, $"add-verify-{version}");
-                return Of($"add-verify-{version}", producer.ProducerId, producer.ProducerEpoch, verify: true, topics: topic);
+                return Of(
+                    $"add-verify-{version}", producer.ProducerId, producer.ProducerEpoch, verify: true, topics: topic);
             };
         }
         else
@@ -93,7 +113,8 @@ public static partial class Scenarios
             yield return session =>
             {
                 var producer = InitTransactionalProducer(session, $"add-{version}");
-                return Of($"add-{version}", producer.ProducerId, producer.ProducerEpoch, topics: [topic, "no-such-topic"]);
+                return Of(
+                    $"add-{version}", producer.ProducerId, producer.ProducerEpoch, topics: [topic, "no-such-topic"]);
             };
         }
     }
@@ -168,7 +189,8 @@ public static partial class Scenarios
         yield return session =>
         {
             var producer = InitTransactionalProducer(session, $"positions-not-added-{version}");
-            return Of($"positions-not-added-{version}", producer.ProducerId, producer.ProducerEpoch, $"positions-{version}");
+            return Of(
+                $"positions-not-added-{version}", producer.ProducerId, producer.ProducerEpoch, $"positions-{version}");
         };
         yield return _ => Of($"positions-{version}", 5, 0, "no-such-topic");
     }
@@ -189,7 +211,11 @@ public static partial class Scenarios
             session.Topic("without-producers");
             return new DescribeProducersRequest
             {
-                Topics = [new() { Name = "without-producers", PartitionIndexes = [0, 9] }, new() { Name = "no-such-topic", PartitionIndexes = [0] }]
+                Topics =
+                [
+                    new() { Name = "without-producers", PartitionIndexes = [0, 9] },
+                    new() { Name = "no-such-topic", PartitionIndexes = [0] },
+                ]
             };
         };
     }
@@ -200,10 +226,14 @@ public static partial class Scenarios
         InitProducerIdResponse? producer = null;
         Session.Await($"a producer id for {id}", () =>
         {
-            // The topic is made on the way, its coordinators load a moment later, and a transaction that was open has to end first.
-            session.Prepare<FindCoordinatorResponse>(ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] });
+            // The topic is made on the way, its coordinators load a moment later, and a transaction that was open has
+            // to end first.
+            session.Prepare<FindCoordinatorResponse>(
+                ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] });
             producer = session.Prepare<InitProducerIdResponse>(
-                ApiKey.InitProducerId, 4, new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 60_000 });
+                ApiKey.InitProducerId,
+                4,
+                new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 60_000 });
             return producer.ErrorCode == ErrorCode.None;
         });
         return producer!;

@@ -40,8 +40,10 @@ public static partial class Scenarios
         new("assigned groups described", ApiKey.ConsumerGroupDescribe, ConsumerGroupDescribe),
         new("elections that are not needed", ApiKey.ElectLeaders, ElectLeaders),
         new("reassignments rightly and wrongly", ApiKey.AlterPartitionReassignments, AlterPartitionReassignments),
-        new("no reassignments", ApiKey.ListPartitionReassignments, version => [_ => new ListPartitionReassignmentsRequest()]),
-        new("an unknown broker unregistered", ApiKey.UnregisterBroker, version => [_ => new UnregisterBrokerRequest { BrokerId = 9 }]),
+        new("no reassignments", ApiKey.ListPartitionReassignments, version =>
+            [_ => new ListPartitionReassignmentsRequest()]),
+        new("an unknown broker unregistered", ApiKey.UnregisterBroker, version =>
+            [_ => new UnregisterBrokerRequest { BrokerId = 9 }]),
         new("records deleted with a timeout of zero", ApiKey.DeleteRecords, DeleteRecordsAtOnce),
         new("records produced with a timeout of zero", ApiKey.Produce, ProduceAtOnce),
         new("the cluster", ApiKey.DescribeCluster, DescribeCluster),
@@ -80,7 +82,8 @@ public static partial class Scenarios
             "rules added without an authorizer",
             ApiKey.CreateAcls,
             version => [_ => new CreateAclsRequest { Creations = [Rules.Topic("a", Rules.Read)] }]),
-        new("rules deleted without an authorizer", ApiKey.DeleteAcls, version => [_ => new DeleteAclsRequest { Filters = [Rules.Deletion("a")] }]),
+        new("rules deleted without an authorizer", ApiKey.DeleteAcls, version =>
+            [_ => new DeleteAclsRequest { Filters = [Rules.Deletion("a")] }]),
     ];
 
     /// <summary>The names that a request can give a topic wrongly.</summary>
@@ -112,12 +115,23 @@ public static partial class Scenarios
             new()
             {
                 Path = path,
-                Topics = [.. topics.Select(topic => new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic { Name = topic, Partitions = [0, 4] })]
+                Topics =
+                [
+                    .. topics.Select(
+                        topic => new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic
+                        {
+                            Name = topic,
+                            Partitions = [0, 4],
+                        }),
+                ]
             };
         yield return session =>
         {
             FillTopic(session, $"stays-{version}");
-            return new AlterReplicaLogDirsRequest { Dirs = [To("/nowhere", $"stays-{version}"), To("/nowhere/else", $"unknown-{version}")] };
+            return new AlterReplicaLogDirsRequest
+            {
+                Dirs = [To("/nowhere", $"stays-{version}"), To("/nowhere/else", $"unknown-{version}")],
+            };
         };
         yield return _ => new AlterReplicaLogDirsRequest { Dirs = [To("", $"stays-{version}")] };
         yield return _ => new AlterReplicaLogDirsRequest { Dirs = [To("/nowhere", new string('x', 240))] };
@@ -143,7 +157,12 @@ public static partial class Scenarios
                 TimeoutMs = 60_000,
                 TopicData =
                 [
-                    new() { Name = topic, TopicId = Guid.Empty, PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }] }
+                    new()
+                    {
+                        Name = topic,
+                        TopicId = Guid.Empty,
+                        PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }],
+                    }
                 ],
             });
         }

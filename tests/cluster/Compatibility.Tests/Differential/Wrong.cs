@@ -22,18 +22,31 @@ public static class Wrong
         ("record count too low", () => CreateEditedBatch(batch => SetRecordCount(batch, 1))),
         ("record count zero", () => CreateEditedBatch(batch => SetRecordCount(batch, 0))),
         ("record count negative", () => CreateEditedBatch(batch => SetRecordCount(batch, -1))),
-        ("last offset delta", () => CreateEditedBatch(batch => BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(RecordBatchHeader.LastOffsetDeltaAt), 9))),
-        ("control batch", () => CreateEditedBatch(batch => batch[RecordBatchHeader.AttributesAt + 1] |= (byte)RecordBatchHeader.ControlBit)),
-        ("log append time", () => CreateEditedBatch(batch => batch[RecordBatchHeader.AttributesAt + 1] |= (byte)RecordBatchHeader.TimestampTypeBit)),
+        ("last offset delta",
+            () => CreateEditedBatch(
+                batch => BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(RecordBatchHeader.LastOffsetDeltaAt), 9))),
+        ("control batch",
+            () => CreateEditedBatch(
+                batch => batch[RecordBatchHeader.AttributesAt + 1] |= (byte)RecordBatchHeader.ControlBit)),
+        ("log append time",
+            () => CreateEditedBatch(
+                batch => batch[RecordBatchHeader.AttributesAt + 1] |= (byte)RecordBatchHeader.TimestampTypeBit)),
         ("unknown codec", () => CreateEditedBatch(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 7)),
-        ("codec without its bytes", () => CreateEditedBatch(batch => batch[RecordBatchHeader.AttributesAt + 1] |= (byte)CompressionCodec.Gzip)),
-        ("sequence without producer", () => CreateEditedBatch(batch => BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(RecordBatchHeader.BaseSequenceAt), 5))),
-        ("producer without sequence", () => CreateEditedBatch(batch => BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(RecordBatchHeader.ProducerIdAt), 5))),
+        ("codec without its bytes",
+            () => CreateEditedBatch(batch => batch[RecordBatchHeader.AttributesAt + 1] |= (byte)CompressionCodec.Gzip)),
+        ("sequence without producer",
+            () => CreateEditedBatch(
+                batch => BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(RecordBatchHeader.BaseSequenceAt), 5))),
+        ("producer without sequence",
+            () => CreateEditedBatch(
+                batch => BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(RecordBatchHeader.ProducerIdAt), 5))),
         ("record length", () => CreateEditedBatch(batch => batch[RecordBatchHeader.Size] = 0x7e)),
         ("record length negative", () => CreateEditedBatch(batch => batch[RecordBatchHeader.Size] = 0x01)),
         ("key length beyond the record", () => CreateEditedBatch(batch => batch[RecordBatchHeader.Size + 4] = 0x7e)),
         ("far future", () => Batch(CompressionCodec.None, 4_000_000_000_000)),
-        ("max timestamp", () => CreateEditedBatch(batch => BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(RecordBatchHeader.MaxTimestampAt), 5))),
+        ("max timestamp",
+            () => CreateEditedBatch(
+                batch => BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(RecordBatchHeader.MaxTimestampAt), 5))),
         ("two batches", () => [.. Batch(), .. Batch()]),
         ("a batch and half of another", () => [.. Batch(), .. Batch().AsSpan(0, 40)]),
         ("half a batch", () => Batch()[..40]),
@@ -67,5 +80,6 @@ public static class Wrong
     private static void SetBatchLength(byte[] batch, int length) =>
         BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(RecordBatchHeader.BatchLengthAt), length);
 
-    private static void SetRecordCount(byte[] batch, int count) => BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(RecordBatchHeader.RecordCountAt), count);
+    private static void SetRecordCount(byte[] batch, int count) =>
+        BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(RecordBatchHeader.RecordCountAt), count);
 }

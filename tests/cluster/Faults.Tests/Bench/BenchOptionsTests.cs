@@ -36,7 +36,9 @@ public sealed class BenchOptionsTests
     }
 
     [Theory]
-    [InlineData("--partitions takes whole numbers from 1 to 10000, not '0'.", "produce", "--bootstrap", "a:1", "--partitions", "0")]
+    [InlineData(
+        "--partitions takes whole numbers from 1 to 10000, not '0'.", "produce", "--bootstrap", "a:1", "--partitions",
+        "0")]
     [InlineData("--nodes takes whole numbers from 1 to 100, not '0'.", "idle", "--nodes", "0")]
     [InlineData("Unknown command 'frobnicate'.", "frobnicate")]
     [InlineData("--bootstrap HOST:PORT is missing.", "produce")]
@@ -46,7 +48,8 @@ public sealed class BenchOptionsTests
     [InlineData("Unknown option '--size'.", "produce", "--bootstrap", "a:1", "--size", "1")]
     [InlineData("The option --sizes needs a value.", "produce", "--bootstrap", "a:1", "--sizes")]
     [InlineData("'a:1' is no option.", "produce", "a:1")]
-    [InlineData("--sizes takes whole numbers from 1 to 67108864, not '0'.", "produce", "--bootstrap", "a:1", "--sizes", "0")]
+    [InlineData(
+        "--sizes takes whole numbers from 1 to 67108864, not '0'.", "produce", "--bootstrap", "a:1", "--sizes", "0")]
     [InlineData("not '1k'", "produce", "--bootstrap", "a:1", "--sizes", "1k")]
     [InlineData("not ''", "produce", "--bootstrap", "a:1", "--partitions", "1,")]
     [InlineData("not 'lz5'", "produce", "--bootstrap", "a:1", "--codecs", "lz5")]

@@ -29,17 +29,22 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     public void The_table_has_a_line_for_each_run_with_what_its_columns_promise()
     {
         var (_, exitCode, output, error) = Run(
-            BuildArguments("all", "--records", "200", "--warm-up", "0", "--rate", "1000", "--sizes", "100,1000", "--partitions", "2"));
+            BuildArguments(
+                "all", "--records", "200", "--warm-up", "0", "--rate", "1000", "--sizes", "100,1000", "--partitions",
+                "2"));
         Assert.True(exitCode == 0, error);
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Equal("run bytes parts codec rate/s records records/s MB/s p50 p95 p99 p99.9 max late p99", string.Join(' ', SplitWords(lines[1])));
+        Assert.Equal(
+            "run bytes parts codec rate/s records records/s MB/s p50 p95 p99 p99.9 max late p99",
+            string.Join(' ', SplitWords(lines[1])));
         var rows = lines[HeaderLines..].Select(SplitWords).ToList();
         string[] runs = ["produce", "consume", "produce", "latency"];
         Assert.Equal([.. runs, .. runs], rows.Select(row => row[0]));
         Assert.Equal(["100", "100", "100", "100", "1000", "1000", "1000", "1000"], rows.Select(row => row[1]));
         Assert.All(rows, row => Assert.Equal(["2", "none"], row[2..4]));
         Assert.Equal(["max", "max", "1000", "1000"], rows.Take(4).Select(row => row[4]));
-        Assert.All(rows, row => Assert.True(ParseNumber(row[6]) > 0 && ParseNumber(row[7]) >= 0, string.Join(' ', row)));
+        Assert.All(
+            rows, row => Assert.True(ParseNumber(row[6]) > 0 && ParseNumber(row[7]) >= 0, string.Join(' ', row)));
         foreach (var row in rows.Where(row => row[0] != "consume"))
         {
             var percentiles = row[8..13].Select(ParseNumber).ToList();
@@ -47,7 +52,8 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
             Assert.Equal(percentiles.Order(), percentiles);
         }
 
-        Assert.All(rows.Where(row => row[0] == "consume"), row => Assert.All(row[8..], text => Assert.Equal("-", text)));
+        Assert.All(
+            rows.Where(row => row[0] == "consume"), row => Assert.All(row[8..], text => Assert.Equal("-", text)));
         Assert.All(rows.Where(row => row[4] == "1000"), row => Assert.Equal("200", row[5]));
         AwaitNoTopics();
     }
@@ -61,12 +67,14 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     public void The_json_says_what_was_run_and_its_numbers_agree_with_each_other(string codec, string acks)
     {
         using var json = RunJson(
-            "produce", "--records", "500", "--warm-up", "0", "--sizes", "200", "--partitions", "3", "--codecs", codec, "--acks", acks);
+            "produce", "--records", "500", "--warm-up", "0", "--sizes", "200", "--partitions", "3", "--codecs", codec,
+            "--acks", acks);
         Assert.Equal(_node.Address, json.RootElement.GetProperty("bootstrap").GetString());
         Assert.Equal(acks, json.RootElement.GetProperty("acks").GetString());
         // Not an older one that the system has.
         var package = typeof(Confluent.Kafka.Library).Assembly.GetName().Version!;
-        Assert.Equal($"librdkafka {package.ToString(fieldCount: 3)}", json.RootElement.GetProperty("client").GetString());
+        Assert.Equal(
+            $"librdkafka {package.ToString(fieldCount: 3)}", json.RootElement.GetProperty("client").GetString());
         var run = Assert.Single(json.RootElement.GetProperty("runs").EnumerateArray());
         Assert.Equal("produce", run.GetProperty("run").GetString());
         Assert.Equal(codec, run.GetProperty("codec").GetString());
@@ -84,7 +92,8 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     [Fact]
     public void Consume_reads_everything_that_was_written_for_it()
     {
-        using var json = RunJson("consume", "--records", "3000", "--warm-up", "0", "--sizes", "10", "--partitions", "4");
+        using var json = RunJson(
+            "consume", "--records", "3000", "--warm-up", "0", "--sizes", "10", "--partitions", "4");
         var run = Assert.Single(json.RootElement.GetProperty("runs").EnumerateArray());
         // The warm-up's one record is there too.
         Assert.Equal(3001, run.GetProperty("records").GetInt64());
@@ -94,7 +103,8 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     [Fact]
     public void A_share_group_accepts_everything_that_was_written_for_it()
     {
-        using var json = RunJson("share", "--records", "3000", "--warm-up", "0", "--sizes", "10", "--partitions", "2", "--members", "3");
+        using var json = RunJson(
+            "share", "--records", "3000", "--warm-up", "0", "--sizes", "10", "--partitions", "2", "--members", "3");
         var run = Assert.Single(json.RootElement.GetProperty("runs").EnumerateArray());
         Assert.Equal(("share", 3001), (run.GetProperty("run").GetString(), run.GetProperty("records").GetInt64()));
     }
@@ -115,15 +125,18 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     [Fact]
     public void At_a_rate_a_time_is_a_number_of_records()
     {
-        using var json = RunJson("produce", "--seconds", "0.25", "--rate", "200", "--warm-up", "0.1", "--sizes", "100", "--partitions", "1");
-        Assert.Equal(50, Assert.Single(json.RootElement.GetProperty("runs").EnumerateArray()).GetProperty("records").GetInt64());
+        using var json = RunJson(
+            "produce", "--seconds", "0.25", "--rate", "200", "--warm-up", "0.1", "--sizes", "100", "--partitions", "1");
+        Assert.Equal(
+            50, Assert.Single(json.RootElement.GetProperty("runs").EnumerateArray()).GetProperty("records").GetInt64());
     }
 
     [Fact]
     public async Task Stopped_in_the_middle_it_deletes_its_topic_first()
     {
         AwaitNoTopics();
-        using var process = new RunningProgram(["dotnet", Program, .. BuildArguments("produce", "--rate", "100", "--seconds", "600")]);
+        using var process =
+            new RunningProgram(["dotnet", Program, .. BuildArguments("produce", "--rate", "100", "--seconds", "600")]);
         // The topic's folder says that the run is under way.
         await Wait.UntilAsync(() => process.HasExited || TopicFolders().Count > 0);
         Assert.False(process.HasExited, "bench has ended without a topic.");
@@ -136,7 +149,8 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     [Fact]
     public void A_record_that_the_broker_refuses_ends_the_run_with_its_reason()
     {
-        var (_, exitCode, output, error) = Run(BuildArguments("produce", "--records", "10", "--warm-up", "0", "--sizes", "2000000"));
+        var (_, exitCode, output, error) = Run(
+            BuildArguments("produce", "--records", "10", "--warm-up", "0", "--sizes", "2000000"));
         Assert.Equal(BenchException.Failed, exitCode);
         Assert.Contains("Message size too large", AssertOneLine(error), StringComparison.Ordinal);
         Assert.Equal(HeaderLines, output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
@@ -164,7 +178,8 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         var (_, exitCode, output, error) = Run("all", "--bootstrap", address, "--timeout", "1");
         Assert.Equal(BenchException.Unusable, exitCode);
         Assert.Empty(output);
-        Assert.StartsWith($"bench: No broker responds at {address} within 1 s: ", AssertOneLine(error), StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"bench: No broker responds at {address} within 1 s: ", AssertOneLine(error), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -176,21 +191,24 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         Assert.Contains("usage: bench", output, StringComparison.Ordinal);
     }
 
-    private static string AssertOneLine(string error) => Assert.Single(error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+    private static string AssertOneLine(string error) =>
+        Assert.Single(error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
 
     private static void AssertAscending(JsonElement percentiles)
     {
         var values = percentiles.EnumerateObject().ToList();
         Assert.Equal(["p50", "p95", "p99", "p999", "max"], values.Select(value => value.Name));
         Assert.True(values[0].Value.GetDouble() > 0, percentiles.ToString());
-        Assert.Equal(values.Select(value => value.Value.GetDouble()).Order(), values.Select(value => value.Value.GetDouble()));
+        Assert.Equal(
+            values.Select(value => value.Value.GetDouble()).Order(), values.Select(value => value.Value.GetDouble()));
     }
 
     private static string[] SplitWords(string line) => line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
     private static double ParseNumber(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
-    private static ProgramResult Run(params string[] arguments) => ExternalProgram.Run("dotnet", [Program, .. arguments]);
+    private static ProgramResult Run(params string[] arguments) =>
+        ExternalProgram.Run("dotnet", [Program, .. arguments]);
 
     /// <summary>The program's own timeout is so short that a pause of the machine would end a run.</summary>
     private string[] BuildArguments(string command, params string[] arguments) =>
@@ -206,8 +224,14 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
 
     /// <summary>The node serves a deletion before the folder is away, also for the test before.</summary>
     private void AwaitNoTopics() =>
-        Wait.Until(() => TopicFolders().Count == 0, () => $"no topics of bench, but there are {string.Join(", ", TopicFolders())}");
+        Wait.Until(
+            () => TopicFolders().Count == 0,
+            () => $"no topics of bench, but there are {string.Join(", ", TopicFolders())}");
 
     private List<string> TopicFolders() =>
-        [.. Directory.GetDirectories(_node.Data, "bench-*").Where(folder => !folder.EndsWith("-delete", StringComparison.Ordinal)).Order()];
+        [
+            .. Directory.GetDirectories(_node.Data, "bench-*")
+                .Where(folder => !folder.EndsWith("-delete", StringComparison.Ordinal))
+                .Order(),
+        ];
 }

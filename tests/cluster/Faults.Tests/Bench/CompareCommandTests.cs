@@ -19,12 +19,22 @@ public sealed class CompareCommandTests : IDisposable
     [SkippableFact]
     public void The_chosen_rows_are_measured_on_each_system_that_has_them()
     {
-        var output = RunTrial("--systems", "floor,milena", "--rows", "durable,fetch-1m,waiting,commits").EnsureSuccess();
+        var output = RunTrial("--systems", "floor,milena", "--rows", "durable,fetch-1m,waiting,commits")
+            .EnsureSuccess();
 
-        var samples = JsonSerializer.Deserialize<FigureSample[]>(File.ReadAllText(JsonFile), JsonSerializerOptions.Web)!;
+        var samples =
+            JsonSerializer.Deserialize<FigureSample[]>(File.ReadAllText(JsonFile), JsonSerializerOptions.Web)!;
         Assert.Equal(
-            ["durable floor", "durable milena", "fetch-1m floor", "fetch-1m milena", "waiting milena", "commits milena"],
-            samples.Where(sample => sample is { Unit: "p99 ms", Value: > 0 }).Select(sample => $"{sample.Row} {sample.System}"));
+            [
+                "durable floor",
+                "durable milena",
+                "fetch-1m floor",
+                "fetch-1m milena",
+                "waiting milena",
+                "commits milena",
+            ],
+            samples.Where(sample => sample is { Unit: "p99 ms", Value: > 0 })
+                .Select(sample => $"{sample.Row} {sample.System}"));
         Assert.StartsWith("A trial", output);
         Assert.Matches(@"\nfetch-1m +MB/s( +[\d.,]+){3}\n", output);
     }
@@ -46,7 +56,8 @@ public sealed class CompareCommandTests : IDisposable
     public void Figures_from_tmpfs_are_not_published()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "The load uses epoll");
-        var command = new ProcessStartInfo("dotnet", [Path.Combine(AppContext.BaseDirectory, "bench.dll"), "compare", "--write"]);
+        var command =
+            new ProcessStartInfo("dotnet", [Path.Combine(AppContext.BaseDirectory, "bench.dll"), "compare", "--write"]);
         command.Environment["TMPDIR"] = "/dev/shm";
         // Without the jars, no measurement starts even if the check is broken.
         command.Environment.Remove("KAFKA_LIBS");

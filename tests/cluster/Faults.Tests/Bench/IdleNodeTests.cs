@@ -14,7 +14,9 @@ public sealed class IdleNodeTests
     public void A_connection_belongs_to_the_port_that_is_known_at_either_end()
     {
         const string line = "ESTAB 0 0 127.0.0.1:40000 127.0.0.1:11235 users:((\"milena\",pid=77,fd=310)) cubic rto:204 bytes_sent:1500 bytes_acked:1501 segs_out:20 segs_in:18";
-        Assert.Equal(new SocketCounters(77, "127.0.0.1:40000 127.0.0.1:11235", Channel.Akka, 1500, 20), SocketCounters.TryParse(line, Ports));
+        Assert.Equal(
+            new SocketCounters(77, "127.0.0.1:40000 127.0.0.1:11235", Channel.Akka, 1500, 20),
+            SocketCounters.TryParse(line, Ports));
         const string otherEnd = "ESTAB 0 0 [::ffff:127.0.0.1]:11234 [::ffff:127.0.0.1]:40001 users:((\"milena\",pid=78,fd=311)) cubic rto:204 segs_out:3 segs_in:2";
         Assert.Equal(
             new SocketCounters(78, "[::ffff:127.0.0.1]:11234 [::ffff:127.0.0.1]:40001", Channel.Kafka, 0, 3),
@@ -23,9 +25,11 @@ public sealed class IdleNodeTests
 
     [Theory]
     [InlineData("")]
-    [InlineData("ESTAB 0 0 127.0.0.1:40000 127.0.0.1:9 users:((\"other\",pid=77,fd=310)) cubic bytes_sent:1500 segs_out:20")]
+    [InlineData(
+        "ESTAB 0 0 127.0.0.1:40000 127.0.0.1:9 users:((\"other\",pid=77,fd=310)) cubic bytes_sent:1500 segs_out:20")]
     [InlineData("TIME-WAIT 0 0 127.0.0.1:40000 127.0.0.1:11235")]
-    public void Connections_of_others_and_of_nobody_do_not_count(string line) => Assert.Null(SocketCounters.TryParse(line, Ports));
+    public void Connections_of_others_and_of_nobody_do_not_count(string line) =>
+        Assert.Null(SocketCounters.TryParse(line, Ports));
 
     [SkippableFact]
     public void A_cluster_that_grows_has_three_voters_and_the_others_cost_something_too()
@@ -34,7 +38,8 @@ public sealed class IdleNodeTests
         Skip.IfNot(OperatingSystem.IsLinux(), "what a process sends is read with Linux's ss");
         var runs = Measure();
         // A machine that has stood still while it was measured shows nothing.
-        for (var again = 0; again < 2 && runs.Exists(run => FindZeroMetrics(run).Count > 0 || !HasExpectedFetchTraffic(run)); again++)
+        for (var again = 0; again < 2
+            && runs.Exists(run => FindZeroMetrics(run).Count > 0 || !HasExpectedFetchTraffic(run)); again++)
         {
             runs = Measure();
         }
@@ -52,7 +57,12 @@ public sealed class IdleNodeTests
         [
             .. new[]
             {
-                "cpuMsPerSecond", "switchesPerSecond", "akkaBytesPerSecond", "quorumBytesPerSecond", "segmentsPerSecond", "memoryBytes"
+                "cpuMsPerSecond",
+                "switchesPerSecond",
+                "akkaBytesPerSecond",
+                "quorumBytesPerSecond",
+                "segmentsPerSecond",
+                "memoryBytes"
             }.Where(number => run.GetProperty(number).GetDouble() <= 0)
         ];
 
@@ -67,7 +77,8 @@ public sealed class IdleNodeTests
     private static List<JsonElement> Measure()
     {
         var result = ExternalProgram.Run(
-            "dotnet", Path.Combine(AppContext.BaseDirectory, "bench.dll"), "idle", "--nodes", "4,3", "--seconds", "2", "--warm-up", "0",
+            "dotnet", Path.Combine(AppContext.BaseDirectory, "bench.dll"), "idle", "--nodes", "4,3", "--seconds", "2",
+            "--warm-up", "0",
             "--partitions", "0,12", "--json");
         using var json = JsonDocument.Parse(result.EnsureSuccess());
         return [.. json.RootElement.GetProperty("runs").EnumerateArray().Select(run => run.Clone())];

@@ -18,7 +18,10 @@ public sealed class LatencyHistogramTests
         var random = new Random(seed);
         // From 10 µs to 10 s, evenly over the orders of magnitude.
         var values = Enumerable.Range(0, 10_000).Select(_ => Math.Pow(10, (random.NextDouble() * 6) - 2)).ToArray();
-        foreach (var value in values) Record(value);
+        foreach (var value in values)
+        {
+            Record(value);
+        }
 
         Array.Sort(values);
         var summary = _histogram.Summary()!;
@@ -41,7 +44,9 @@ public sealed class LatencyHistogramTests
         AssertClose(TimeSpan.FromHours(1).TotalMilliseconds, summary.Max);
     }
 
-    private static void AssertClose(double expected, double actual) => Assert.InRange(actual, (expected * 0.999) - 0.001, (expected * 1.001) + 0.001);
+    private static void AssertClose(double expected, double actual) =>
+        Assert.InRange(actual, (expected * 0.999) - 0.001, (expected * 1.001) + 0.001);
 
-    private void Record(double milliseconds) => _histogram.Record(0, (long)(milliseconds / 1000 * TimeProvider.System.TimestampFrequency));
+    private void Record(double milliseconds) =>
+        _histogram.Record(0, (long)(milliseconds / 1000 * TimeProvider.System.TimestampFrequency));
 }

@@ -40,5 +40,6 @@ public sealed class MeasurementsTests
     [InlineData(2.96, "3.0")]
     [InlineData(0.664, "0.66")]
     [InlineData(0, "0")]
-    public void A_figure_keeps_two_or_three_digits(double value, string expected) => Assert.Equal(expected, Measurements.FormatFigure(value));
+    public void A_figure_keeps_two_or_three_digits(double value, string expected) =>
+        Assert.Equal(expected, Measurements.FormatFigure(value));
 }

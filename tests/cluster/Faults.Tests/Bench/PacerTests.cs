@@ -24,11 +24,16 @@ public sealed class PacerTests
         for (var i = 0; i < 200; i++)
         {
             var due = pacer.Next();
-            if (i == 50) _clock.Advance(TimeSpan.FromMilliseconds(100));
+            if (i == 50)
+            {
+                _clock.Advance(TimeSpan.FromMilliseconds(100));
+            }
+
             waited.Record(due, _clock.GetTimestamp());
         }
 
-        // Record 50 waited 100 ms, the one after it 99, and so on: half of all records felt the stall, not one in two hundred.
+        // Record 50 waited 100 ms, the one after it 99, and so on: half of all records felt the stall, not one in two
+        // hundred.
         var summary = waited.Summary()!;
         Assert.Equal(100, summary.Max, tolerance: 0.2);
         Assert.InRange(summary.P95, 88, 92);
@@ -48,7 +53,8 @@ public sealed class PacerTests
     [Fact]
     public void Without_a_rate_a_record_is_due_when_it_is_asked_for()
     {
-        var pacer = new Pacer(_clock, rate: null, _ => throw new InvalidOperationException("There is nothing to wait for."));
+        var pacer =
+            new Pacer(_clock, rate: null, _ => throw new InvalidOperationException("There is nothing to wait for."));
         _clock.Advance(TimeSpan.FromMilliseconds(5));
         Assert.Equal(5, Milliseconds(pacer.Next()));
     }

@@ -26,7 +26,10 @@ public sealed class PayloadsTests
         using var packed = new MemoryStream();
         using (var gzip = new GZipStream(packed, CompressionLevel.Optimal, leaveOpen: true))
         {
-            foreach (var value in Payloads.Make(1024).Take(1000)) gzip.Write(value);
+            foreach (var value in Payloads.Make(1024).Take(1000))
+            {
+                gzip.Write(value);
+            }
         }
 
         Assert.InRange(1000 * 1024 / (double)packed.Length, 1.5, 4);

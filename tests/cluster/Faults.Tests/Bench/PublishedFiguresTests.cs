@@ -4,13 +4,20 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests.Bench;
 
-/// <summary>Writes into copies of the real pages, so that a renamed row fails here and not at the end of a long run.</summary>
+/// <summary>
+/// Writes into copies of the real pages, so that a renamed row fails here and not at the end of a long run.
+/// </summary>
 public sealed class PublishedFiguresTests : IDisposable
 {
     private const string Readme = PublishedFigures.Readme;
     private const string Manual = PublishedFigures.Manual;
 
-    private static readonly Dictionary<string, double> Medians = new() { ["milena"] = 888, ["kafka"] = 111, ["floor"] = 999 };
+    private static readonly Dictionary<string, double> Medians = new()
+    {
+        ["milena"] = 888,
+        ["kafka"] = 111,
+        ["floor"] = 999,
+    };
 
     private readonly DirectoryInfo _copy = Directory.CreateTempSubdirectory("milena-pages-");
 
@@ -35,7 +42,10 @@ public sealed class PublishedFiguresTests : IDisposable
             .ToList();
         Assert.Equal(table, FindChangedLines(Readme));
         Assert.Equal(
-            ["888 | 111 |", "888 | 111 |", "888; 888 | 111; 111 |", "888 | 111 |", "8.0×; 8.0× | 1× |", "888 s | 111 s |", "888 MiB | 111 MiB |"],
+            [
+                "888 | 111 |", "888 | 111 |", "888; 888 | 111; 111 |", "888 | 111 |", "8.0×; 8.0× | 1× |",
+                "888 s | 111 s |", "888 MiB | 111 MiB |",
+            ],
             table.Skip(1).Select(line => line.Split(" | ", 2)[1]));
     }
 
@@ -51,7 +61,8 @@ public sealed class PublishedFiguresTests : IDisposable
         Assert.Contains("| commits of 200 groups, requests/s | | 111 | 888 | 8.0 | 20 | 60 | 3.0 |", changed);
         Assert.Contains("| one | 888 | 111 | 999 | 888 ms | 111 ms |", changed);
         Assert.Contains("| three | 60 | 20 | | 60 ms | 20 ms |", changed);
-        Assert.Contains("| three | 48 cores, Abacus | 9.9.9 | medians of 3 rounds of 3 s, after 75 s of warm-up |", changed);
+        Assert.Contains(
+            "| three | 48 cores, Abacus | 9.9.9 | medians of 3 rounds of 3 s, after 75 s of warm-up |", changed);
     }
 
     [Theory]
@@ -59,7 +70,8 @@ public sealed class PublishedFiguresTests : IDisposable
     [InlineData(0.0)]
     public void A_missing_figure_changes_no_page(double? median)
     {
-        var error = Assert.Throws<BenchException>(() => WritePages(nodes: 1, (row, _, _) => row == "streams-filter" ? median : 1));
+        var error = Assert.Throws<BenchException>(
+            () => WritePages(nodes: 1, (row, _, _) => row == "streams-filter" ? median : 1));
 
         Assert.Contains("streams-filter", error.Message);
         Assert.Empty(FindChangedLines(Readme));
@@ -69,7 +81,8 @@ public sealed class PublishedFiguresTests : IDisposable
     [Fact]
     public void A_missing_row_in_one_page_leaves_the_other_unchanged()
     {
-        File.WriteAllText(PathOfCopy(Readme), File.ReadAllText(PathOfCopy(Readme)).Replace("| compaction", "| cleaning"));
+        File.WriteAllText(
+            PathOfCopy(Readme), File.ReadAllText(PathOfCopy(Readme)).Replace("| compaction", "| cleaning"));
 
         Assert.Contains("'compaction'", Assert.Throws<BenchException>(() => WritePages(nodes: 1)).Message);
         Assert.Empty(FindChangedLines(Manual));
@@ -78,7 +91,8 @@ public sealed class PublishedFiguresTests : IDisposable
     private void WritePages(int nodes) => WritePages(nodes, (_, _, system) => Medians[system]);
 
     private void WritePages(int nodes, Func<string, string, string, double?> findMedian) =>
-        new PublishedFigures(new CompareOptions { Nodes = nodes }, new BenchMachine(48, "Abacus", "9.9.9"), findMedian).WritePages(_copy.FullName);
+        new PublishedFigures(new CompareOptions { Nodes = nodes }, new BenchMachine(48, "Abacus", "9.9.9"), findMedian)
+            .WritePages(_copy.FullName);
 
     private string PathOfCopy(string page) => Path.Combine(_copy.FullName, page);
 

@@ -23,12 +23,14 @@ public sealed class RawLoadTests : IClassFixture<RunningNode>
     [InlineData(1, 1, 1, 100)]
     [InlineData(64, 5, 1, 100)]
     [InlineData(2, 40, 500, 1000)] // More than a socket's buffer takes at once.
-    public void The_counted_requests_equal_the_offsets_of_the_broker(int connections, int inFlight, int records, int valueBytes)
+    public void The_counted_requests_equal_the_offsets_of_the_broker(
+        int connections, int inFlight, int records, int valueBytes)
     {
         var partitions = CreatePartitions(2);
         var topic = new LoadTopic(partitions, Wait.Token());
 
-        var result = topic.Produce(new ProduceShape(connections, inFlight, records, valueBytes), load => load.RunFor(TimeSpan.Zero));
+        var result = topic.Produce(
+            new ProduceShape(connections, inFlight, records, valueBytes), load => load.RunFor(TimeSpan.Zero));
 
         Assert.True(result.Requests >= RawLoad.MinRequests);
         Assert.Equal(result.Requests * records, partitions.Sum(partition => partition.ReadState().HighWatermark));
@@ -39,7 +41,8 @@ public sealed class RawLoadTests : IClassFixture<RunningNode>
     {
         var partitions = CreatePartitions(1);
         var topic = new LoadTopic(partitions, Wait.Token());
-        topic.Produce(SingleRecords with { Records = 100 }, load => load.RunAtRate(requests: 6, requestsPerSecond: 1000));
+        topic.Produce(
+            SingleRecords with { Records = 100 }, load => load.RunAtRate(requests: 6, requestsPerSecond: 1000));
         var batchBytes = partitions[0].ReadState().Records.Length;
 
         var result = topic.Fetch(maxBytes: batchBytes * 5 / 2, TimeSpan.Zero);
@@ -51,7 +54,8 @@ public sealed class RawLoadTests : IClassFixture<RunningNode>
     public void Offsets_that_differ_from_the_count_are_an_error()
     {
         var partitions = CreatePartitions(1);
-        new LoadTopic(partitions, Wait.Token()).Produce(SingleRecords, load => load.RunAtRate(requests: 1, requestsPerSecond: 1));
+        new LoadTopic(partitions, Wait.Token())
+            .Produce(SingleRecords, load => load.RunAtRate(requests: 1, requestsPerSecond: 1));
 
         var error = Assert.Throws<BenchException>(new LoadTopic(partitions, Wait.Token()).VerifyOffsets);
 
@@ -63,7 +67,8 @@ public sealed class RawLoadTests : IClassFixture<RunningNode>
     {
         var topic = new LoadTopic([CreatePartitions(1)[0] with { Partition = 1 }], Wait.Token());
 
-        var error = Assert.Throws<BenchException>(() => topic.Produce(SingleRecords, load => load.RunFor(TimeSpan.Zero)));
+        var error = Assert.Throws<BenchException>(
+            () => topic.Produce(SingleRecords, load => load.RunFor(TimeSpan.Zero)));
 
         Assert.Contains("UnknownTopicOrPartition", error.Message);
     }
@@ -73,7 +78,8 @@ public sealed class RawLoadTests : IClassFixture<RunningNode>
     {
         var topic = new LoadTopic(CreatePartitions(1), Wait.Token());
 
-        Assert.Contains("no batch", Assert.Throws<BenchException>(() => topic.Fetch(maxBytes: 1000, TimeSpan.Zero)).Message);
+        Assert.Contains(
+            "no batch", Assert.Throws<BenchException>(() => topic.Fetch(maxBytes: 1000, TimeSpan.Zero)).Message);
     }
 
     [SkippableFact]
@@ -99,7 +105,10 @@ public sealed class RawLoadTests : IClassFixture<RunningNode>
     {
         server.Start();
         var target = new LoadTarget(((IPEndPoint)server.LocalEndpoint).Port, "orders", Partition: 0);
-        return new RawLoad([new RepeatedProduce(target, records: 1, valueBytes: 1)], maxInFlight: 1, Wait.Token()) { Timeout = timeout };
+        return new RawLoad([new RepeatedProduce(target, records: 1, valueBytes: 1)], maxInFlight: 1, Wait.Token())
+        {
+            Timeout = timeout,
+        };
     }
 
     private LoadTarget[] CreatePartitions(int count)

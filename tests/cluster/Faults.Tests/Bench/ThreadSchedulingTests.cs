@@ -12,17 +12,22 @@ public sealed class ThreadSchedulingTests
     private const string RoundRobin = "2";
 
     [SkippableFact]
-    public void No_thread_of_a_node_in_a_cluster_interrupts_others() => Assert.Equal([Batch], StartNodeAndReadPolicies([], CreateClusterArguments()));
+    public void No_thread_of_a_node_in_a_cluster_interrupts_others() =>
+        Assert.Equal([Batch], StartNodeAndReadPolicies([], CreateClusterArguments()));
 
     [SkippableFact]
-    public void A_sole_node_does_not_wait_behind_its_clients() => Assert.Equal([Usual], StartNodeAndReadPolicies([], []));
+    public void A_sole_node_does_not_wait_behind_its_clients() =>
+        Assert.Equal([Usual], StartNodeAndReadPolicies([], []));
 
     /// <remarks>A policy for idle times would do as well, but the other tests may leave none.</remarks>
     [SkippableFact]
     public void A_policy_that_it_was_started_with_stays()
     {
-        Skip.IfNot(TestProfile.IsNightly, "a node with a real-time policy starves the tests beside it; PROFILE=nightly has it");
-        Skip.IfNot(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "only root may give a program this policy");
+        Skip.IfNot(
+            TestProfile.IsNightly,
+            "a node with a real-time policy starves the tests beside it; PROFILE=nightly has it");
+        Skip.IfNot(
+            OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "only root may give a program this policy");
         Assert.Equal([RoundRobin], StartNodeAndReadPolicies(["chrt", "--rr", "1"], CreateClusterArguments()));
     }
 
@@ -36,7 +41,8 @@ public sealed class ThreadSchedulingTests
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "the policies are Linux's");
         using var node = new NodeProcess { Launcher = launcher }.Start(arguments);
-        var threads = Directory.GetDirectories(string.Create(CultureInfo.InvariantCulture, $"/proc/{node.ProcessId}/task"));
+        var threads = Directory.GetDirectories(
+            string.Create(CultureInfo.InvariantCulture, $"/proc/{node.ProcessId}/task"));
         return threads.Select(PolicyOf).OfType<string>().Distinct().ToList();
     }
 

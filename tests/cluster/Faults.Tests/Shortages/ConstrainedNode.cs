@@ -31,7 +31,8 @@ internal sealed class ConstrainedNode : IDisposable
     private const int HeapBytes = 256 << 20;
 
     /// <summary>The limit of threads does not apply to root. The node keeps the right to use root's files.</summary>
-    private static readonly string[] AsNobody = ["setpriv", "--reuid=65534", "--inh-caps=+dac_override", "--ambient-caps=+dac_override"];
+    private static readonly string[] AsNobody =
+        ["setpriv", "--reuid=65534", "--inh-caps=+dac_override", "--ambient-caps=+dac_override"];
 
     private readonly ShortResource _resource;
     private readonly SmallDisk _disk = new(megabytes: 64);
@@ -117,7 +118,8 @@ internal sealed class ConstrainedNode : IDisposable
         ExternalProgram.Run("env", [.. asOwner, "prlimit", $"--pid={Process.ProcessId}", limit]).EnsureSuccess();
     }
 
-    private void FillLastPageOfLog() => Assert.Throws<IOException>(() => File.AppendAllText(LogFile, new string(' ', 1 << 20)));
+    private void FillLastPageOfLog() =>
+        Assert.Throws<IOException>(() => File.AppendAllText(LogFile, new string(' ', 1 << 20)));
 
     private void TakeAllDescriptors()
     {
@@ -143,7 +145,10 @@ internal sealed class ConstrainedNode : IDisposable
 
     private Socket Connect(int port)
     {
-        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(true, 0) };
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        {
+            LingerState = new LingerOption(true, 0),
+        };
         _idleClients.Add(socket);
         socket.Connect(IPAddress.Loopback, port);
         return socket;

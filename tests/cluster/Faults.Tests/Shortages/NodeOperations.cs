@@ -6,34 +6,44 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests.Shortages;
 
-/// <summary>One operation of each kind, by clients that retry only what is retriable. Remembers what was acknowledged.</summary>
+/// <summary>
+/// One operation of each kind, by clients that retry only what is retriable. Remembers what was acknowledged.
+/// </summary>
 internal sealed class NodeOperations(ConstrainedNode node, Random random) : IAsyncDisposable
 {
     private const string Topic = "orders";
 
-    private readonly MilenaClient _client = MilenaClient.Connect(node.Process.Address, new ClientOptions { CallTimeout = Wait.Timeout });
+    private readonly MilenaClient _client = MilenaClient.Connect(
+        node.Process.Address, new ClientOptions { CallTimeout = Wait.Timeout });
     private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
     private readonly List<string> _acknowledged = [];
 
     public Func<Task>[] OfBroker =>
     [
-        ProduceWithEachCodecAsync, CommitTransactionAsync, ConsumeInGroupAsync, CreateTopicAsync, DeleteTopicAsync, DeleteRecordsAsync,
+        ProduceWithEachCodecAsync, CommitTransactionAsync, ConsumeInGroupAsync, CreateTopicAsync, DeleteTopicAsync,
+        DeleteRecordsAsync,
         AddCleanerThreadAsync,
     ];
 
     public async Task PrepareAsync()
     {
-        await _client.Admin.CreateTopicAsync(Topic, 1, configs: new Dictionary<string, string> { ["segment.bytes"] = $"{1 << 20}" });
+        await _client.Admin.CreateTopicAsync(
+            Topic, 1, configs: new Dictionary<string, string> { ["segment.bytes"] = $"{1 << 20}" });
         await SendAsync(_client.Producer);
         await _client.SendAsync("deleted", "key", "value");
         await _client.SendAsync("trimmed", "key", "value");
     }
 
     public Task RequestEachServiceAsync() => Task.WhenAll(
-        GetAsync("registry", "/subjects"), GetAsync("rest", "/topics"), GetAsync("connect", "/connectors"), GetAsync("sql", "/info"),
+        GetAsync("registry", "/subjects"),
+        GetAsync("rest", "/topics"),
+        GetAsync("connect", "/connectors"),
+        GetAsync("sql", "/info"),
         GetAsync("console", "/"));
 
-    /// <summary>Writes a last record, and checks that the topic has each acknowledged record once and in order.</summary>
+    /// <summary>
+    /// Writes a last record, and checks that the topic has each acknowledged record once and in order.
+    /// </summary>
     public async Task VerifyRecordsAsync()
     {
         await SendAsync(_client.Producer);
@@ -68,7 +78,8 @@ internal sealed class NodeOperations(ConstrainedNode node, Random random) : IAsy
     private async Task ConsumeInGroupAsync()
     {
         var options = new ConsumerOptions { ReadCommitted = true };
-        await using var consumer = _client.CreateConsumer<string, byte[]>([Topic], $"reader-{_acknowledged.Count}", options);
+        await using var consumer = _client.CreateConsumer<string, byte[]>(
+            [Topic], $"reader-{_acknowledged.Count}", options);
         foreach (var key in _acknowledged)
         {
             var record = await consumer.NextAsync(Wait.Token());
@@ -89,7 +100,8 @@ internal sealed class NodeOperations(ConstrainedNode node, Random random) : IAsy
     private async Task DeleteRecordsAsync() =>
         Assert.Equal(1, await _client.Admin.DeleteRecordsAsync(new TopicPartition("trimmed", 0), before: 1));
 
-    private Task AddCleanerThreadAsync() => _client.Admin.AlterConfigAsync(ConfigResource.AllBrokers, "log.cleaner.threads", "2");
+    private Task AddCleanerThreadAsync() =>
+        _client.Admin.AlterConfigAsync(ConfigResource.AllBrokers, "log.cleaner.threads", "2");
 
     /// <summary>The record is so large that each begins a segment.</summary>
     private async Task SendAsync(Producer producer)
@@ -103,7 +115,8 @@ internal sealed class NodeOperations(ConstrainedNode node, Random random) : IAsy
 
     private async Task GetAsync(string service, string path)
     {
-        var status = await Wait.UntilAsync(RequestAsync, status => status < HttpStatusCode.InternalServerError, status => $"{service}: {status}");
+        var status = await Wait.UntilAsync(
+            RequestAsync, status => status < HttpStatusCode.InternalServerError, status => $"{service}: {status}");
         Assert.Equal(HttpStatusCode.OK, status);
 
         async Task<HttpStatusCode> RequestAsync()

@@ -91,7 +91,14 @@ public sealed class NodeShortageTests(ITestOutputHelper output)
     {
         Acks = -1,
         TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
-        TopicData = [new() { Name = topic, PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain(1, valueBytes)) }] }],
+        TopicData =
+        [
+            new()
+            {
+                Name = topic,
+                PartitionData = [new() { Index = 0, Records = new Records(Batches.Plain(1, valueBytes)) }],
+            },
+        ],
     };
 
     private async Task RunDuringShortageAsync(ConstrainedNode node, Func<Task> operation, TimeSpan duration)

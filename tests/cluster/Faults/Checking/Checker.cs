@@ -1,9 +1,13 @@
 namespace Milena.Faults.Checking;
 
-/// <summary>Holds what clients saw of a partition against what lies on each replica at the end, and against itself.</summary>
+/// <summary>
+/// Holds what clients saw of a partition against what lies on each replica at the end, and against itself.
+/// </summary>
 /// <remarks>
-/// The logs are not compacted and nothing is old enough to be deleted, so the end knows of everything. In the manner of Jepsen's Kafka workload:
-/// all observations of an offset, by acknowledgement, by any reader at any time and on any replica at the end, must be of one value.
+/// The logs are not compacted and nothing is old enough to be deleted, so the end knows of everything. In the manner of
+/// Jepsen's Kafka workload:
+/// all observations of an offset, by acknowledgement, by any reader at any time and on any replica at the end, must be
+/// of one value.
 /// </remarks>
 public sealed class Checker
 {
@@ -22,7 +26,11 @@ public sealed class Checker
         _history = history;
         _replicas = replicas;
         _ordered = ordered;
-        _logs = [.. replicas.Select(replica => replica.Records).Distinct<IReadOnlyList<Placed>>(ReferenceEqualityComparer.Instance)];
+        _logs =
+        [
+            .. replicas.Select(replica => replica.Records)
+                .Distinct<IReadOnlyList<Placed>>(ReferenceEqualityComparer.Instance),
+        ];
         foreach (var placed in history.Acknowledged.Concat(history.Reads.Values.SelectMany(reads => reads)))
         {
             _firstSeen.TryAdd(placed.Value, placed.At);
@@ -30,7 +38,8 @@ public sealed class Checker
     }
 
     /// <param name="ordered">The writers were idempotent: no value may come twice or out of its order.</param>
-    public static IReadOnlyList<Violation> Check(PartitionHistory history, IReadOnlyList<ReplicaLog> replicas, bool ordered)
+    public static IReadOnlyList<Violation> Check(
+        PartitionHistory history, IReadOnlyList<ReplicaLog> replicas, bool ordered)
     {
         var checker = new Checker(history, replicas, ordered);
         checker.FindLost();
@@ -46,7 +55,8 @@ public sealed class Checker
         foreach (var (reader, reads) in history.Reads)
         {
             // A reader that goes back sees all of it again; what it saw at each offset counts once.
-            checker.FindDisorder($"for {reader}", [.. reads.DistinctBy(read => read.Offset).OrderBy(read => read.Offset)]);
+            checker.FindDisorder(
+                $"for {reader}", [.. reads.DistinctBy(read => read.Offset).OrderBy(read => read.Offset)]);
         }
 
         foreach (var (reader, at, error) in history.Errors)
@@ -70,10 +80,15 @@ public sealed class Checker
             var isLost = !IsDeleted(placed) && logs.Exists(log => !log.Holds(placed));
             if (isLost && reported.Add(placed.Value))
             {
-                var lacking = _replicas.Select(replica => (replica.Node, Log: logs.Find(log => log.Records == replica.Records)!))
+                var lacking = _replicas.Select(
+                    replica => (replica.Node, Log: logs.Find(log => log.Records == replica.Records)!))
                     .Where(replica => !replica.Log.Holds(placed));
-                var contents = lacking.Select(replica => $"node {replica.Node} holds {replica.Log.At(placed.Offset)} there");
-                AddViolation(ViolationKind.Lost, placed.At, $"{placed.Value} was {how} at offset {placed.Offset}; {string.Join(", ", contents)}");
+                var contents = lacking.Select(
+                    replica => $"node {replica.Node} holds {replica.Log.At(placed.Offset)} there");
+                AddViolation(
+                    ViolationKind.Lost,
+                    placed.At,
+                    $"{placed.Value} was {how} at offset {placed.Offset}; {string.Join(", ", contents)}");
             }
         }
     }
@@ -81,14 +96,18 @@ public sealed class Checker
     private void FindReusedOffsets()
     {
         var values = new Dictionary<long, Value>();
-        var observations = _history.Acknowledged.Concat(_history.Reads.Values.SelectMany(reads => reads)).Concat(_logs.SelectMany(log => log));
+        var observations = _history.Acknowledged.Concat(_history.Reads.Values.SelectMany(reads => reads))
+            .Concat(_logs.SelectMany(log => log));
         var reported = new HashSet<long>();
         foreach (var (offset, value, at) in observations.Where(placed => placed.Offset != Placed.Unknown))
         {
             var isReused = !values.TryAdd(offset, value) && values[offset] != value;
             if (isReused && reported.Add(offset))
             {
-                AddViolation(ViolationKind.OffsetReused, _firstSeen.GetValueOrDefault(value, at), $"offset {offset} showed {values[offset]} and {value}");
+                AddViolation(
+                    ViolationKind.OffsetReused,
+                    _firstSeen.GetValueOrDefault(value, at),
+                    $"offset {offset} showed {values[offset]} and {value}");
             }
         }
     }
@@ -115,8 +134,8 @@ public sealed class Checker
     }
 
     /// <summary>
-    /// No replica holds a record of an earlier topic, and no reader is given a deleted one. The bytes of deleted records stay on a disk as long as
-    /// their segment.
+    /// No replica holds a record of an earlier topic, and no reader is given a deleted one. The bytes of deleted
+    /// records stay on a disk as long as their segment.
     /// </summary>
     private void FindReturned()
     {
@@ -124,7 +143,10 @@ public sealed class Checker
         {
             foreach (var placed in replica.Records.Where(IsOfEarlierTopic))
             {
-                AddViolation(ViolationKind.Returned, placed.At, $"{placed.Value} of an earlier topic lies at offset {placed.Offset} on node {replica.Node}");
+                AddViolation(
+                    ViolationKind.Returned,
+                    placed.At,
+                    $"{placed.Value} of an earlier topic lies at offset {placed.Offset} on node {replica.Node}");
             }
         }
 
@@ -132,7 +154,10 @@ public sealed class Checker
         {
             foreach (var placed in reads.Where(placed => IsDeleted(placed) || IsOfEarlierTopic(placed)))
             {
-                AddViolation(ViolationKind.Returned, placed.At, $"{placed.Value} at offset {placed.Offset} was deleted, and then read by {reader}");
+                AddViolation(
+                    ViolationKind.Returned,
+                    placed.At,
+                    $"{placed.Value} at offset {placed.Offset} was deleted, and then read by {reader}");
             }
         }
     }
@@ -155,11 +180,15 @@ public sealed class Checker
             var seen = _firstSeen.GetValueOrDefault(value, at);
             if (!offsets.TryAdd(value, offset))
             {
-                AddViolation(ViolationKind.Duplicated, seen, $"{value} lies at offsets {offsets[value]} and {offset} {where}");
+                AddViolation(
+                    ViolationKind.Duplicated, seen, $"{value} lies at offsets {offsets[value]} and {offset} {where}");
             }
             else if (last.TryGetValue(value.Writer, out var number) && value.Number < number)
             {
-                AddViolation(ViolationKind.Reordered, seen, $"{value} at offset {offset} comes after {new Value(value.Writer, number)} {where}");
+                AddViolation(
+                    ViolationKind.Reordered,
+                    seen,
+                    $"{value} at offset {offset} comes after {new Value(value.Writer, number)} {where}");
             }
 
             last[value.Writer] = value.Number;
@@ -183,7 +212,8 @@ public sealed class Checker
         }
     }
 
-    private void AddViolation(ViolationKind kind, TimeSpan at, string text) => _violations.Add(new(kind, _history.Partition, at, text));
+    private void AddViolation(ViolationKind kind, TimeSpan at, string text) =>
+        _violations.Add(new(kind, _history.Partition, at, text));
 
     /// <summary>What a log holds, by offset and by value.</summary>
     private sealed class Content(IReadOnlyList<Placed> records)

@@ -1,10 +1,13 @@
 namespace Milena.Faults.Checking;
 
-/// <summary>What a group's members committed, held against what is reported as committed. Members may use it from threads of their own.</summary>
+/// <summary>
+/// What a group's members committed, held against what is reported as committed. Members may use it from threads of
+/// their own.
+/// </summary>
 /// <remarks>
-/// Each partition's offset is a register: what a read shows must have been there at some time while it lasted. A commit that failed may have been
-/// stored, or be stored at any time later, when a coordinator that stood still reads on: whatever was tried may show up. But what was acknowledged
-/// stays until something else takes its place.
+/// Each partition's offset is a register: what a read shows must have been there at some time while it lasted. A commit
+/// that failed may have been stored, or be stored at any time later, when a coordinator that stood still reads on:
+/// whatever was tried may show up. But what was acknowledged stays until something else takes its place.
 /// </remarks>
 public sealed class CommitLedger(string group)
 {
@@ -28,7 +31,9 @@ public sealed class CommitLedger(string group)
         }
     }
 
-    /// <summary>A commit is about to be sent. As long as it is not acknowledged, nobody knows whether it is stored.</summary>
+    /// <summary>
+    /// A commit is about to be sent. As long as it is not acknowledged, nobody knows whether it is stored.
+    /// </summary>
     public void Try(int partition, long offset)
     {
         lock (_lock)
@@ -64,7 +69,8 @@ public sealed class CommitLedger(string group)
             var seen = offset ?? Nothing;
             if (!register.MayShow(seen, asked))
             {
-                _violations.Add(new(ViolationKind.CommitLost, partition, at, $"{group} committed {FormatOffset(register.Last)}, and gets {FormatOffset(seen)}"));
+                _violations.Add(
+                    new(ViolationKind.CommitLost, partition, at, $"{group} committed {FormatOffset(register.Last)}, and gets {FormatOffset(seen)}"));
             }
 
             register.Known.Add(new(seen, asked, at));
@@ -115,7 +121,10 @@ public sealed class CommitLedger(string group)
             }
 
             // What was stored before this has been replaced by then.
-            var replaced = Known.Where(stored => stored.At < from).Select(stored => stored.Sent).DefaultIfEmpty(TimeSpan.MinValue).Max();
+            var replaced = Known.Where(stored => stored.At < from)
+                .Select(stored => stored.Sent)
+                .DefaultIfEmpty(TimeSpan.MinValue)
+                .Max();
             var mayStillBeStored = Known.Any(stored => stored.Offset == offset && stored.At >= replaced);
             var mayStillBeUnset = offset == Nothing && replaced == TimeSpan.MinValue;
             return mayStillBeStored || mayStillBeUnset;

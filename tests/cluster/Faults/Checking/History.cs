@@ -1,7 +1,9 @@
 namespace Milena.Faults.Checking;
 
 /// <summary>A value at an offset, and when it was acknowledged or read there.</summary>
-/// <param name="Offset"><see cref="Unknown"/> where the producer was notified that its record is there, but not where.</param>
+/// <param name="Offset">
+/// <see cref="Unknown"/> where the producer was notified that its record is there, but not where.
+/// </param>
 /// <param name="At">Since the campaign began.</param>
 public readonly record struct Placed(long Offset, Value Value, TimeSpan At)
 {
@@ -91,7 +93,10 @@ public sealed class PartitionHistory(int partition, int firstWriter = 0)
         }
     }
 
-    /// <summary>The deletion of all records below an offset was acknowledged. What was read before tells nothing of what is there since.</summary>
+    /// <summary>
+    /// The deletion of all records below an offset was acknowledged. What was read before tells nothing of what is
+    /// there since.
+    /// </summary>
     public void Delete(long before)
     {
         lock (_lock)

@@ -3,10 +3,13 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Faults.Checking;
 
-/// <summary>Values at offsets, in the order in which they were added, of which a campaign at full load has more than a hundred million.</summary>
+/// <summary>
+/// Values at offsets, in the order in which they were added, of which a campaign at full load has more than a hundred
+/// million.
+/// </summary>
 /// <remarks>
-/// Times are kept in milliseconds. What a writer wrote in one batch is seen in one go, and kept as one entry: the numbers ascend with the offsets.
-/// Nothing moves as entries become more.
+/// Times are kept in milliseconds. What a writer wrote in one batch is seen in one go, and kept as one entry: the
+/// numbers ascend with the offsets. Nothing moves as entries become more.
 /// For one thread at a time.
 /// </remarks>
 public sealed class PlacedList : IReadOnlyCollection<Placed>
@@ -21,7 +24,12 @@ public sealed class PlacedList : IReadOnlyCollection<Placed>
     /// <exception cref="OverflowException">After seven weeks.</exception>
     public void Add(Placed placed)
     {
-        var run = new Run(placed.Offset, placed.Value.Writer, placed.Value.Number, checked((uint)placed.At.TotalMilliseconds), Length: 1);
+        var run = new Run(
+            placed.Offset,
+            placed.Value.Writer,
+            placed.Value.Number,
+            checked((uint)placed.At.TotalMilliseconds),
+            Length: 1);
         Count++;
         if (_runs > 0)
         {
@@ -62,6 +70,10 @@ public sealed class PlacedList : IReadOnlyCollection<Placed>
     {
         // An offset that is not known is followed by none.
         public bool IsFollowedBy(in Run next) =>
-            Offset >= 0 && next.Offset == Offset + Length && next.Writer == Writer && next.Number == Number + Length && next.AtMs == AtMs;
+            Offset >= 0
+            && next.Offset == Offset + Length
+            && next.Writer == Writer
+            && next.Number == Number + Length
+            && next.AtMs == AtMs;
     }
 }

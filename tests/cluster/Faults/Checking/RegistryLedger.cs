@@ -3,7 +3,10 @@ namespace Milena.Faults.Checking;
 /// <summary>A version as a schema registry lists it.</summary>
 public sealed record ListedSchema(string Subject, int Version, int Id, string Schema);
 
-/// <summary>The ids that schema registries gave, held against what the registries list. Clients may use it from threads of their own.</summary>
+/// <summary>
+/// The ids that schema registries gave, held against what the registries list. Clients may use it from threads of their
+/// own.
+/// </summary>
 /// <remarks>A registration that failed may have been carried out. Only what was acknowledged has to be there.</remarks>
 public sealed class RegistryLedger
 {
@@ -72,7 +75,8 @@ public sealed class RegistryLedger
             var count = found[(subject, schema)].Count();
             if (count is not 1)
             {
-                yield return (ViolationKind.SchemaLost, $"{subject} has {count} versions of {schema}, which was registered");
+                yield return (ViolationKind.SchemaLost,
+                    $"{subject} has {count} versions of {schema}, which was registered");
             }
         }
 
@@ -81,13 +85,15 @@ public sealed class RegistryLedger
             var versions = subject.Select(schema => schema.Version).Order().ToList();
             if (!versions.SequenceEqual(Enumerable.Range(1, versions.Count)))
             {
-                yield return (ViolationKind.SchemaLost, $"{subject.Key} has the versions {string.Join(", ", versions)}");
+                yield return (ViolationKind.SchemaLost,
+                    $"{subject.Key} has the versions {string.Join(", ", versions)}");
             }
         }
 
         foreach (var schema in listed.Where(ConflictsWithAcknowledgedId))
         {
-            yield return (ViolationKind.IdReused, $"{schema.Subject} lists {schema.Schema} with id {schema.Id}, which clients know otherwise");
+            yield return (ViolationKind.IdReused,
+                $"{schema.Subject} lists {schema.Schema} with id {schema.Id}, which clients know otherwise");
         }
     }
 

@@ -8,7 +8,8 @@ public static class ReplicaReader
 {
     /// <param name="folder">The partition's folder.</param>
     /// <param name="others">
-    /// Replicas of the same partition. Where the bytes are equal the records are kept once: a campaign at full load has tens of millions.
+    /// Replicas of the same partition. Where the bytes are equal the records are kept once: a campaign at full load has
+    /// tens of millions.
     /// </param>
     /// <exception cref="InvalidDataException">A file holds something that is no record batch.</exception>
     public static ReplicaLog Read(int node, string folder, IReadOnlyList<ReplicaLog> others)

@@ -1,8 +1,8 @@
 namespace Milena.Faults.Checking;
 
 /// <summary>
-/// Which values were seen of each partition, whatever their order and however often. A bit for each: numbers ascend from 0 without gaps worth
-/// mentioning.
+/// Which values were seen of each partition, whatever their order and however often. A bit for each: numbers ascend
+/// from 0 without gaps worth mentioning.
 /// </summary>
 /// <remarks>For one thread at a time.</remarks>
 public sealed class SeenNumbers

@@ -1,10 +1,17 @@
 namespace Milena.Faults.Checking;
 
-/// <summary>Which records a share group was given, and which it has accepted. Members may use it from threads of their own.</summary>
-/// <remarks>A record may be delivered any number of times until a broker confirms that it is accepted, and never afterwards.</remarks>
+/// <summary>
+/// Which records a share group was given, and which it has accepted. Members may use it from threads of their own.
+/// </summary>
+/// <remarks>
+/// A record may be delivered any number of times until a broker confirms that it is accepted, and never afterwards.
+/// </remarks>
 public sealed class ShareLedger(int partitions)
 {
-    /// <summary>A member may have fetched a record again just before its acceptance was confirmed, and hand it out a moment later.</summary>
+    /// <summary>
+    /// A member may have fetched a record again just before its acceptance was confirmed, and hand it out a moment
+    /// later.
+    /// </summary>
     public static readonly TimeSpan PrefetchTime = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
@@ -28,7 +35,8 @@ public sealed class ShareLedger(int partitions)
         {
             if (_accepted.TryGetValue((partition, offset), out var accepted) && at - accepted > PrefetchTime)
             {
-                _violations.Add(new(ViolationKind.Redelivered, partition, at, $"offset {offset} was accepted at {accepted.TotalSeconds:F1} s"));
+                _violations.Add(
+                    new(ViolationKind.Redelivered, partition, at, $"offset {offset} was accepted at {accepted.TotalSeconds:F1} s"));
             }
 
             if (offset >= _deliveredBelow[partition])

@@ -12,7 +12,8 @@ public static class Silence
     /// <summary>The longest gap between two acknowledgements that lies at least in part between two moments.</summary>
     /// <param name="acknowledgedAt">Ascending.</param>
     /// <returns>
-    /// What is before the first acknowledgement counts from <paramref name="from"/>, what is behind the last one until <paramref name="to"/>.
+    /// What is before the first acknowledgement counts from <paramref name="from"/>, what is behind the last one until
+    /// <paramref name="to"/>.
     /// </returns>
     public static Gap Longest(IEnumerable<TimeSpan> acknowledgedAt, TimeSpan from, TimeSpan to)
     {

@@ -2,7 +2,9 @@ using System.Buffers.Binary;
 
 namespace Milena.Faults.Checking;
 
-/// <summary>What a record says: who wrote it, and as which of the writer's records in its partition. Numbers ascend from 0.</summary>
+/// <summary>
+/// What a record says: who wrote it, and as which of the writer's records in its partition. Numbers ascend from 0.
+/// </summary>
 public readonly record struct Value(int Writer, long Number)
 {
     /// <summary>Its bytes: writer i32, number i64, big-endian; what follows them in a record fills it up.</summary>

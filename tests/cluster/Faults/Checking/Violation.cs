@@ -24,13 +24,17 @@ public enum ViolationKind
     /// <summary>Two replicas hold different bytes at the end.</summary>
     ReplicasDiffer,
 
-    /// <summary>What a group committed is not committed any more, or something else is that it never committed.</summary>
+    /// <summary>
+    /// What a group committed is not committed any more, or something else is that it never committed.
+    /// </summary>
     CommitLost,
 
     /// <summary>A record was seen again after its deletion, or after the deletion of its topic.</summary>
     Returned,
 
-    /// <summary>A partition has no leader, or does not show what was acknowledged, though enough replicas run.</summary>
+    /// <summary>
+    /// A partition has no leader, or does not show what was acknowledged, though enough replicas run.
+    /// </summary>
     Unavailable,
 
     /// <summary>A leader or the controller changed though nobody did anything to it.</summary>
@@ -45,7 +49,10 @@ public enum ViolationKind
     /// <summary>Some records of a transaction are there, and others or the offsets that it committed are not.</summary>
     Torn,
 
-    /// <summary>An append took effect on another version than it expected or despite its error, or had a conflict without a reason.</summary>
+    /// <summary>
+    /// An append took effect on another version than it expected or despite its error, or had a conflict without a
+    /// reason.
+    /// </summary>
     WrongVersion,
 
     /// <summary>A read by key, or the version in a conflict, does not match the topic.</summary>
@@ -54,7 +61,9 @@ public enum ViolationKind
     /// <summary>An operation on a key is older than one that had completed before it began.</summary>
     NotLinearizable,
 
-    /// <summary>A schema registry lacks an acknowledged schema, has it twice, left out a version, or refused a valid schema.</summary>
+    /// <summary>
+    /// A schema registry lacks an acknowledged schema, has it twice, left out a version, or refused a valid schema.
+    /// </summary>
     SchemaLost,
 
     /// <summary>An id of the schema registries stands for two schemas, or a schema has two ids.</summary>
@@ -67,10 +76,13 @@ public enum ViolationKind
     Redelivered,
 }
 
-/// <param name="At">When the record concerned was acknowledged or read, since the campaign began; at the end where it was neither.</param>
+/// <param name="At">
+/// When the record concerned was acknowledged or read, since the campaign began; at the end where it was neither.
+/// </param>
 /// <param name="Text">Which record, where, and what was there instead.</param>
 /// <param name="Partition">-1 where it is of none.</param>
 public sealed record Violation(ViolationKind Kind, int Partition, TimeSpan At, string Text)
 {
-    public override string ToString() => $"{Kind}{(Partition < 0 ? "" : $" in partition {Partition}")} at {At.TotalSeconds:F1} s: {Text}";
+    public override string ToString() =>
+        $"{Kind}{(Partition < 0 ? "" : $" in partition {Partition}")} at {At.TotalSeconds:F1} s: {Text}";
 }

@@ -9,11 +9,12 @@ using Milena.Support;
 namespace Milena.Faults.Copying;
 
 /// <summary>
-/// A stream application in two processes, which copies all records of the load by way of a topic of its own. It begins with the first fault that
-/// needs it.
+/// A stream application in two processes, which copies all records of the load by way of a topic of its own. It begins
+/// with the first fault that needs it.
 /// </summary>
 /// <param name="reportViolation">Takes what the application did wrong.</param>
-public sealed class CopyLoad(RealCluster cluster, int partitions, Action<ViolationKind, string> reportViolation) : IDisposable
+public sealed class CopyLoad(RealCluster cluster, int partitions, Action<ViolationKind, string> reportViolation)
+    : IDisposable
 {
     public const int Instances = 2;
 
@@ -35,7 +36,11 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
 
     private static string Program =>
         Checkout.InProject(
-            "Bench.Streams", "bin", Checkout.Configuration, "net10.0", OperatingSystem.IsWindows() ? "bench-streams.exe" : "bench-streams");
+            "Bench.Streams",
+            "bin",
+            Checkout.Configuration,
+            "net10.0",
+            OperatingSystem.IsWindows() ? "bench-streams.exe" : "bench-streams");
 
     /// <summary>Does nothing the second time.</summary>
     public void Begin()
@@ -129,7 +134,9 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
         _stopping.Dispose();
     }
 
-    /// <summary>An instance that has ended by itself has failed: what a cluster does while nodes are killed is no reason for it.</summary>
+    /// <summary>
+    /// An instance that has ended by itself has failed: what a cluster does while nodes are killed is no reason for it.
+    /// </summary>
     private void ReportAndRestartExitedInstances()
     {
         foreach (var (index, instance) in _instances.Index())
@@ -155,7 +162,8 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
             return
             [
                 .. from history in histories
-                   let missing = history.Acknowledged.Where(placed => !_copied.Has(history.Partition, placed.Value)).ToList()
+                   let missing = history.Acknowledged.Where(placed => !_copied.Has(history.Partition, placed.Value))
+                       .ToList()
                    where missing.Count > 0
                    select new Violation(
                        ViolationKind.Lost,

@@ -28,13 +28,15 @@ public static class FileDamage
             return "deleted";
         }
 
-        using var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+        using var file =
+            new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
         var position = random.NextInt64(Math.Max(1, UsedBytesOf(file)));
         var done = kind switch
         {
             1 => Truncate(file, position),
             2 => ZeroBlock(file, position / BlockBytes * BlockBytes),
-            3 when path.EndsWith(".log", StringComparison.Ordinal) => FlipBit(file, FindBatchStart(file, position) + random.Next(UncheckedBytes), random),
+            3 when path.EndsWith(".log", StringComparison.Ordinal) =>
+                FlipBit(file, FindBatchStart(file, position) + random.Next(UncheckedBytes), random),
             _ => FlipBit(file, position, random),
         };
         // The damage must outlast a power cut.
@@ -55,7 +57,8 @@ public static class FileDamage
         var bytes = new byte[Model.RecordBatchHeader.Size];
         long start = 0;
         while (RandomAccess.Read(file.SafeFileHandle, bytes, start) == bytes.Length
-            && Model.RecordBatchHeader.TryRead(bytes, out var header) == Model.ErrorCode.None && start + header.SizeInBytes <= position)
+            && Model.RecordBatchHeader.TryRead(bytes, out var header) == Model.ErrorCode.None
+            && start + header.SizeInBytes <= position)
         {
             start += header.SizeInBytes;
         }

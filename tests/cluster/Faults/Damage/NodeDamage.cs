@@ -22,7 +22,8 @@ internal sealed class NodeDamage
 
     public bool HasDeletedFolder => _targets.Exists(target => target.Kind == "folder");
 
-    private IEnumerable<TopicPartition> Partitions => _targets.Select(target => target.Partition).OfType<TopicPartition>().Distinct();
+    private IEnumerable<TopicPartition> Partitions =>
+        _targets.Select(target => target.Partition).OfType<TopicPartition>().Distinct();
 
     /// <summary>Damages one file of each of these parts of the node's directories.</summary>
     public static NodeDamage Inflict(Scene scene, int id, params DirectoryPart[] parts)
@@ -32,7 +33,8 @@ internal sealed class NodeDamage
         return damage;
     }
 
-    public static NodeDamage InflictEverywhere(Scene scene, int id) => Inflict(scene, id, Enum.GetValues<DirectoryPart>());
+    public static NodeDamage InflictEverywhere(Scene scene, int id) =>
+        Inflict(scene, id, Enum.GetValues<DirectoryPart>());
 
     public void Add(params DirectoryPart[] parts)
     {
@@ -50,7 +52,10 @@ internal sealed class NodeDamage
         }
     }
 
-    /// <summary>Has the node lead the damaged partitions, and reads those of the load. A new coordinator reads its partition itself.</summary>
+    /// <summary>
+    /// Has the node lead the damaged partitions, and reads those of the load. A new coordinator reads its partition
+    /// itself.
+    /// </summary>
     public void LeadAndRead()
     {
         if (!_scene.Cluster.TryLead(_id, [.. Partitions], LeadTimeout))

@@ -4,7 +4,9 @@ using Milena.Model;
 
 namespace Milena.Faults.Damage;
 
-/// <summary>Waits until the replicas of running nodes are intact on their disks, and have each other's records.</summary>
+/// <summary>
+/// Waits until the replicas of running nodes are intact on their disks, and have each other's records.
+/// </summary>
 /// <param name="topic">The topic under load. All others count as compacted.</param>
 internal sealed class ReplicaAudit(RealCluster cluster, string topic)
 {
@@ -35,7 +37,8 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
             var problems = left.Select(partition => (Partition: partition, Text: FindProblem(partition)))
                 .Where(found => found.Text is not null).ToList();
             left = problems.ConvertAll(problem => problem.Partition);
-            List<string> texts = [.. problems.Select(problem => $"{problem.Partition}: {problem.Text}"), .. DescribePendingRepairs()];
+            List<string> texts =
+                [.. problems.Select(problem => $"{problem.Partition}: {problem.Text}"), .. DescribePendingRepairs()];
             if (texts.Count == 0 || clock.Elapsed > RepairTimeout)
             {
                 return texts;
@@ -53,7 +56,9 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
 
     private string? FindProblem(TopicPartition partition)
     {
-        IReadOnlyList<int> ids = partition == MetadataLog ? cluster.Ids : cluster.Describe(partition.Topic)[partition.Partition].ReplicaNodes;
+        IReadOnlyList<int> ids = partition == MetadataLog
+            ? cluster.Ids
+            : cluster.Describe(partition.Topic)[partition.Partition].ReplicaNodes;
         try
         {
             // Each replica is compared with one that was read before it, because the logs grow meanwhile.
@@ -75,9 +80,14 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
     }
 
     private ReplicaContent ReadReplica(int id, TopicPartition partition) =>
-        ReplicaContent.Read(cluster.FolderOf(id, partition.Topic, partition.Partition), partition.Topic != topic && partition != MetadataLog);
+        ReplicaContent.Read(
+            cluster.FolderOf(id, partition.Topic, partition.Partition),
+            partition.Topic != topic && partition != MetadataLog);
 
-    /// <summary>Each node replaces the beginning of its metadata log by snapshots of its own, so only the ends are compared there.</summary>
+    /// <summary>
+    /// Each node replaces the beginning of its metadata log by snapshots of its own, so only the ends are compared
+    /// there.
+    /// </summary>
     private static long? FindFirstMissingOffset(TopicPartition partition, ReplicaContent earlier, ReplicaContent later)
     {
         if (partition != MetadataLog)

@@ -5,10 +5,14 @@ namespace Milena.Faults.Damage;
 /// <summary>What the segment files of one replica hold, read while its node may run.</summary>
 public sealed class ReplicaContent
 {
-    /// <summary>The last offset of each entry: of each key where the log is compacted, otherwise of each batch.</summary>
+    /// <summary>
+    /// The last offset of each entry: of each key where the log is compacted, otherwise of each batch.
+    /// </summary>
     private readonly Dictionary<string, long> _entries = [];
 
-    /// <summary>These may replace a key's record. No replica must have them, because each drops aborted ones at its own time.</summary>
+    /// <summary>
+    /// These may replace a key's record. No replica must have them, because each drops aborted ones at its own time.
+    /// </summary>
     private readonly Dictionary<string, long> _transactional = [];
     private readonly bool _isCompacted;
 
@@ -16,7 +20,9 @@ public sealed class ReplicaContent
 
     public long EndOffset { get; private set; }
 
-    /// <exception cref="InvalidDataException">A file holds bytes that are no intact batch, or offsets do not ascend.</exception>
+    /// <exception cref="InvalidDataException">
+    /// A file holds bytes that are no intact batch, or offsets do not ascend.
+    /// </exception>
     /// <exception cref="IOException">A file went away meanwhile.</exception>
     public static ReplicaContent Read(string folder, bool isCompacted)
     {
@@ -29,10 +35,16 @@ public sealed class ReplicaContent
         return content;
     }
 
-    /// <summary>The first offset of another replica whose record this one lacks; null if none. A later record of a key replaces it.</summary>
+    /// <summary>
+    /// The first offset of another replica whose record this one lacks; null if none. A later record of a key replaces
+    /// it.
+    /// </summary>
     public long? FirstLacking(ReplicaContent other) =>
         other._entries
-            .Where(entry => Math.Max(_entries.GetValueOrDefault(entry.Key, -1), _transactional.GetValueOrDefault(entry.Key, -1)) < entry.Value)
+            .Where(
+                entry => Math.Max(
+                    _entries.GetValueOrDefault(entry.Key, -1), _transactional.GetValueOrDefault(entry.Key, -1))
+                    < entry.Value)
             .Min(entry => (long?)entry.Value);
 
     private void AddSegment(string path)

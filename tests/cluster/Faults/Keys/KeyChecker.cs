@@ -6,8 +6,9 @@ namespace Milena.Faults.Keys;
 
 /// <summary>Checks that the operations on one key are linearizable, in a topic from which nothing is deleted.</summary>
 /// <remarks>
-/// No search is needed. The log gives the order of the appends, and tells which of unknown outcome took effect. Reads and conflicts belong after
-/// the append whose version they returned. The history is linearizable if each result is right at its place, and that order agrees with real time.
+/// No search is needed. The log gives the order of the appends, and tells which of unknown outcome took effect. Reads
+/// and conflicts belong after the append whose version they returned. The history is linearizable if each result is
+/// right at its place, and that order agrees with real time.
 /// </remarks>
 public sealed class KeyChecker
 {
@@ -32,17 +33,22 @@ public sealed class KeyChecker
     /// <summary>An operation at its place: the key has this version after it.</summary>
     private sealed record Step(KeyOperation Operation, long Version, bool Writes)
     {
-        public TimeSpan Ended => Operation is KeyAppend { Outcome: AppendOutcome.Unknown } ? TimeSpan.MaxValue : Operation.Ended;
+        public TimeSpan Ended =>
+            Operation is KeyAppend { Outcome: AppendOutcome.Unknown } ? TimeSpan.MaxValue : Operation.Ended;
     }
 
     /// <param name="log">The key's records as a consumer reads them, after all operations.</param>
     /// <param name="finalRead">The key's records as a read by key returns them then.</param>
     public static IReadOnlyList<Violation> Check(
-        string key, IReadOnlyCollection<KeyOperation> operations, IReadOnlyList<KeyedRecord> log, IReadOnlyList<KeyedRecord> finalRead)
+        string key,
+        IReadOnlyCollection<KeyOperation> operations,
+        IReadOnlyList<KeyedRecord> log,
+        IReadOnlyList<KeyedRecord> finalRead)
     {
         var checker = new KeyChecker(key, log);
         checker.CheckAppends([.. operations.OfType<KeyAppend>()]);
-        foreach (var operation in operations.Where(operation => operation is KeyRead or KeyAppend { Outcome: AppendOutcome.Conflict }))
+        foreach (var operation in operations.Where(
+            operation => operation is KeyRead or KeyAppend { Outcome: AppendOutcome.Conflict }))
         {
             checker.CheckObservation(operation);
         }
@@ -57,7 +63,10 @@ public sealed class KeyChecker
         var places = Enumerable.Range(0, _log.Count).ToLookup(place => _log[place].Append);
         foreach (var number in places.Select(found => found.Key).Except(appends.Select(append => append.Number)))
         {
-            Report(ViolationKind.WrongRead, TimeSpan.MaxValue, $"the log has {_log[places[number].First()]}, which no client wrote to this key");
+            Report(
+                ViolationKind.WrongRead,
+                TimeSpan.MaxValue,
+                $"the log has {_log[places[number].First()]}, which no client wrote to this key");
         }
 
         foreach (var append in appends)
@@ -66,10 +75,14 @@ public sealed class KeyChecker
         }
 
         // The log shows this only if it has both.
-        var acknowledged = appends.Where(append => append is { Outcome: AppendOutcome.Acknowledged, Expected: not KeyVersion.Any });
+        var acknowledged = appends.Where(
+            append => append is { Outcome: AppendOutcome.Acknowledged, Expected: not KeyVersion.Any });
         foreach (var rivals in acknowledged.GroupBy(append => append.Expected).Where(rivals => rivals.Count() > 1))
         {
-            Report(ViolationKind.WrongVersion, rivals.Max(append => append.Ended), $"one version let several succeed: {string.Join(", ", rivals)}");
+            Report(
+                ViolationKind.WrongVersion,
+                rivals.Max(append => append.Ended),
+                $"one version let several succeed: {string.Join(", ", rivals)}");
         }
     }
 
@@ -79,7 +92,10 @@ public sealed class KeyChecker
         var records = places.ConvertAll(place => _log[place]);
         if (append.Outcome == AppendOutcome.Acknowledged && !records.Exists(record => record.Offset == append.Version))
         {
-            Report(ViolationKind.Lost, append.Ended, $"{append} is not in the log at its version; the log has {FormatRecords(records)}");
+            Report(
+                ViolationKind.Lost,
+                append.Ended,
+                $"{append} is not in the log at its version; the log has {FormatRecords(records)}");
         }
 
         if (records.Count == 0)
@@ -88,11 +104,15 @@ public sealed class KeyChecker
         }
 
         var version = records[^1].Offset;
-        var whole = Enumerable.Range(0, append.Count).Select(index => new KeyedRecord(version - append.Count + 1 + index, append.Number, index));
+        var whole = Enumerable.Range(0, append.Count)
+            .Select(index => new KeyedRecord(version - append.Count + 1 + index, append.Number, index));
         if (!records.SequenceEqual(whole))
         {
             var hasCopies = records.DistinctBy(record => record.Index).Count() < records.Count;
-            Report(hasCopies ? ViolationKind.Duplicated : ViolationKind.Torn, append.Ended, $"of {append}, the log has {FormatRecords(records)}");
+            Report(
+                hasCopies ? ViolationKind.Duplicated : ViolationKind.Torn,
+                append.Ended,
+                $"of {append}, the log has {FormatRecords(records)}");
         }
         else if (append.Outcome == AppendOutcome.Acknowledged && append.Version != version)
         {
@@ -115,12 +135,16 @@ public sealed class KeyChecker
     {
         if (!_versions.Contains(operation.Version))
         {
-            Report(ViolationKind.WrongRead, operation.Ended, $"{operation} returned a version at which no append in the log ends");
+            Report(
+                ViolationKind.WrongRead,
+                operation.Ended,
+                $"{operation} returned a version at which no append in the log ends");
             return;
         }
 
         _steps.Add(new Step(operation, operation.Version, Writes: false));
-        if (operation is KeyAppend conflict && (conflict.Expected == KeyVersion.Any || conflict.Expected == conflict.Version))
+        if (operation is KeyAppend conflict
+            && (conflict.Expected == KeyVersion.Any || conflict.Expected == conflict.Version))
         {
             Report(ViolationKind.WrongVersion, conflict.Ended, $"{conflict} should have succeeded");
         }
@@ -157,7 +181,8 @@ public sealed class KeyChecker
             var writesVersionAlreadySeen = step.Writes && step.Version == newest.Version;
             if (step.Version < newest.Version || writesVersionAlreadySeen)
             {
-                var gap = (step.Operation.Began - newest.Ended).TotalMilliseconds.ToString("F1", CultureInfo.InvariantCulture);
+                var gap = (step.Operation.Began - newest.Ended).TotalMilliseconds.ToString(
+                    "F1", CultureInfo.InvariantCulture);
                 Report(
                     ViolationKind.NotLinearizable,
                     step.Operation.Ended,
@@ -166,12 +191,16 @@ public sealed class KeyChecker
         }
     }
 
-    private void CompareRecords(string what, TimeSpan at, IReadOnlyList<KeyedRecord> expected, IReadOnlyList<KeyedRecord> actual)
+    private void CompareRecords(
+        string what, TimeSpan at, IReadOnlyList<KeyedRecord> expected, IReadOnlyList<KeyedRecord> actual)
     {
         var equal = expected.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
         if (equal < Math.Max(expected.Count, actual.Count))
         {
-            Report(ViolationKind.WrongRead, at, $"{what} has {FormatRecords(actual.Skip(equal))} where the log has {FormatRecords(expected.Skip(equal))}");
+            Report(
+                ViolationKind.WrongRead,
+                at,
+                $"{what} has {FormatRecords(actual.Skip(equal))} where the log has {FormatRecords(expected.Skip(equal))}");
         }
     }
 
@@ -182,7 +211,9 @@ public sealed class KeyChecker
         return place < 0 ? ~place : place;
     }
 
-    private static string FormatRecords(IEnumerable<KeyedRecord> records) => $"[{string.Join(", ", records.Take(ShownRecords))}]";
+    private static string FormatRecords(IEnumerable<KeyedRecord> records) =>
+        $"[{string.Join(", ", records.Take(ShownRecords))}]";
 
-    private void Report(ViolationKind kind, TimeSpan at, string what) => _violations.Add(new Violation(kind, -1, at, $"key {_key}: {what}"));
+    private void Report(ViolationKind kind, TimeSpan at, string what) =>
+        _violations.Add(new Violation(kind, -1, at, $"key {_key}: {what}"));
 }

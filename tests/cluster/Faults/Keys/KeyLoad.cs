@@ -29,12 +29,16 @@ internal sealed class KeyLoad : IDisposable
     private int _filled;
 
     /// <param name="clock">Time since the campaign began.</param>
-    public KeyLoad(RealCluster cluster, int writers, int seed, Func<TimeSpan> clock, Action<ViolationKind, string> reportViolation)
+    public KeyLoad(
+        RealCluster cluster, int writers, int seed, Func<TimeSpan> clock, Action<ViolationKind, string> reportViolation)
     {
         _cluster = cluster;
         _reportViolation = reportViolation;
         // Short segments, so that faults meet the index while it closes one, and reads span many.
-        cluster.CreateTopic(Topic, Partitions, new Dictionary<string, string> { [KeyIndexes.Setting] = "true", ["segment.ms"] = "1500" });
+        cluster.CreateTopic(
+            Topic,
+            Partitions,
+            new Dictionary<string, string> { [KeyIndexes.Setting] = "true", ["segment.ms"] = "1500" });
         cluster.WaitUntilAllInSync(Topic);
         _workers = [.. Enumerable.Range(0, writers + Readers).Select(NewWorker)];
         _working = Array.ConvertAll(_workers, worker => Task.Run(() => worker.RunAsync(_stopping.Token)));
@@ -44,7 +48,8 @@ internal sealed class KeyLoad : IDisposable
         }
 
         KeyWorker NewWorker(int number) =>
-            new(cluster.Bootstrap, number, new Random(seed + number), clock, what => reportViolation(ViolationKind.Unavailable, what))
+            new(cluster.Bootstrap, number, new Random(seed + number), clock, what =>
+                reportViolation(ViolationKind.Unavailable, what))
             {
                 OnlyReads = number >= writers,
             };
@@ -59,9 +64,11 @@ internal sealed class KeyLoad : IDisposable
     {
         _cluster.WaitUntilAllInSync(Topic);
         var goals = Array.ConvertAll(_workers, worker => worker.Succeeded + SuccessesAfterFault);
-        if (!Wait.TryUntil(() => _workers.Zip(goals).All(pair => pair.First.Succeeded >= pair.Second) || HasFailed(), Timeout))
+        if (!Wait.TryUntil(
+            () => _workers.Zip(goals).All(pair => pair.First.Succeeded >= pair.Second) || HasFailed(), Timeout))
         {
-            _reportViolation(ViolationKind.Unavailable, $"appends or reads by key do not succeed within {Timeout.TotalSeconds} s");
+            _reportViolation(
+                ViolationKind.Unavailable, $"appends or reads by key do not succeed within {Timeout.TotalSeconds} s");
         }
 
         if (HasFailed())
@@ -97,7 +104,9 @@ internal sealed class KeyLoad : IDisposable
         Enumerable.Range(0, int.MaxValue).Select(number => $"{prefix}{number}")
             .Where(key => Murmur2Hash.PartitionOf(Encoding.UTF8.GetBytes(key), Partitions) == partition);
 
-    /// <summary>Writes other keys to the next partition, so that its index writes a file, and merges files from time to time.</summary>
+    /// <summary>
+    /// Writes other keys to the next partition, so that its index writes a file, and merges files from time to time.
+    /// </summary>
     private async Task FillAsync()
     {
         await using var client = MilenaClient.Connect(_cluster.Bootstrap);
@@ -139,17 +148,22 @@ internal sealed class KeyLoad : IDisposable
         }
         catch (OperationCanceledException)
         {
-            _reportViolation(ViolationKind.Unavailable, $"the topic {Topic} cannot be read to its end within {Timeout.TotalSeconds} s");
+            _reportViolation(
+                ViolationKind.Unavailable,
+                $"the topic {Topic} cannot be read to its end within {Timeout.TotalSeconds} s");
         }
 
         return violations;
     }
 
-    private static async Task<Dictionary<string, List<KeyedRecord>>> ConsumeAsync(MilenaClient client, CancellationToken cancellation)
+    private static async Task<Dictionary<string, List<KeyedRecord>>> ConsumeAsync(
+        MilenaClient client, CancellationToken cancellation)
     {
         var log = Keys.ToDictionary(key => key, _ => new List<KeyedRecord>());
-        await using var consumer = client.CreateConsumer<string, long>(options: new ConsumerOptions { OffsetReset = OffsetReset.None });
-        consumer.Assign(Enumerable.Range(0, Partitions).ToDictionary(partition => new TopicPartition(Topic, partition), _ => 0L));
+        await using var consumer = client.CreateConsumer<string, long>(
+            options: new ConsumerOptions { OffsetReset = OffsetReset.None });
+        consumer.Assign(
+            Enumerable.Range(0, Partitions).ToDictionary(partition => new TopicPartition(Topic, partition), _ => 0L));
         var ends = await consumer.EndOffsetsAsync(consumer.Assignment, cancellation);
         while (ends.Any(end => (consumer.Position(end.Key) ?? 0) < end.Value))
         {

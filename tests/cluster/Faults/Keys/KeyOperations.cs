@@ -9,7 +9,8 @@ public readonly record struct KeyedRecord(long Offset, long Append, int Index)
 
     public static long ValueOf(long append, int index) => (append * MaxPerAppend) + index;
 
-    public static KeyedRecord Of(long offset, long value) => new(offset, value / MaxPerAppend, (int)(value % MaxPerAppend));
+    public static KeyedRecord Of(long offset, long value) =>
+        new(offset, value / MaxPerAppend, (int)(value % MaxPerAppend));
 
     public override string ToString() => $"{Append}.{Index} at {Offset}";
 }
@@ -34,14 +35,17 @@ public abstract record KeyOperation(TimeSpan Began, TimeSpan Ended, long Version
 /// <summary>A conditional append with all its retries. A plain produce is an append that expects any version.</summary>
 /// <param name="Number">No other append has it.</param>
 /// <param name="Count">Of its records.</param>
-public sealed record KeyAppend(TimeSpan Began, TimeSpan Ended, long Number, int Count, long Expected, AppendOutcome Outcome, long Version = -1)
+public sealed record KeyAppend(
+    TimeSpan Began, TimeSpan Ended, long Number, int Count, long Expected, AppendOutcome Outcome, long Version = -1)
     : KeyOperation(Began, Ended, Version)
 {
-    public override string ToString() => $"append {Number} ({Count} records, expected version {Expected}, {Outcome}, version {Version})";
+    public override string ToString() =>
+        $"append {Number} ({Count} records, expected version {Expected}, {Outcome}, version {Version})";
 }
 
 /// <summary>A read that claims to have all records of the key from one offset to another, both inclusive.</summary>
-public sealed record KeyRead(TimeSpan Began, TimeSpan Ended, long Version, long From, long To, IReadOnlyList<KeyedRecord> Records)
+public sealed record KeyRead(
+    TimeSpan Began, TimeSpan Ended, long Version, long From, long To, IReadOnlyList<KeyedRecord> Records)
     : KeyOperation(Began, Ended, Version)
 {
     public override string ToString() => $"a read of the offsets {From} to {To} (version {Version})";

@@ -6,7 +6,9 @@ namespace Milena.Faults.Keys;
 /// <summary>One client that works on random keys, one operation at a time, and records each.</summary>
 /// <param name="number">Below <see cref="MaxWorkers"/>.</param>
 /// <param name="reportRejection">Takes an error that no fault should cause.</param>
-internal sealed class KeyWorker(string bootstrap, int number, Random random, Func<TimeSpan> clock, Action<string> reportRejection) : IAsyncDisposable
+internal sealed class KeyWorker(
+    string bootstrap, int number, Random random, Func<TimeSpan> clock, Action<string> reportRejection)
+    : IAsyncDisposable
 {
     private const int MaxWorkers = 1000;
     private const int MaxPauseMs = 30;
@@ -20,7 +22,8 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
         Producer = new ProducerOptions { Linger = TimeSpan.Zero, DeliveryTimeout = TimeSpan.FromSeconds(5) },
     };
 
-    private readonly MilenaClient _client = MilenaClient.Connect(bootstrap, Options with { ClientId = $"key-worker-{number}" });
+    private readonly MilenaClient _client = MilenaClient.Connect(
+        bootstrap, Options with { ClientId = $"key-worker-{number}" });
 
     /// <summary>The version that this client has last seen of each key. It is often stale.</summary>
     private readonly Dictionary<string, long> _versions = KeyLoad.Keys.ToDictionary(key => key, _ => KeyVersion.None);
@@ -28,7 +31,9 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
     private long _appends;
     private int _succeeded;
 
-    /// <summary>A client that never writes gets no error from a deposed leader that still serves reads, and so stays with it.</summary>
+    /// <summary>
+    /// A client that never writes gets no error from a deposed leader that still serves reads, and so stays with it.
+    /// </summary>
     public bool OnlyReads { get; init; }
 
     /// <summary>To be read when the worker has stopped.</summary>
@@ -96,7 +101,9 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
         }
     }
 
-    /// <summary>Some appends are given up at once. Half of them have an id of the application, with which they may be repeated.</summary>
+    /// <summary>
+    /// Some appends are given up at once. Half of them have an id of the application, with which they may be repeated.
+    /// </summary>
     private async Task AppendAsync(string key)
     {
         var expected = random.Next(10) switch
@@ -124,7 +131,9 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
 
     private async Task<KeyAppend> SendAsync(string key, KeyAppend append, string? id, CancellationToken cancellation)
     {
-        var records = Enumerable.Range(0, append.Count).Select(index => new KeyRecord<long>(KeyedRecord.ValueOf(append.Number, index))).ToList();
+        var records = Enumerable.Range(0, append.Count)
+            .Select(index => new KeyRecord<long>(KeyedRecord.ValueOf(append.Number, index)))
+            .ToList();
         try
         {
             var version = await _client.Keys.AppendRecordsAsync(

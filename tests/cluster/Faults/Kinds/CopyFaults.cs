@@ -7,7 +7,10 @@ namespace Milena.Faults.Kinds;
 /// <summary>Processes of a stream application that are killed, and nodes with them.</summary>
 internal static class CopyFaults
 {
-    /// <summary>Records that are copied before the kill, at most. It then comes at any step: while tasks move, before a commit, behind it.</summary>
+    /// <summary>
+    /// Records that are copied before the kill, at most. It then comes at any step: while tasks move, before a commit,
+    /// behind it.
+    /// </summary>
     private const int MaxBefore = 5000;
 
     /// <summary>The application's session, a node's start and all that waits meanwhile.</summary>
@@ -15,8 +18,10 @@ internal static class CopyFaults
 
     public static FaultKind Kind { get; } = new(
         "copy-killed",
-        "kill -9 of a process of an application that copies the load, one time in two with a node, for 3 to 8 s; only where it is asked for", null,
-        Needs.Nothing, Kill);
+        "kill -9 of a process of an application that copies the load, one time in two with a node, for 3 to 8 s; only where it is asked for",
+        null,
+        Needs.Nothing,
+        Kill);
 
     private static void Kill(Scene scene)
     {
@@ -25,7 +30,8 @@ internal static class CopyFaults
         var instance = scene.Random.Next(CopyLoad.Instances);
         var time = scene.DownTime();
         var node = scene.Random.Next(2) == 0 ? default : scene.SomeLeader();
-        scene.Print($"process {instance + 1} {(node.Role is null ? "" : $"and node {node.Id}, {node.Role}, ")}for {time.TotalSeconds} s, after {scene.Copying.Count} copied records");
+        scene.Print(
+            $"process {instance + 1} {(node.Role is null ? "" : $"and node {node.Id}, {node.Role}, ")}for {time.TotalSeconds} s, after {scene.Copying.Count} copied records");
         scene.Copying.Kill(instance);
         if (node.Role is not null)
         {
@@ -47,7 +53,8 @@ internal static class CopyFaults
         var goal = scene.Copying.Count + count;
         if (!Wait.TryUntil(() => scene.Copying.Count >= goal, Timeout))
         {
-            scene.ReportViolation(ViolationKind.Unavailable, -1, $"the application copies nothing within {Timeout.TotalSeconds} s");
+            scene.ReportViolation(
+                ViolationKind.Unavailable, -1, $"the application copies nothing within {Timeout.TotalSeconds} s");
         }
     }
 }

@@ -10,7 +10,10 @@ internal static class DamageFaults
 
     private const int MaxLateSeconds = 6;
 
-    /// <summary>Closed segments, snapshots and a background check within seconds; few internal partitions, so that those in use are hit.</summary>
+    /// <summary>
+    /// Closed segments, snapshots and a background check within seconds; few internal partitions, so that those in use
+    /// are hit.
+    /// </summary>
     public static IReadOnlyList<string> Settings { get; } =
     [
         "log.roll.ms=8000",
@@ -25,19 +28,24 @@ internal static class DamageFaults
     public static IReadOnlyList<FaultKind> All { get; } =
     [
         new("damaged-running", "files of a running node get a flipped bit or zeros, or are cut or deleted", null, Needs.Nothing, DamageRunning),
-        new("damaged-killed", "the same, after kill -9 of the node", null, Needs.Nothing, scene => DamageOne(scene, Kill)),
-        new("damaged-stopped", "the same, after SIGTERM of the node", null, Needs.Nothing, scene => DamageOne(scene, ProcessFaults.Stop)),
+        new("damaged-killed", "the same, after kill -9 of the node", null, Needs.Nothing, scene =>
+            DamageOne(scene, Kill)),
+        new("damaged-stopped", "the same, after SIGTERM of the node", null, Needs.Nothing, scene =>
+            DamageOne(scene, ProcessFaults.Stop)),
         new("damaged-two-down", "the same, and another node is killed or paused while it starts", null, Needs.Nothing, DamageWithOtherDown),
-        new("damaged-all-killed", "the same, after kill -9 of all nodes", null, Needs.Nothing, scene => DamageOneOfAll(scene, KillAll)),
-        new("damaged-all-stopped", "the same, after SIGTERM of all nodes", null, Needs.Nothing, scene => DamageOneOfAll(scene, StopAll)),
-        new("damaged-power-cut", "the same, after a power cut of all nodes", null, Needs.PowerCuts, scene => DamageOneOfAll(scene, CutAll)),
+        new("damaged-all-killed", "the same, after kill -9 of all nodes", null, Needs.Nothing, scene =>
+            DamageOneOfAll(scene, KillAll)),
+        new("damaged-all-stopped", "the same, after SIGTERM of all nodes", null, Needs.Nothing, scene =>
+            DamageOneOfAll(scene, StopAll)),
+        new("damaged-power-cut", "the same, after a power cut of all nodes", null, Needs.PowerCuts, scene =>
+            DamageOneOfAll(scene, CutAll)),
         new("power-cut", "a node is killed and loses what it has not synced", null, Needs.PowerCuts, CutOne),
         new("power-cut-all", "the same for all nodes at once; loses records without milena.durable-acks=true", null, Needs.PowerCuts, CutAllAndStart),
     ];
 
     /// <remarks>
-    /// The load's records must be repaired while the node runs. Other files may be read only by the next start, or, in an idle partition, by the
-    /// next leader.
+    /// The load's records must be repaired while the node runs. Other files may be read only by the next start, or, in
+    /// an idle partition, by the next leader.
     /// </remarks>
     private static void DamageRunning(Scene scene)
     {
@@ -153,7 +161,8 @@ internal static class DamageFaults
 
     private static void KillAll(Scene scene) => Parallel.ForEach(scene.Cluster.Nodes, node => node.Kill());
 
-    private static void StopAll(Scene scene) => Parallel.ForEach(scene.Cluster.Ids, id => ProcessFaults.Stop(scene, id));
+    private static void StopAll(Scene scene) =>
+        Parallel.ForEach(scene.Cluster.Ids, id => ProcessFaults.Stop(scene, id));
 
     private static void CutAll(Scene scene)
     {

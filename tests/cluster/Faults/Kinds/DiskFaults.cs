@@ -53,7 +53,8 @@ internal static class DiskFaults
         Directory.EnumerateDirectories(scene.Cluster.LogDirectoriesOf(id).Last(), $"{scene.Topic}-*")
             .Any(folder => !Path.GetFileName(folder).Contains('.', StringComparison.Ordinal));
 
-    private static void CutTail(Scene scene) => DamageActiveSegment(scene, "cut", file => file.SetLength(Math.Max(0, file.Length - DamagedBytes)));
+    private static void CutTail(Scene scene) =>
+        DamageActiveSegment(scene, "cut", file => file.SetLength(Math.Max(0, file.Length - DamagedBytes)));
 
     private static void FlipTail(Scene scene) => DamageActiveSegment(scene, "flipped", file =>
     {
@@ -71,10 +72,13 @@ internal static class DiskFaults
         scene.Print($"node {id}, partition {partition}'s tail {what}");
         scene.Cluster.Node(id).Kill();
         Wait.Until(
-            () => scene.Cluster.Describe(scene.Topic).TrueForAll(responsePartition => !responsePartition.IsrNodes.Contains(id)),
+            () => scene.Cluster.Describe(scene.Topic)
+                .TrueForAll(responsePartition => !responsePartition.IsrNodes.Contains(id)),
             Timeout,
             () => $"no ISR has node {id}, which was killed");
-        var active = Directory.GetFiles(scene.Cluster.FolderOf(id, scene.Topic, partition), "*.log").Order(StringComparer.Ordinal).Last();
+        var active = Directory.GetFiles(scene.Cluster.FolderOf(id, scene.Topic, partition), "*.log")
+            .Order(StringComparer.Ordinal)
+            .Last();
         using (var file = new FileStream(active, FileMode.Open))
         {
             damage(file);

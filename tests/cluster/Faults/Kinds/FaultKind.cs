@@ -4,7 +4,8 @@ namespace Milena.Faults.Kinds;
 /// <param name="OfEach">The maximum holds for the worst single partition, too.</param>
 public sealed record Bar(TimeSpan? Median, TimeSpan Max, bool OfEach = false)
 {
-    public static Bar Seconds(double median, double max) => new(TimeSpan.FromSeconds(median), TimeSpan.FromSeconds(max));
+    public static Bar Seconds(double median, double max) =>
+        new(TimeSpan.FromSeconds(median), TimeSpan.FromSeconds(max));
 
     public static Bar OfEachPartition(double max) => new(null, TimeSpan.FromSeconds(max), OfEach: true);
 
@@ -32,7 +33,8 @@ public sealed record FaultKind(string Name, string Says, Bar? Bar, Needs Needs, 
 {
     public static IReadOnlyList<FaultKind> All { get; } =
     [
-        .. ProcessFaults.All, .. NetworkFaults.All, .. DiskFaults.All, .. ClockFaults.All, .. Reassignments.All, .. RemadeFaults.All,
+        .. ProcessFaults.All, .. NetworkFaults.All, .. DiskFaults.All, .. ClockFaults.All, .. Reassignments.All,
+        .. RemadeFaults.All,
         .. RegistryFaults.All, .. DamageFaults.All, CopyFaults.Kind, Untouched.Kind, Untouched.WithTopics
     ];
 }

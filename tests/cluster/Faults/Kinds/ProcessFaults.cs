@@ -7,8 +7,8 @@ namespace Milena.Faults.Kinds;
 internal static class ProcessFaults
 {
     /// <summary>
-    /// Acknowledgements of a leader whose followers stand still, before it stands still itself. Many: the responses that were under way to the
-    /// followers hold the first.
+    /// Acknowledgements of a leader whose followers stand still, before it stands still itself. Many: the responses
+    /// that were under way to the followers hold the first.
     /// </summary>
     private const int RecordsAhead = 200;
     private const int MinPauseSeconds = 5;
@@ -51,7 +51,8 @@ internal static class ProcessFaults
         KillAndRestartNode(scene, scene.LeaderOf(partition), $"leader of partition {partition}");
     }
 
-    private static void KillController(Scene scene) => KillAndRestartNode(scene, scene.Cluster.Controller(), "the controller");
+    private static void KillController(Scene scene) =>
+        KillAndRestartNode(scene, scene.Cluster.Controller(), "the controller");
 
     private static void KillAndRestartNode(Scene scene, int id, string role)
     {
@@ -90,7 +91,9 @@ internal static class ProcessFaults
         {
             // What it has alone is lost only where another leads by now, however slow the machine is.
             Wait.Until(
-                () => scene.LeaderOf(partition) != id, Timeout, () => $"another node leads partition {partition} while node {id} stands still");
+                () => scene.LeaderOf(partition) != id,
+                Timeout,
+                () => $"another node leads partition {partition} while node {id} stands still");
         }
 
         scene.Cluster.Node(id).Pause(false);
@@ -139,11 +142,15 @@ internal static class ProcessFaults
         scene.Cluster.Start(late);
     }
 
-    /// <summary>All nodes in turn become the other build, and then all in turn what they were: most of the time both are in the cluster.</summary>
+    /// <summary>
+    /// All nodes in turn become the other build, and then all in turn what they were: most of the time both are in the
+    /// cluster.
+    /// </summary>
     private static void Upgrade(Scene scene)
     {
         var first = scene.Cluster.Node(1);
-        var id = scene.Cluster.Ids.FirstOrDefault(id => scene.Cluster.Node(id).Executable != first.Executable, defaultValue: 1);
+        var id = scene.Cluster.Ids.FirstOrDefault(
+            id => scene.Cluster.Node(id).Executable != first.Executable, defaultValue: 1);
         var node = scene.Cluster.Node(id);
         var after = node.Executable == NodeProcess.Program ? scene.Cluster.From! : NodeProcess.Program;
         scene.Print($"node {id}, which becomes {after}");

@@ -36,7 +36,8 @@ internal static class Reassignments
         {
             HoldAMoment(scene);
             // What has come to its end by now stays where it is.
-            scene.Cluster.Reassign(scene.Topic, targets.ToDictionary(target => target.Key, _ => (IReadOnlyList<int>?)null));
+            scene.Cluster.Reassign(
+                scene.Topic, targets.ToDictionary(target => target.Key, _ => (IReadOnlyList<int>?)null));
         }
         else
         {
@@ -47,10 +48,13 @@ internal static class Reassignments
     private static void MoveAndKill(Scene scene)
     {
         var targets = ChooseTargetReplicas(scene);
-        var (id, role) = scene.Random.Next(2) == 0 ? scene.SomeLeader() : (scene.AnyOf(targets[scene.AnyPartition()]), "to which a partition moves");
+        var (id, role) = scene.Random.Next(2) == 0
+            ? scene.SomeLeader()
+            : (scene.AnyOf(targets[scene.AnyPartition()]), "to which a partition moves");
         var isBefore = scene.Random.Next(2) == 0;
         var time = scene.DownTime();
-        scene.Print($"to {FormatTargets(targets)}; node {id}, {role}, killed {(isBefore ? "before" : "after")} it is asked for, for {time.TotalSeconds} s");
+        scene.Print(
+            $"to {FormatTargets(targets)}; node {id}, {role}, killed {(isBefore ? "before" : "after")} it is asked for, for {time.TotalSeconds} s");
         Action[] steps = [() => scene.Cluster.Node(id).Kill(), () => Reassign(scene, targets)];
         foreach (var step in isBefore ? steps : [.. steps.Reverse()])
         {
@@ -63,19 +67,26 @@ internal static class Reassignments
         WaitUntilReassigned(scene, targets);
     }
 
-    private static void HoldAMoment(Scene scene) => Scene.Hold(TimeSpan.FromMilliseconds(scene.Random.Next(MaxMomentMs)));
+    private static void HoldAMoment(Scene scene) =>
+        Scene.Hold(TimeSpan.FromMilliseconds(scene.Random.Next(MaxMomentMs)));
 
     /// <summary>Of each partition three nodes, the first of which is to lead it.</summary>
-    private static Dictionary<int, IReadOnlyList<int>> ChooseTargetReplicas(Scene scene) => scene.Replicas().Index().ToDictionary(
-        partition => partition.Index,
-        _ => (IReadOnlyList<int>)[.. scene.Cluster.Ids.OrderBy(_ => scene.Random.Next()).Take(RealCluster.Replicas)]);
+    private static Dictionary<int, IReadOnlyList<int>> ChooseTargetReplicas(Scene scene) =>
+        scene.Replicas().Index().ToDictionary(
+            partition => partition.Index,
+            _ => (IReadOnlyList<int>)
+            [
+                .. scene.Cluster.Ids.OrderBy(_ => scene.Random.Next()).Take(RealCluster.Replicas),
+            ]);
 
     private static void Reassign(Scene scene, Dictionary<int, IReadOnlyList<int>> targets)
     {
         foreach (var topic in scene.OtherTopics.Append(scene.Topic))
         {
             var partitions = Enumerable.Range(0, scene.Cluster.Describe(topic).Count);
-            scene.Cluster.Reassign(topic, partitions.ToDictionary(index => index, index => (IReadOnlyList<int>?)targets[index % targets.Count]));
+            scene.Cluster.Reassign(
+                topic,
+                partitions.ToDictionary(index => index, index => (IReadOnlyList<int>?)targets[index % targets.Count]));
         }
     }
 

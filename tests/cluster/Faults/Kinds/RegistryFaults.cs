@@ -7,7 +7,9 @@ namespace Milena.Faults.Kinds;
 /// <summary>Nodes that are killed while clients register schemas through all of them.</summary>
 internal static class RegistryFaults
 {
-    /// <summary>Schemas that are registered before the kill, at most. It then comes at any step of a registration.</summary>
+    /// <summary>
+    /// Schemas that are registered before the kill, at most. It then comes at any step of a registration.
+    /// </summary>
     private const int MaxBefore = 20;
     private const int MaxStepMs = 50;
 
@@ -49,7 +51,8 @@ internal static class RegistryFaults
         var goal = scene.Registries.Registered + count;
         if (!Wait.TryUntil(() => scene.Registries.Registered >= goal, Timeout))
         {
-            scene.ReportViolation(ViolationKind.Unavailable, -1, $"no schema registry takes a schema within {Timeout.TotalSeconds} s");
+            scene.ReportViolation(
+                ViolationKind.Unavailable, -1, $"no schema registry takes a schema within {Timeout.TotalSeconds} s");
         }
     }
 }

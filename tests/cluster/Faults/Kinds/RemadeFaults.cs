@@ -4,7 +4,8 @@ using Milena.Support;
 namespace Milena.Faults.Kinds;
 
 /// <summary>
-/// Starts of nodes, at whose every step something may change: topics are made again, replicas lie elsewhere, the node itself is ended.
+/// Starts of nodes, at whose every step something may change: topics are made again, replicas lie elsewhere, the node
+/// itself is ended.
 /// </summary>
 internal static class RemadeFaults
 {
@@ -93,7 +94,8 @@ internal static class RemadeFaults
         var id = scene.AnyNode();
         var ends = Enumerable.Range(0, scene.Random.Next(1, MaxEndedStarts + 1))
             .Select(_ => (After: ChooseTimeDuringStartup(scene), InOrder: scene.Random.Next(2) == 0)).ToList();
-        scene.Print($"node {id}, {string.Join(", ", ends.Select(end => $"{(end.InOrder ? "stopped" : "killed")} {end.After.TotalSeconds:F1} s after its start"))}");
+        scene.Print(
+            $"node {id}, {string.Join(", ", ends.Select(end => $"{(end.InOrder ? "stopped" : "killed")} {end.After.TotalSeconds:F1} s after its start"))}");
         KillOrStopNode(scene, id, isKilled: false);
         foreach (var (after, inOrder) in ends)
         {
@@ -110,7 +112,8 @@ internal static class RemadeFaults
         var late = scene.AnyOf([.. scene.Others(early)]);
         var waits = scene.Random.Next(2) == 0 ? ChooseTimeDuringStartup(scene) : TimeSpan.Zero;
         var time = scene.Duration(MinLateSeconds, MaxLateSeconds);
-        scene.Print($"{scene.Everybody}; node {early} waits alone for {waits.TotalSeconds:F1} s, and node {late} is late by {time.TotalSeconds} s");
+        scene.Print(
+            $"{scene.Everybody}; node {early} waits alone for {waits.TotalSeconds:F1} s, and node {late} is late by {time.TotalSeconds} s");
         Parallel.ForEach(scene.Cluster.Ids, id => KillOrStopNode(scene, id, isKilled: false));
         if (waits > TimeSpan.Zero)
         {
@@ -134,7 +137,8 @@ internal static class RemadeFaults
         scene.Cluster.Start(late);
     }
 
-    private static TimeSpan ChooseTimeDuringStartup(Scene scene) => TimeSpan.FromMilliseconds(scene.Random.Next(MinStartMs, MaxStartMs));
+    private static TimeSpan ChooseTimeDuringStartup(Scene scene) =>
+        TimeSpan.FromMilliseconds(scene.Random.Next(MinStartMs, MaxStartMs));
 
     private static void KillOrStopNode(Scene scene, int id, bool isKilled)
     {

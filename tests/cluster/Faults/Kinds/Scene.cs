@@ -18,9 +18,17 @@ namespace Milena.Faults.Kinds;
 /// <param name="print">Takes what the fault is about to do.</param>
 /// <param name="reportViolation">Takes what the cluster did wrong, and in which partition; -1 for none.</param>
 public sealed class Scene(
-    RealCluster cluster, string topic, int partitions, int acks, Random random, Lazy<RemadeLoad> remade, RegistryLoad registries, CopyLoad copying,
+    RealCluster cluster,
+    string topic,
+    int partitions,
+    int acks,
+    Random random,
+    Lazy<RemadeLoad> remade,
+    RegistryLoad registries,
+    CopyLoad copying,
     Func<long> acknowledged,
-    Action<string> print, Action<ViolationKind, int, string> reportViolation)
+    Action<string> print,
+    Action<ViolationKind, int, string> reportViolation)
 {
     private const int MinDownSeconds = 3;
     private const int MaxDownSeconds = 8;
@@ -57,7 +65,8 @@ public sealed class Scene(
     /// <summary>Prints a step of the fault.</summary>
     public void Note(string what) => Load.Print($"  {what}");
 
-    public void ReportViolation(ViolationKind kind, int partition, string what) => reportViolation(kind, partition, what);
+    public void ReportViolation(ViolationKind kind, int partition, string what) =>
+        reportViolation(kind, partition, what);
 
     public int AnyPartition() => Random.Next(partitions);
 
@@ -86,11 +95,14 @@ public sealed class Scene(
     public (int Id, string Role) SomeLeader()
     {
         var partition = AnyPartition();
-        return Random.Next(3) == 0 ? (Cluster.Controller(), "the controller") : (LeaderOf(partition), $"leader of partition {partition}");
+        return Random.Next(3) == 0
+            ? (Cluster.Controller(), "the controller")
+            : (LeaderOf(partition), $"leader of partition {partition}");
     }
 
     /// <summary>Of each partition, in order.</summary>
-    public IReadOnlyList<IReadOnlyList<int>> Replicas() => [.. Cluster.Describe(Topic).Select(partition => partition.ReplicaNodes)];
+    public IReadOnlyList<IReadOnlyList<int>> Replicas() =>
+        [.. Cluster.Describe(Topic).Select(partition => partition.ReplicaNodes)];
 
     /// <summary>A node, whatever it does.</summary>
     public int AnyNode() => 1 + Random.Next(Cluster.Nodes.Count);
@@ -104,7 +116,8 @@ public sealed class Scene(
     public IEnumerable<int> Others(int id) => Cluster.Ids.Where(other => other != id);
 
     /// <summary>Picks a random duration in whole seconds; both bounds are inclusive.</summary>
-    public TimeSpan Duration(int fromSeconds, int toSeconds) => TimeSpan.FromSeconds(Random.Next(fromSeconds, toSeconds + 1));
+    public TimeSpan Duration(int fromSeconds, int toSeconds) =>
+        TimeSpan.FromSeconds(Random.Next(fromSeconds, toSeconds + 1));
 
     /// <summary>For how long a killed node stays away.</summary>
     public TimeSpan DownTime() => Duration(MinDownSeconds, MaxDownSeconds);

@@ -18,12 +18,22 @@ internal static class Untouched
     private static int _lastTopic;
 
     public static FaultKind Kind { get; } = new(
-        "untouched", "nothing, for 30 s, only where it is asked for: a leader or controller that changes is a false alarm", null, Needs.Nothing,
+        "untouched",
+        "nothing, for 30 s, only where it is asked for: a leader or controller that changes is a false alarm",
+        null,
+        Needs.Nothing,
         CheckLeadershipIsStable);
 
-    /// <remarks>To make a topic or delete it waits for disks that have much to write, and nothing else in a node may wait with it.</remarks>
+    /// <remarks>
+    /// To make a topic or delete it waits for disks that have much to write, and nothing else in a node may wait with
+    /// it.
+    /// </remarks>
     public static FaultKind WithTopics { get; } = new(
-        "untouched-topics", "the same, while topics are made, get a GB of records each, and are deleted", null, Needs.Nothing, CheckWhileTopicsPass);
+        "untouched-topics",
+        "the same, while topics are made, get a GB of records each, and are deleted",
+        null,
+        Needs.Nothing,
+        CheckWhileTopicsPass);
 
     private static void CheckLeadershipIsStable(Scene scene)
     {
@@ -39,7 +49,8 @@ internal static class Untouched
         {
             while (clock.Elapsed < ObservationTime)
             {
-                var topic = string.Create(CultureInfo.InvariantCulture, $"passing-{Interlocked.Increment(ref _lastTopic)}");
+                var topic = string.Create(
+                    CultureInfo.InvariantCulture, $"passing-{Interlocked.Increment(ref _lastTopic)}");
                 scene.Cluster.CreateTopic(topic, PassingPartitions);
                 FillTopic(scene.Cluster.Bootstrap, topic);
                 scene.Cluster.DeleteTopic(topic);
@@ -52,22 +63,28 @@ internal static class Untouched
         var controller = scene.Cluster.Controller();
         var before = scene.Leaders();
         meanwhile();
-        foreach (var (partition, (was, now)) in before.Zip(scene.Leaders()).Index().Where(entry => entry.Item.First != entry.Item.Second))
+        foreach (var (partition, (was, now)) in before.Zip(scene.Leaders())
+            .Index()
+            .Where(entry => entry.Item.First != entry.Item.Second))
         {
             scene.ReportViolation(
-                ViolationKind.FalseAlarm, partition, $"node {was.Id} led it in epoch {was.Epoch}, and node {now.Id} does in epoch {now.Epoch}");
+                ViolationKind.FalseAlarm,
+                partition,
+                $"node {was.Id} led it in epoch {was.Epoch}, and node {now.Id} does in epoch {now.Epoch}");
         }
 
         var other = scene.Cluster.Controller();
         if (other != controller)
         {
-            scene.ReportViolation(ViolationKind.FalseAlarm, -1, $"node {controller} was the controller, and node {other} is");
+            scene.ReportViolation(
+                ViolationKind.FalseAlarm, -1, $"node {controller} was the controller, and node {other} is");
         }
     }
 
     private static void FillTopic(string bootstrap, string topic)
     {
-        using var producer = new ProducerBuilder<Null, byte[]>(new ProducerConfig { BootstrapServers = bootstrap, Acks = Acks.All, LingerMs = 5 })
+        using var producer = new ProducerBuilder<Null, byte[]>(
+            new ProducerConfig { BootstrapServers = bootstrap, Acks = Acks.All, LingerMs = 5 })
             .Build();
         var message = new Message<Null, byte[]> { Value = new byte[RecordBytes] };
         for (var sent = 0; sent < PassingRecords;)

@@ -4,7 +4,10 @@ using Milena.Faults.Checking;
 
 namespace Milena.Faults.Load;
 
-/// <summary>Reads a partition from its beginning with a new consumer, and then at some offsets, which the leader finds by its indexes.</summary>
+/// <summary>
+/// Reads a partition from its beginning with a new consumer, and then at some offsets, which the leader finds by its
+/// indexes.
+/// </summary>
 internal static class FullRead
 {
     private const int Lookups = 5;
@@ -20,11 +23,19 @@ internal static class FullRead
         var history = settings.Histories[partition];
         var last = history.LastAcknowledgedOffset;
         var config = LoadConsumer.Config(settings, name, name, AutoOffsetReset.Error);
-        using var consumer = new ConsumerBuilder<Ignore, byte[]>(config).SetErrorHandler((_, _) => { }).SetLogHandler((_, _) => { }).Build();
-        var ranges = Enumerable.Range(0, Lookups).Select(_ => random.NextInt64(last + 1)).Select(offset => (offset, offset)).Prepend((0, last));
+        using var consumer = new ConsumerBuilder<Ignore, byte[]>(config)
+            .SetErrorHandler((_, _) => { })
+            .SetLogHandler((_, _) => { })
+            .Build();
+        var ranges = Enumerable.Range(0, Lookups)
+            .Select(_ => random.NextInt64(last + 1))
+            .Select(offset => (offset, offset))
+            .Prepend((0, last));
         try
         {
-            return ranges.ToList().Select(range => Read(range.Item1, range.Item2)).FirstOrDefault(problem => problem is not null);
+            return ranges.ToList()
+                .Select(range => Read(range.Item1, range.Item2))
+                .FirstOrDefault(problem => problem is not null);
         }
         catch (ConsumeException e)
         {

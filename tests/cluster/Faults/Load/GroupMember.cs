@@ -4,7 +4,10 @@ using Milena.Faults.Checking;
 
 namespace Milena.Faults.Load;
 
-/// <summary>The only member of a group: reads all partitions, commits how far it has come again and again, and asks what is committed.</summary>
+/// <summary>
+/// The only member of a group: reads all partitions, commits how far it has come again and again, and asks what is
+/// committed.
+/// </summary>
 internal sealed class GroupMember : LoadConsumer
 {
     private const string MemberName = "the group's member";
@@ -39,7 +42,9 @@ internal sealed class GroupMember : LoadConsumer
     protected override bool HasAll(IReadOnlyList<long> last) =>
         Enumerable.Range(0, last.Count).All(partition => Volatile.Read(ref _committed[partition]) > last[partition]);
 
-    /// <summary>The group gives it the partitions when the old one's session is over, and what is committed by then.</summary>
+    /// <summary>
+    /// The group gives it the partitions when the old one's session is over, and what is committed by then.
+    /// </summary>
     protected override LoadConsumer Successor() => new GroupMember(_settings, Ledger);
 
     protected override void Run()
@@ -76,14 +81,16 @@ internal sealed class GroupMember : LoadConsumer
         if (Next(_settings, consumer) is { } read)
         {
             var partition = read.Partition.Value;
-            _settings.Histories[partition].Read(Name, new(read.Offset.Value, Value.From(read.Message.Value), _settings.Clock.Elapsed));
+            _settings.Histories[partition].Read(
+                Name, new(read.Offset.Value, Value.From(read.Message.Value), _settings.Clock.Elapsed));
             _uncommitted[partition] = read.Offset.Value + 1;
         }
     }
 
     private void Commit(IConsumer<Ignore, byte[]> consumer)
     {
-        var offsets = _uncommitted.Select(pair => new TopicPartitionOffset(_settings.Topic, pair.Key, pair.Value)).ToList();
+        var offsets = _uncommitted.Select(pair => new TopicPartitionOffset(_settings.Topic, pair.Key, pair.Value))
+            .ToList();
         _uncommitted.Clear();
         foreach (var failed in new TriedCommit(Ledger, _settings.Clock, offsets).Send(consumer))
         {
@@ -100,7 +107,11 @@ internal sealed class GroupMember : LoadConsumer
             var all = _settings.Histories.Select(history => new TopicPartition(_settings.Topic, history.Partition));
             foreach (var offset in consumer.Committed(all, ResponseTimeout))
             {
-                Ledger.See(offset.Partition.Value, offset.Offset.IsSpecial ? null : offset.Offset.Value, asked, _settings.Clock.Elapsed);
+                Ledger.See(
+                    offset.Partition.Value,
+                    offset.Offset.IsSpecial ? null : offset.Offset.Value,
+                    asked,
+                    _settings.Clock.Elapsed);
                 Volatile.Write(ref _committed[offset.Partition.Value], offset.Offset.Value);
             }
 

@@ -3,7 +3,10 @@ using Milena.Model;
 
 namespace Milena.Faults.Load;
 
-/// <summary>Groups that commit once, just before a fault. In an active group the next commit would hide the loss of an earlier one.</summary>
+/// <summary>
+/// Groups that commit once, just before a fault. In an active group the next commit would hide the loss of an earlier
+/// one.
+/// </summary>
 internal sealed class IdleGroups(LoadSettings settings)
 {
     /// <summary>Enough to meet each partition of the offsets topic in a damage campaign.</summary>
@@ -48,7 +51,8 @@ internal sealed class IdleGroups(LoadSettings settings)
             });
             if (found != offset)
             {
-                lost.Add($"{group} committed offset {offset}, and gets {(found is null ? "nothing" : $"offset {found}")}");
+                lost.Add(
+                    $"{group} committed offset {offset}, and gets {(found is null ? "nothing" : $"offset {found}")}");
                 _committed.Remove(group);
             }
         }

@@ -5,8 +5,9 @@ namespace Milena.Faults.Load;
 
 /// <summary>A consumer of the load, on a thread of its own, for as long as the campaign lasts.</summary>
 /// <remarks>
-/// A client may hang by itself: in librdkafka 2.16 two threads wait for each other's lock where a broker leaves the metadata while the client asks
-/// for the end of a leader epoch (its issue 5476). Its <c>Close</c> never returns then, which tells it from one that a cluster does not respond.
+/// A client may hang by itself: in librdkafka 2.16 two threads wait for each other's lock where a broker leaves the
+/// metadata while the client asks for the end of a leader epoch (its issue 5476). Its <c>Close</c> never returns then,
+/// which tells it from one that a cluster does not respond.
 /// </remarks>
 public abstract class LoadConsumer : IDisposable
 {
@@ -34,7 +35,9 @@ public abstract class LoadConsumer : IDisposable
 
     /// <summary>Waits until all up to an offset of each partition is done with, and ends.</summary>
     /// <param name="last">The offset by partition.</param>
-    /// <returns>Null; or, where its client hangs before it is that far, another one that goes on from there once it is started.</returns>
+    /// <returns>
+    /// Null; or, where its client hangs before it is that far, another one that goes on from there once it is started.
+    /// </returns>
     /// <exception cref="TimeoutException">It does not come that far, and not because of its client.</exception>
     public LoadConsumer? Finish(IReadOnlyList<long> last, TimeSpan timeout, TimeSpan? closeTime = null)
     {
@@ -51,7 +54,8 @@ public abstract class LoadConsumer : IDisposable
             return Successor();
         }
 
-        throw new TimeoutException($"Not within {timeout}: {Name} is done with the offsets {string.Join(", ", last)}; it is at {Progress}.");
+        throw new TimeoutException(
+            $"Not within {timeout}: {Name} is done with the offsets {string.Join(", ", last)}; it is at {Progress}.");
     }
 
     public void Dispose()
@@ -72,9 +76,10 @@ public abstract class LoadConsumer : IDisposable
 
     /// <summary>What the member of a group is given next; null for nothing yet.</summary>
     /// <remarks>
-    /// librdkafka tells its application where the group's offsets could not be fetched, because a coordinator went, though it has another assignment
-    /// by then and fetches them for that one (<c>rd_kafka_assignment_handle_OffsetFetch</c>). That error names no topic. One that does, as of a
-    /// damaged batch, is a violation.
+    /// librdkafka tells its application where the group's offsets could not be fetched, because a coordinator went,
+    /// though it has another assignment by then and fetches them for that one
+    /// (<c>rd_kafka_assignment_handle_OffsetFetch</c>). That error names no topic. One that does, as of a damaged
+    /// batch, is a violation.
     /// </remarks>
     private protected ConsumeResult<Ignore, byte[]>? Next(LoadSettings settings, IConsumer<Ignore, byte[]> consumer)
     {
@@ -94,7 +99,10 @@ public abstract class LoadConsumer : IDisposable
     }
 
     private protected IConsumer<Ignore, byte[]> Build(
-        LoadSettings settings, string group, AutoOffsetReset reset, Action<ConsumerBuilder<Ignore, byte[]>>? configure = null,
+        LoadSettings settings,
+        string group,
+        AutoOffsetReset reset,
+        Action<ConsumerBuilder<Ignore, byte[]>>? configure = null,
         GroupProtocol protocol = GroupProtocol.Classic)
     {
         var config = Config(settings, Name, group, reset);
@@ -115,17 +123,18 @@ public abstract class LoadConsumer : IDisposable
         }
     }
 
-    internal static ConsumerConfig Config(LoadSettings settings, string name, string group, AutoOffsetReset reset) => new()
-    {
-        BootstrapServers = settings.Bootstrap,
-        ClientId = name,
-        CheckCrcs = true,
-        GroupId = group,
-        EnableAutoCommit = false,
-        AutoOffsetReset = reset,
-        SocketTimeoutMs = 6000,
-        RetryBackoffMs = 50,
-        FetchWaitMaxMs = 100,
-        Debug = settings.OnGroupLine is null ? null : "cgrp",
-    };
+    internal static ConsumerConfig Config(LoadSettings settings, string name, string group, AutoOffsetReset reset) =>
+        new()
+        {
+            BootstrapServers = settings.Bootstrap,
+            ClientId = name,
+            CheckCrcs = true,
+            GroupId = group,
+            EnableAutoCommit = false,
+            AutoOffsetReset = reset,
+            SocketTimeoutMs = 6000,
+            RetryBackoffMs = 50,
+            FetchWaitMaxMs = 100,
+            Debug = settings.OnGroupLine is null ? null : "cgrp",
+        };
 }

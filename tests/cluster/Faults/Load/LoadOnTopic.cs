@@ -36,7 +36,8 @@ internal sealed class LoadOnTopic : IDisposable
         {
             _sharing.Add(new SharingGroup(settings, GroupProtocol.Consumer));
             ShareGroupMember.PrepareGroupAsync(settings).GetAwaiter().GetResult();
-            _consumers.AddRange([new ShareGroupMember(settings, _shares, 1), new ShareGroupMember(settings, _shares, 2)]);
+            _consumers.AddRange(
+                [new ShareGroupMember(settings, _shares, 1), new ShareGroupMember(settings, _shares, 2)]);
         }
 
         _consumers.AddRange(_sharing.SelectMany(group => group.Consumers));
@@ -76,12 +77,18 @@ internal sealed class LoadOnTopic : IDisposable
             () => _settings.Histories.Zip(goals).All(pair => pair.First.AcknowledgedCount >= pair.Second),
             Timeout,
             () => $"{FirstAcknowledgements} more records of each partition are acknowledged; missing: "
-                + string.Join(", ", _settings.Histories.Zip(goals).Select(pair => Math.Max(0, pair.Second - pair.First.AcknowledgedCount))));
+                + string.Join(
+                    ", ",
+                    _settings.Histories.Zip(goals)
+                        .Select(pair => Math.Max(0, pair.Second - pair.First.AcknowledgedCount))));
     }
 
     public void CheckAgain() => _rewindingReader.GoBack(RecordsSeenAgain);
 
-    /// <summary>Ends the writers, then the readers when they have seen all that was acknowledged, and the group when it has committed that.</summary>
+    /// <summary>
+    /// Ends the writers, then the readers when they have seen all that was acknowledged, and the group when it has
+    /// committed that.
+    /// </summary>
     /// <returns>What is wrong with each consumer that does not come that far.</returns>
     public IReadOnlyList<string> Finish()
     {
@@ -120,7 +127,8 @@ internal sealed class LoadOnTopic : IDisposable
             successor.Start();
             if (successor.Finish(last, Timeout) is not null)
             {
-                throw new TimeoutException($"{consumer.Name} hangs, and so does the one that went on: that is no chance.");
+                throw new TimeoutException(
+                    $"{consumer.Name} hangs, and so does the one that went on: that is no chance.");
             }
         }
     }

@@ -3,7 +3,9 @@ using Milena.Faults.Checking;
 
 namespace Milena.Faults.Load;
 
-/// <summary>Reads all partitions from the beginning for as long as the campaign lasts, and keeps what it saw where.</summary>
+/// <summary>
+/// Reads all partitions from the beginning for as long as the campaign lasts, and keeps what it saw where.
+/// </summary>
 internal sealed class LoadReader : LoadConsumer
 {
     private readonly LoadSettings _settings;
@@ -53,7 +55,9 @@ internal sealed class LoadReader : LoadConsumer
 
     /// <summary>Not a seek, which librdkafka refuses in a partition that an error has stopped.</summary>
     private void Assign(IConsumer<Ignore, byte[]> consumer, long back) =>
-        consumer.Assign(_next.Select((next, partition) => new TopicPartitionOffset(_settings.Topic, partition, Math.Max(0, next - back))));
+        consumer.Assign(
+            _next.Select(
+                (next, partition) => new TopicPartitionOffset(_settings.Topic, partition, Math.Max(0, next - back))));
 
     private void ReadOne(IConsumer<Ignore, byte[]> consumer)
     {
@@ -62,7 +66,8 @@ internal sealed class LoadReader : LoadConsumer
             if (consumer.Consume(PollTime) is { Message: not null } read)
             {
                 var partition = read.Partition.Value;
-                _settings.Histories[partition].Read(Name, new(read.Offset.Value, Value.From(read.Message.Value), _settings.Clock.Elapsed));
+                _settings.Histories[partition].Read(
+                    Name, new(read.Offset.Value, Value.From(read.Message.Value), _settings.Clock.Elapsed));
                 Volatile.Write(ref _next[partition], read.Offset.Value + 1);
             }
         }
@@ -70,7 +75,8 @@ internal sealed class LoadReader : LoadConsumer
         {
             // It stays where it was.
             var partition = e.ConsumerRecord.Partition.Value;
-            _settings.Histories[partition].Reject(Name, _settings.Clock.Elapsed, $"offset {_next[partition]}: {e.Error.Reason}");
+            _settings.Histories[partition].Reject(
+                Name, _settings.Clock.Elapsed, $"offset {_next[partition]}: {e.Error.Reason}");
             Thread.Sleep(PollTime);
             Assign(consumer, back: 0);
         }

@@ -8,7 +8,8 @@ internal sealed class LoadThread : IDisposable
     private volatile Exception? _failure;
 
     /// <param name="run">Has to return soon once <see cref="IsStopping"/>; it begins with <see cref="Start"/>.</param>
-    public LoadThread(string name, Action run) => _thread = new Thread(() => Run(run)) { IsBackground = true, Name = name };
+    public LoadThread(string name, Action run) =>
+        _thread = new Thread(() => Run(run)) { IsBackground = true, Name = name };
 
     public bool IsStopping => _stop.IsSet;
 
@@ -27,7 +28,10 @@ internal sealed class LoadThread : IDisposable
     public void Pause(TimeSpan time) => _stop.Wait(time);
 
     /// <summary>Tells the thread to end.</summary>
-    /// <returns>Whether it did so in time. One that did not is left to itself: it waits in the client's library, which nobody can end.</returns>
+    /// <returns>
+    /// Whether it did so in time. One that did not is left to itself: it waits in the client's library, which nobody
+    /// can end.
+    /// </returns>
     public bool Stop(TimeSpan timeout)
     {
         _stop.Set();

@@ -5,11 +5,13 @@ using Milena.Faults.Checking;
 namespace Milena.Faults.Load;
 
 /// <summary>
-/// Writes ascending numbers to every partition at a steady rate, as a Kafka client with idempotence does, and keeps what was acknowledged where.
+/// Writes ascending numbers to every partition at a steady rate, as a Kafka client with idempotence does, and keeps
+/// what was acknowledged where.
 /// </summary>
 /// <remarks>
-/// librdkafka repeats by itself what got no response, for as long as it takes. An error that it calls fatal ends the producer; what goes on then is
-/// another writer, since nobody knows which of the old one's records will still come to be.
+/// librdkafka repeats by itself what got no response, for as long as it takes. An error that it calls fatal ends the
+/// producer; what goes on then is another writer, since nobody knows which of the old one's records will still come to
+/// be.
 /// </remarks>
 internal sealed class LoadWriter : IDisposable
 {

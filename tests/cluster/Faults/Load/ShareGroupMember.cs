@@ -3,13 +3,17 @@ using Milena.Faults.Checking;
 
 namespace Milena.Faults.Load;
 
-/// <summary>A member of a share group (KIP-932): accepts every record that it is given, and waits for the brokers' confirmation.</summary>
-internal sealed class ShareGroupMember(LoadSettings settings, ShareLedger ledger, int number) : LoadConsumer($"member {number} of {Reader}")
+/// <summary>
+/// A member of a share group (KIP-932): accepts every record that it is given, and waits for the brokers' confirmation.
+/// </summary>
+internal sealed class ShareGroupMember(LoadSettings settings, ShareLedger ledger, int number)
+    : LoadConsumer($"member {number} of {Reader}")
 {
     private const string Group = "queue";
     private const string Reader = "the share group";
 
-    protected override string Progress => string.Join(", ", settings.Histories.Select(history => ledger.DeliveredBelow(history.Partition)));
+    protected override string Progress =>
+        string.Join(", ", settings.Histories.Select(history => ledger.DeliveredBelow(history.Partition)));
 
     /// <summary>Lets the group begin with the first record. Call it before a member starts.</summary>
     public static async Task PrepareGroupAsync(LoadSettings settings)
@@ -27,7 +31,8 @@ internal sealed class ShareGroupMember(LoadSettings settings, ShareLedger ledger
 
     private async Task RunAsync()
     {
-        await using var client = MilenaClient.Connect(settings.Bootstrap, new ClientOptions { ClientId = $"share-member-{number}" });
+        await using var client = MilenaClient.Connect(
+            settings.Bootstrap, new ClientOptions { ClientId = $"share-member-{number}" });
         await using var consumer = client.CreateShareConsumer<byte[], byte[]>([settings.Topic], Group);
         while (!IsStopping)
         {
@@ -37,7 +42,8 @@ internal sealed class ShareGroupMember(LoadSettings settings, ShareLedger ledger
             }
             catch (ClientException e)
             {
-                // The records go back to the group. An error that lasts shows at the end, when the group has not got all records.
+                // The records go back to the group. An error that lasts shows at the end, when the group has not got
+                // all records.
                 settings.OnGroupLine?.Invoke($"{Name}: {e.Message}");
             }
 
@@ -61,7 +67,8 @@ internal sealed class ShareGroupMember(LoadSettings settings, ShareLedger ledger
 
         foreach (var record in records)
         {
-            settings.Histories[record.Partition].Read(Reader, new(record.Offset, Value.From(record.Value), settings.Clock.Elapsed));
+            settings.Histories[record.Partition].Read(
+                Reader, new(record.Offset, Value.From(record.Value), settings.Clock.Elapsed));
             ledger.Deliver(record.Partition, record.Offset, settings.Clock.Elapsed);
         }
 

@@ -4,8 +4,8 @@ using Milena.Faults.Checking;
 namespace Milena.Faults.Load;
 
 /// <summary>
-/// A group whose members share the partitions. All but the first leave and join again for as long as the campaign lasts, so that faults meet
-/// rebalances.
+/// A group whose members share the partitions. All but the first leave and join again for as long as the campaign
+/// lasts, so that faults meet rebalances.
 /// </summary>
 internal sealed class SharingGroup
 {

@@ -5,9 +5,13 @@ using Milena.Faults.Checking;
 namespace Milena.Faults.Load;
 
 /// <summary>
-/// One of a group's several members: reads the partitions that it is given from where the group has committed, and commits how far it has come.
+/// One of a group's several members: reads the partitions that it is given from where the group has committed, and
+/// commits how far it has come.
 /// </summary>
-/// <remarks>What it first reads of a partition tells what was reported as committed, since nothing but the load's records has offsets here.</remarks>
+/// <remarks>
+/// What it first reads of a partition tells what was reported as committed, since nothing but the load's records has
+/// offsets here.
+/// </remarks>
 internal sealed class SharingMember : LoadConsumer
 {
     private static readonly TimeSpan CommitInterval = TimeSpan.FromMilliseconds(300);
@@ -47,7 +51,8 @@ internal sealed class SharingMember : LoadConsumer
             builder => builder
                 .SetPartitionsAssignedHandler((_, partitions) => OnPartitionsAssigned(partitions))
                 .SetPartitionsRevokedHandler((consumer, partitions) => OnPartitionsRevoked(consumer, partitions))
-                .SetPartitionsLostHandler((_, partitions) => ForgetPositions(partitions.Select(partition => partition.TopicPartition))),
+                .SetPartitionsLostHandler(
+                    (_, partitions) => ForgetPositions(partitions.Select(partition => partition.TopicPartition))),
             _group.Protocol);
         var isMember = false;
         var since = Stopwatch.StartNew();
@@ -78,7 +83,9 @@ internal sealed class SharingMember : LoadConsumer
         consumer.Close();
     }
 
-    /// <summary>In the consumer protocol these are added to those that the member has, and it gives up only some.</summary>
+    /// <summary>
+    /// In the consumer protocol these are added to those that the member has, and it gives up only some.
+    /// </summary>
     private void OnPartitionsAssigned(List<TopicPartition> partitions)
     {
         ForgetPositions(partitions);
@@ -121,7 +128,8 @@ internal sealed class SharingMember : LoadConsumer
         }
         else if (next > offset)
         {
-            _settings.Histories[partition].Reject(assignment.Name, at, $"had come to offset {next}, and is given {offset}");
+            _settings.Histories[partition].Reject(
+                assignment.Name, at, $"had come to offset {next}, and is given {offset}");
         }
 
         _settings.Histories[partition].Read(assignment.Name, new(offset, Value.From(read.Message.Value), at));
@@ -136,7 +144,8 @@ internal sealed class SharingMember : LoadConsumer
             return;
         }
 
-        var offsets = _uncommitted.Select(pair => new TopicPartitionOffset(_settings.Topic, pair.Key, pair.Value)).ToList();
+        var offsets = _uncommitted.Select(pair => new TopicPartitionOffset(_settings.Topic, pair.Key, pair.Value))
+            .ToList();
         var failed = new TriedCommit(_group.Ledger, _settings.Clock, offsets).Send(consumer);
         foreach (var offset in offsets.Except(failed))
         {

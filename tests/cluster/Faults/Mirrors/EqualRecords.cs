@@ -4,7 +4,10 @@ using Milena.Support;
 
 namespace Milena.Faults.Mirrors;
 
-/// <summary>Has Kafka's Java client write records of all kinds to the source, mirrors them, and compares both clusters in three ways.</summary>
+/// <summary>
+/// Has Kafka's Java client write records of all kinds to the source, mirrors them, and compares both clusters in three
+/// ways.
+/// </summary>
 internal sealed class EqualRecords(FaultsOptions options, Site source, Site own, Action<string> print)
 {
     private const string Compacted = "compacted";
@@ -15,13 +18,23 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
         ["plain"] = new() { ["segment.bytes"] = "16777216" },
         ["stamped"] = new() { ["message.timestamp.type"] = "LogAppendTime" },
         [Trimmed] = new() { ["segment.bytes"] = "1048576" },
-        [Compacted] = new() { ["cleanup.policy"] = "compact", ["segment.ms"] = "500", ["min.cleanable.dirty.ratio"] = "0.01" },
+        [Compacted] = new()
+        {
+            ["cleanup.policy"] = "compact",
+            ["segment.ms"] = "500",
+            ["min.cleanable.dirty.ratio"] = "0.01",
+        },
     };
 
     private IEnumerable<TopicPartition> Partitions =>
-        from topic in Topics.Keys from partition in Enumerable.Range(0, options.Partitions) select new TopicPartition(topic, partition);
+        from topic in Topics.Keys
+        from partition in Enumerable.Range(0, options.Partitions)
+        select new TopicPartition(
+            topic, partition);
 
-    /// <summary>Half of the records are there before the mirror, compacted or partly deleted. The others come while it follows.</summary>
+    /// <summary>
+    /// Half of the records are there before the mirror, compacted or partly deleted. The others come while it follows.
+    /// </summary>
     /// <returns>What differs.</returns>
     public async Task<IReadOnlyList<string>> RunAsync()
     {
@@ -67,7 +80,9 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
         print($"{records} records are written to the source");
     }
 
-    /// <summary>The cleaners of two clusters work at different times. So the source's cleans first, and then both are held back.</summary>
+    /// <summary>
+    /// The cleaners of two clusters work at different times. So the source's cleans first, and then both are held back.
+    /// </summary>
     private async Task CompactAsync()
     {
         // A segment is closed by a record that comes later than segment.ms after its first.
@@ -77,8 +92,12 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
             await source.Client.Producer.SendAsync(Compacted, [0], [0], partition: partition);
         }
 
-        Wait.Until(() => Enumerable.Range(0, options.Partitions).All(HasGaps), Site.Timeout, () => "the source has compacted each partition");
-        await source.Client.Admin.AlterConfigAsync(ConfigResource.Topic(Compacted), "min.compaction.lag.ms", "86400000");
+        Wait.Until(
+            () => Enumerable.Range(0, options.Partitions).All(HasGaps),
+            Site.Timeout,
+            () => "the source has compacted each partition");
+        await source.Client.Admin.AlterConfigAsync(
+            ConfigResource.Topic(Compacted), "min.compaction.lag.ms", "86400000");
         await source.Client.Admin.AlterConfigAsync(ConfigResource.Topic(Compacted), "segment.ms", "86400000");
         // No request tells whether a cleaning is under way; a restart ends it.
         source.KillAndStart(new Random(options.Seed), print);
@@ -87,7 +106,9 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
         {
             try
             {
-                var batches = LogComparison.BatchesOf(source.FoldersOf(Compacted, partition)[0], 0).Select(batch => batch.Header).ToList();
+                var batches = LogComparison.BatchesOf(source.FoldersOf(Compacted, partition)[0], 0)
+                    .Select(batch => batch.Header)
+                    .ToList();
                 return batches.Count > 0 && batches.Sum(batch => batch.RecordCount) < batches[^1].NextOffset;
             }
             catch (FileNotFoundException)
@@ -100,7 +121,8 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
 
     /// <summary>A commit is acknowledged before its markers are written.</summary>
     private Task AwaitMarkersAsync(string topic) => Wait.UntilAsync(
-        async () => (await source.Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, readCommitted: true)).Sum(pair => pair.Value.Offset)
+        async () => (await source.Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, readCommitted: true))
+            .Sum(pair => pair.Value.Offset)
             == (await source.OffsetsAsync(topic, OffsetSpec.Latest)).Sum(),
         () => $"all transactions in {topic} have ended");
 
@@ -114,7 +136,8 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
             java.Finish();
             return results;
         })));
-        print($"read_committed consumers have read {digests[0].Sum(words => long.Parse(words[1], null))} records of the source");
+        print(
+            $"read_committed consumers have read {digests[0].Sum(words => long.Parse(words[1], null))} records of the source");
         return LabelDifference("committed records", LogComparison.FirstDifference(
             digests[0], digests[1], (one, other) => one.SequenceEqual(other), words => string.Join(' ', words)));
     }
@@ -128,13 +151,21 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
             var original = source.FoldersOf(topic, partition)[0];
             var start = starts[$"{topic}-{partition}"];
             headers.AddRange(LogComparison.BatchesOf(original, start).Select(batch => batch.Header));
-            differences.AddRange(own.FoldersOf(topic, partition).Select(copy => LabelDifference(copy, LogComparison.CompareBatches(original, copy, start))));
+            differences.AddRange(
+                own.FoldersOf(topic, partition)
+                    .Select(copy => LabelDifference(copy, LogComparison.CompareBatches(original, copy, start))));
         }
 
-        var codecs = headers.Where(header => !header.IsControl).CountBy(header => header.Codec).OrderBy(pair => pair.Key).ToList();
-        print($"{headers.Count} batches are compared with each replica: {string.Join(", ", codecs.Select(codec => $"{codec.Value} {codec.Key}"))}, "
-            + $"{headers.Count(header => header.IsControl)} markers");
-        return codecs.Count == Enum.GetValues<CompressionCodec>().Length ? differences : [.. differences, "some codecs were not written"];
+        var codecs = headers.Where(header => !header.IsControl)
+            .CountBy(header => header.Codec)
+            .OrderBy(pair => pair.Key)
+            .ToList();
+        print(
+            $"{headers.Count} batches are compared with each replica: {string.Join(", ", codecs.Select(codec => $"{codec.Value} {codec.Key}"))}, "
+                + $"{headers.Count(header => header.IsControl)} markers");
+        return codecs.Count == Enum.GetValues<CompressionCodec>().Length
+            ? differences
+            : [.. differences, "some codecs were not written"];
     }
 
     private string? CompareDumps(Dictionary<string, long> starts)
@@ -165,7 +196,11 @@ internal sealed class EqualRecords(FaultsOptions options, Site source, Site own,
 
     private JavaProgram StartLogDump(Site site) => new(
         "-XX:+UseSerialGC", "-Xmx256M", "org.apache.kafka.tools.DumpLogSegments", "--print-data-log", "--files",
-        string.Join(',', Partitions.SelectMany(partition => LogComparison.SegmentsOf(site.FoldersOf(partition.Topic, partition.Partition)[0]))));
+        string.Join(
+            ',',
+            Partitions.SelectMany(
+                partition => LogComparison.SegmentsOf(site.FoldersOf(partition.Topic, partition.Partition)[0]))));
 
-    private static string? LabelDifference(string what, string? difference) => difference is null ? null : $"{what}: {difference}";
+    private static string? LabelDifference(string what, string? difference) =>
+        difference is null ? null : $"{what}: {difference}";
 }

@@ -11,12 +11,14 @@ internal sealed class JavaCopier(CopyTopics topics, TransactionLedger ledger) : 
     public int Restarts => 0;
 
     public Task RunAsync(CancellationToken stopping) =>
-        Task.Factory.StartNew(() => Run(stopping), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Task.Factory.StartNew(
+            () => Run(stopping), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private void Run(CancellationToken stopping)
     {
         using var java = JavaProgram.Client(
-            "copy", topics.Bootstrap, topics.Source, topics.Copy, topics.Group, $"{topics.Partitions}", $"{ledger.Begin() * Range}");
+            "copy", topics.Bootstrap, topics.Source, topics.Copy, topics.Group, $"{topics.Partitions}",
+            $"{ledger.Begin() * Range}");
         using var killing = stopping.Register(java.Kill);
         foreach (var words in java.Results())
         {

@@ -48,7 +48,9 @@ internal sealed class JavaProgram : IDisposable
         }
     }
 
-    /// <summary>The words of each line that a command of <c>Clients.java</c> prints as a result. Kafka's log shares the output.</summary>
+    /// <summary>
+    /// The words of each line that a command of <c>Clients.java</c> prints as a result. Kafka's log shares the output.
+    /// </summary>
     public IEnumerable<string[]> Results() =>
         Lines().Select(line => line.Split(' ')).Where(words => words is ["=", .., "."]).Select(words => words[1..^1]);
 
@@ -69,7 +71,8 @@ internal sealed class JavaProgram : IDisposable
         if (_process.HasExited)
         {
             _process.WaitForExit();
-            throw new InvalidOperationException($"A Java program has ended with {_process.ExitCode}: {string.Join('\n', _errors)}");
+            throw new InvalidOperationException(
+                $"A Java program has ended with {_process.ExitCode}: {string.Join('\n', _errors)}");
         }
     }
 

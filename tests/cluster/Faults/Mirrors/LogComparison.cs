@@ -3,21 +3,28 @@ using Milena.Model;
 
 namespace Milena.Faults.Mirrors;
 
-/// <summary>Compares the files of a partition in two clusters. Leader epochs and the borders of segments are each cluster's own.</summary>
+/// <summary>
+/// Compares the files of a partition in two clusters. Leader epochs and the borders of segments are each cluster's own.
+/// </summary>
 public static partial class LogComparison
 {
     /// <summary>The names are base offsets of one width: their order is the log's.</summary>
-    public static IEnumerable<string> SegmentsOf(string folder) => Directory.GetFiles(folder, "*.log").Order(StringComparer.Ordinal);
+    public static IEnumerable<string> SegmentsOf(string folder) =>
+        Directory.GetFiles(folder, "*.log").Order(StringComparer.Ordinal);
 
-    /// <summary>The batches that have offsets from <paramref name="start"/> on, with their leader epochs set to 0.</summary>
+    /// <summary>
+    /// The batches that have offsets from <paramref name="start"/> on, with their leader epochs set to 0.
+    /// </summary>
     /// <exception cref="InvalidDataException">A file holds something that is no record batch.</exception>
-    public static IEnumerable<(RecordBatchHeader Header, ReadOnlyMemory<byte> Bytes)> BatchesOf(string folder, long start)
+    public static IEnumerable<(RecordBatchHeader Header, ReadOnlyMemory<byte> Bytes)> BatchesOf(
+        string folder, long start)
     {
         foreach (var file in SegmentsOf(folder))
         {
             for (Memory<byte> rest = File.ReadAllBytes(file); !rest.IsEmpty;)
             {
-                if (RecordBatchHeader.TryRead(rest.Span, out var header) != ErrorCode.None || header.SizeInBytes > rest.Length)
+                if (RecordBatchHeader.TryRead(rest.Span, out var header) != ErrorCode.None
+                    || header.SizeInBytes > rest.Length)
                 {
                     throw new InvalidDataException($"{file}: its last {rest.Length} bytes are no record batch.");
                 }
@@ -35,10 +42,14 @@ public static partial class LogComparison
 
     /// <returns>The first batch that differs in a byte; null where none does.</returns>
     public static string? CompareBatches(string source, string mirror, long start) => FirstDifference(
-        BatchesOf(source, start), BatchesOf(mirror, start), (one, other) => one.Bytes.Span.SequenceEqual(other.Bytes.Span),
+        BatchesOf(source, start),
+        BatchesOf(mirror, start),
+        (one, other) => one.Bytes.Span.SequenceEqual(other.Bytes.Span),
         entry => $"{entry.Header}");
 
-    /// <summary>The lines of <c>kafka-dump-log</c> for batches and records, without leader epochs and positions in files.</summary>
+    /// <summary>
+    /// The lines of <c>kafka-dump-log</c> for batches and records, without leader epochs and positions in files.
+    /// </summary>
     /// <param name="starts">The log start offset for the name of each partition's folder.</param>
     public static IEnumerable<string> Comparable(IEnumerable<string> dump, IReadOnlyDictionary<string, long> starts)
     {
@@ -67,7 +78,8 @@ public static partial class LogComparison
     }
 
     /// <returns>Null where both have the same items.</returns>
-    public static string? FirstDifference<T>(IEnumerable<T> source, IEnumerable<T> mirror, Func<T, T, bool> areEqual, Func<T, string> show)
+    public static string? FirstDifference<T>(
+        IEnumerable<T> source, IEnumerable<T> mirror, Func<T, T, bool> areEqual, Func<T, string> show)
     {
         using var left = source.GetEnumerator();
         using var right = mirror.GetEnumerator();

@@ -5,7 +5,10 @@ using Milena.Support;
 
 namespace Milena.Faults.Mirrors;
 
-/// <summary>Has the same records copied by a new replica, by a mirror and by MirrorMaker 2, in turns. Then measures a mirror's delay.</summary>
+/// <summary>
+/// Has the same records copied by a new replica, by a mirror and by MirrorMaker 2, in turns. Then measures a mirror's
+/// delay.
+/// </summary>
 internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, Action<string> print)
 {
     private const string Data = "data";
@@ -27,18 +30,23 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         List<(Cost Replica, Cost Mirror, Cost Maker)> turns = [];
         for (var turn = 1; turn <= Turns; turn++)
         {
-            turns.Add((await MeasureReplicationAsync(), await MeasureMirrorAsync(), await MeasureMirrorMakerAsync(turn)));
+            turns.Add(
+                (await MeasureReplicationAsync(), await MeasureMirrorAsync(), await MeasureMirrorMakerAsync(turn)));
             print($"replica: {turns[^1].Replica}; mirror: {turns[^1].Mirror}; MirrorMaker 2: {turns[^1].Maker}");
         }
 
-        print($"speed of the mirror / a replica: {Median(turn => turn.Mirror.MegabytesPerSecond / turn.Replica.MegabytesPerSecond):F2}");
-        print($"CPU of the mirror / MirrorMaker 2: {Median(turn => turn.Mirror.CpuPerGigabyte / turn.Maker.CpuPerGigabyte):F2}");
+        print(
+            $"speed of the mirror / a replica: {Median(turn => turn.Mirror.MegabytesPerSecond / turn.Replica.MegabytesPerSecond):F2}");
+        print(
+            $"CPU of the mirror / MirrorMaker 2: {Median(turn => turn.Mirror.CpuPerGigabyte / turn.Maker.CpuPerGigabyte):F2}");
         var delays = await MeasureDelaysAsync();
-        print($"behind, of {delays.Count} records: median {delays[delays.Count / 2]:F3} s, p99 {delays[delays.Count * 99 / 100]:F3} s, "
-            + $"at most {delays[^1]:F3} s");
+        print(
+            $"behind, of {delays.Count} records: median {delays[delays.Count / 2]:F3} s, p99 {delays[delays.Count * 99 / 100]:F3} s, "
+                + $"at most {delays[^1]:F3} s");
         return [];
 
-        double Median(Func<(Cost Replica, Cost Mirror, Cost Maker), double> ratio) => turns.Select(ratio).Order().ElementAt(Turns / 2);
+        double Median(Func<(Cost Replica, Cost Mirror, Cost Maker), double> ratio) =>
+            turns.Select(ratio).Order().ElementAt(Turns / 2);
     }
 
     private async Task FillAsync()
@@ -64,7 +72,8 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
 
     private async Task<Cost> MeasureReplicationAsync()
     {
-        var measuring = MeasureAsync(() => Task.FromResult((double)BytesOn(source, 2) / _bytes), source.Nodes.Node(2).ProcessId);
+        var measuring = MeasureAsync(
+            () => Task.FromResult((double)BytesOn(source, 2) / _bytes), source.Nodes.Node(2).ProcessId);
         await PlaceAsync(1, 2);
         var cost = await measuring;
         await PlaceAsync(1);
@@ -72,12 +81,16 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         return cost;
 
         Task PlaceAsync(params int[] nodes) =>
-            Task.WhenAll(Partitions.Select(partition => source.Client.Admin.ReassignPartitionAsync(new TopicPartition(Data, partition), nodes)));
+            Task.WhenAll(
+                Partitions.Select(
+                    partition =>
+                        source.Client.Admin.ReassignPartitionAsync(new TopicPartition(Data, partition), nodes)));
     }
 
     private async Task<Cost> MeasureMirrorAsync()
     {
-        var measuring = MeasureAsync(() => Task.FromResult((double)BytesOn(own, 1) / _bytes), own.Nodes.Node(1).ProcessId);
+        var measuring = MeasureAsync(
+            () => Task.FromResult((double)BytesOn(own, 1) / _bytes), own.Nodes.Node(1).ProcessId);
         await own.StartMirrorAsync(source, [Data], print);
         var cost = await measuring;
         own.Command(print, "stop", "--delete-topics", "--yes");
@@ -85,23 +98,36 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         return cost;
     }
 
-    /// <summary>With its defaults and the JVM's options of Kafka's scripts, but without heartbeats and checkpoints.</summary>
+    /// <summary>
+    /// With its defaults and the JVM's options of Kafka's scripts, but without heartbeats and checkpoints.
+    /// </summary>
     private async Task<Cost> MeasureMirrorMakerAsync(int turn)
     {
         var alias = $"turn{turn}";
         var file = Path.Combine(own.Nodes.Node(1).Data, "mm2.properties");
         var copy = $"{alias}.{Data}";
         string[] factors =
-            ["", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic.", "offset.storage.", "status.storage.", "config.storage."];
+            [
+                "", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic.", "offset.storage.",
+                "status.storage.", "config.storage.",
+            ];
         await File.WriteAllLinesAsync(file,
         [
-            $"clusters={alias},own", $"{alias}.bootstrap.servers={source.Bootstrap}", $"own.bootstrap.servers={own.Bootstrap}",
-            $"{alias}->own.enabled=true", $"{alias}->own.topics={Data}", "emit.heartbeats.enabled=false", "emit.checkpoints.enabled=false",
-            "sync.topic.acls.enabled=false", "offset-syncs.topic.location=target", .. factors.Select(topic => $"{topic}replication.factor=1"),
+            $"clusters={alias},own",
+            $"{alias}.bootstrap.servers={source.Bootstrap}",
+            $"own.bootstrap.servers={own.Bootstrap}",
+            $"{alias}->own.enabled=true",
+            $"{alias}->own.topics={Data}",
+            "emit.heartbeats.enabled=false",
+            "emit.checkpoints.enabled=false",
+            "sync.topic.acls.enabled=false",
+            "offset-syncs.topic.location=target",
+            .. factors.Select(topic => $"{topic}replication.factor=1"),
         ]);
         await own.Client.Admin.CreateTopicAsync(copy, options.Partitions);
         Cost cost;
-        using (var maker = new JavaProgram("-Xms256M", "-Xmx2G", "-XX:+UseG1GC", "org.apache.kafka.connect.mirror.MirrorMaker", file))
+        using (var maker =
+            new JavaProgram("-Xms256M", "-Xmx2G", "-XX:+UseG1GC", "org.apache.kafka.connect.mirror.MirrorMaker", file))
         {
             var log = Task.Run(() => maker.Lines().Count());
             cost = await MeasureAsync(PartAsync, own.Nodes.Node(1).ProcessId, maker.Id);
@@ -122,7 +148,9 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
     }
 
     /// <param name="part">How much of the records is copied by now, from 0 to 1.</param>
-    /// <param name="processes">Those that copy and store the records. The source's leader sends the same bytes to all, and is left out.</param>
+    /// <param name="processes">
+    /// Those that copy and store the records. The source's leader sends the same bytes to all, and is left out.
+    /// </param>
     private Task<Cost> MeasureAsync(Func<Task<double>> part, params int[] processes) => Task.Run(async () =>
     {
         var clock = Stopwatch.StartNew();
@@ -154,7 +182,9 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         }
     });
 
-    /// <returns>For each record, the seconds from its sending to the source until a consumer of the mirror has it; ascending.</returns>
+    /// <returns>
+    /// For each record, the seconds from its sending to the source until a consumer of the mirror has it; ascending.
+    /// </returns>
     private async Task<List<double>> MeasureDelaysAsync()
     {
         const int perSecond = 50;
@@ -175,8 +205,10 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
                     break;
                 }
 
-                var sent = BitConverter.GetBytes(record < warmUpSeconds * perSecond * recordsPerTick ? 0 : Stopwatch.GetTimestamp());
-                await source.Client.Producer.PostAsync(Calm, sent, new byte[options.ValueBytes], partition: record % options.Partitions);
+                var sent = BitConverter.GetBytes(
+                    record < warmUpSeconds * perSecond * recordsPerTick ? 0 : Stopwatch.GetTimestamp());
+                await source.Client.Producer.PostAsync(
+                    Calm, sent, new byte[options.ValueBytes], partition: record % options.Partitions);
             }
 
             await source.Client.Producer.FlushAsync();
@@ -202,7 +234,9 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         try
         {
             return site.Nodes.LogDirectoriesOf(node)
-                .SelectMany(directory => Partitions.Select(partition => new DirectoryInfo(Path.Combine(directory, $"{Data}-{partition}"))))
+                .SelectMany(
+                    directory => Partitions.Select(
+                        partition => new DirectoryInfo(Path.Combine(directory, $"{Data}-{partition}"))))
                 .Where(folder => folder.Exists).SelectMany(folder => folder.GetFiles("*.log")).Sum(file => file.Length);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)

@@ -19,7 +19,8 @@ public static class MirrorTrials
     /// <returns>What is wrong; empty if nothing is.</returns>
     /// <exception cref="FaultsException">Kafka's jars are missing.</exception>
     /// <exception cref="TimeoutException">A step did not come to its end; the message says which.</exception>
-    public static async Task<IReadOnlyList<string>> RunAsync(FaultsOptions options, TextWriter output, CancellationToken cancelled = default)
+    public static async Task<IReadOnlyList<string>> RunAsync(
+        FaultsOptions options, TextWriter output, CancellationToken cancelled = default)
     {
         if (KafkaProcess.Libraries is null)
         {

@@ -6,11 +6,17 @@ using Milena.Support;
 
 namespace Milena.Faults.Mirrors;
 
-/// <summary>An application that copies the load in transactions, with a group and a topic of its own, in either cluster.</summary>
+/// <summary>
+/// An application that copies the load in transactions, with a group and a topic of its own, in either cluster.
+/// </summary>
 /// <param name="client">The name of its client library.</param>
 /// <param name="create">Makes an instance of the application.</param>
 internal sealed class MovedCopier(
-    string client, string load, int partitions, Func<TimeSpan> clock, Func<CopyTopics, TransactionLedger, ICopier> create) : IAsyncDisposable
+    string client,
+    string load,
+    int partitions,
+    Func<TimeSpan> clock,
+    Func<CopyTopics, TransactionLedger, ICopier> create) : IAsyncDisposable
 {
     private readonly TransactionLedger _ledger = new(clock);
     private CancellationTokenSource _stopping = new();
@@ -21,7 +27,8 @@ internal sealed class MovedCopier(
 
     public string Group => $"copier-{client}";
 
-    public override string ToString() => $"{Group}: {_ledger.Committed} transactions committed, {_ledger.Aborted} aborted";
+    public override string ToString() =>
+        $"{Group}: {_ledger.Committed} transactions committed, {_ledger.Aborted} aborted";
 
     public void Start(Site site)
     {
@@ -32,7 +39,9 @@ internal sealed class MovedCopier(
         _running = Task.Run(() => copier.RunAsync(stopping), CancellationToken.None);
     }
 
-    /// <summary>Starts a reader of its committed copies, which stays in that cluster whatever becomes of the topic.</summary>
+    /// <summary>
+    /// Starts a reader of its committed copies, which stays in that cluster whatever becomes of the topic.
+    /// </summary>
     public void Watch(Site site) => _reader = new CommittedReader(TopicsAt(site));
 
     public async Task StopAsync()
@@ -63,16 +72,22 @@ internal sealed class MovedCopier(
             () => $"{Group} has the offsets {string.Join(", ", wanted)} in the {site.Name}; it has {string.Join(", ", found)}");
     }
 
-    /// <summary>Each record of the load must have been copied once: for the reader that has watched, and for a new one in each cluster.</summary>
+    /// <summary>
+    /// Each record of the load must have been copied once: for the reader that has watched, and for a new one in each
+    /// cluster.
+    /// </summary>
     /// <param name="ends">The end offsets of the load.</param>
     public async Task<IReadOnlyList<Violation>> CheckAsync(long[] ends, params Site[] sites)
     {
         using var timeout = new CancellationTokenSource(Site.Timeout);
-        var violations = _ledger.Check($"the reader of {Topic}", await _reader!.FinishAsync(timeout.Token), ends).ToList();
+        var violations = _ledger.Check($"the reader of {Topic}", await _reader!.FinishAsync(timeout.Token), ends)
+            .ToList();
         foreach (var site in sites)
         {
             await using var late = new CommittedReader(TopicsAt(site));
-            violations.AddRange(_ledger.Check($"a new reader of {Topic} in the {site.Name}", await late.FinishAsync(timeout.Token), ends));
+            violations.AddRange(
+                _ledger.Check(
+                    $"a new reader of {Topic} in the {site.Name}", await late.FinishAsync(timeout.Token), ends));
         }
 
         return violations;
@@ -95,7 +110,11 @@ internal sealed class MovedCopier(
     private async Task<long[]> OffsetsAsync(Site site)
     {
         var committed = (await site.Client.Admin.ListGroupOffsetsAsync([Group], requireStable: true))[Group];
-        return [.. Enumerable.Range(0, partitions).Select(partition => committed.GetValueOrDefault(new TopicPartition(load, partition)).Offset)];
+        return
+        [
+            .. Enumerable.Range(0, partitions)
+                .Select(partition => committed.GetValueOrDefault(new TopicPartition(load, partition)).Offset),
+        ];
     }
 
     private async Task UntilAsync(Func<Task<bool>> condition, Func<string> what)

@@ -4,7 +4,10 @@ using Milena.Faults.Load;
 
 namespace Milena.Faults.Mirrors;
 
-/// <summary>An idempotent producer of each client library. They write ascending numbers to one cluster, and note what is acknowledged.</summary>
+/// <summary>
+/// An idempotent producer of each client library. They write ascending numbers to one cluster, and note what is
+/// acknowledged.
+/// </summary>
 internal sealed class MovedWriters : IAsyncDisposable
 {
     public const int Count = 3;
@@ -26,8 +29,17 @@ internal sealed class MovedWriters : IAsyncDisposable
         var writer = Interlocked.Add(ref _lastWriter, 2);
         _native = new LoadWriter(settings);
         _java = JavaProgram.Client(
-            "write", settings.Bootstrap, settings.Topic, $"{settings.Histories.Count}", $"{writer}", $"{(long)pause.TotalMilliseconds}");
-        _listening = Task.Factory.StartNew(() => RecordJavaAcknowledgements(writer), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            "write",
+            settings.Bootstrap,
+            settings.Topic,
+            $"{settings.Histories.Count}",
+            $"{writer}",
+            $"{(long)pause.TotalMilliseconds}");
+        _listening = Task.Factory.StartNew(
+            () => RecordJavaAcknowledgements(writer),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
         _writing = Task.Run(() => WriteAsync(writer + 1, pause));
     }
 
@@ -54,14 +66,16 @@ internal sealed class MovedWriters : IAsyncDisposable
     {
         foreach (var words in _java.Results())
         {
-            Acknowledge(int.Parse(words[0], null), long.Parse(words[1], null), new Value(writer, long.Parse(words[2], null)));
+            Acknowledge(
+                int.Parse(words[0], null), long.Parse(words[1], null), new Value(writer, long.Parse(words[2], null)));
         }
     }
 
     private async Task WriteAsync(int writer, TimeSpan pause)
     {
         await using var client = MilenaClient.Connect(_settings.Bootstrap);
-        await using var producer = client.CreateProducer(new ProducerOptions { DeliveryTimeout = TimeSpan.FromMinutes(10) });
+        await using var producer = client.CreateProducer(
+            new ProducerOptions { DeliveryTimeout = TimeSpan.FromMinutes(10) });
         var stopping = _stopping.Token;
         List<Task> sent = [];
         for (var number = 0L; !stopping.IsCancellationRequested; number++)
@@ -79,7 +93,8 @@ internal sealed class MovedWriters : IAsyncDisposable
 
         async Task SendAsync(int partition, Value value)
         {
-            var place = await producer.SendAsync(_settings.Topic, null, value.ToBytes(_settings.ValueBytes), partition: partition);
+            var place = await producer.SendAsync(
+                _settings.Topic, null, value.ToBytes(_settings.ValueBytes), partition: partition);
             Acknowledge(partition, place.Offset, value);
         }
     }

@@ -7,13 +7,18 @@ using Milena.Wire;
 
 namespace Milena.Faults.Mirrors;
 
-/// <summary>Moves applications of three client libraries from the source to its mirror and back, while nodes of both clusters are killed.</summary>
-internal sealed class MovingCampaign(FaultsOptions options, Site source, Site own, Stopwatch clock, Action<string> print)
+/// <summary>
+/// Moves applications of three client libraries from the source to its mirror and back, while nodes of both clusters
+/// are killed.
+/// </summary>
+internal sealed class MovingCampaign(
+    FaultsOptions options, Site source, Site own, Stopwatch clock, Action<string> print)
 {
     private const string Load = "orders";
 
     private readonly Random _random = new(options.Seed);
-    private readonly PartitionHistory[] _histories = [.. Enumerable.Range(0, options.Partitions).Select(number => new PartitionHistory(number))];
+    private readonly PartitionHistory[] _histories =
+        [.. Enumerable.Range(0, options.Partitions).Select(number => new PartitionHistory(number))];
     private readonly List<string> _reportedViolations = [];
     private MovedCopier[] _copiers = [];
     private int _kills;
@@ -24,9 +29,13 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
     public async Task<IReadOnlyList<string>> RunAsync()
     {
         await using var java = CreateCopier("java", (topics, ledger) => new JavaCopier(topics, ledger));
-        await using var native = CreateCopier("librdkafka", (topics, ledger) => new NativeCopier(topics, 1, new Random(options.Seed), ledger));
+        await using var native = CreateCopier(
+            "librdkafka", (topics, ledger) => new NativeCopier(topics, 1, new Random(options.Seed), ledger));
         await using var milena = CreateCopier("milena", (topics, ledger) =>
-            new TransactionCopier(topics, 2, new Random(options.Seed), ledger, ReportViolation) { Pause = TimeSpan.FromMilliseconds(300) });
+            new TransactionCopier(topics, 2, new Random(options.Seed), ledger, ReportViolation)
+            {
+                Pause = TimeSpan.FromMilliseconds(300),
+            });
         _copiers = [java, native, milena];
         _random.Shuffle(_copiers);
         foreach (var topic in Topics)
@@ -49,7 +58,9 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
         return await CheckAsync();
     }
 
-    /// <summary>The copiers move one at a time, and then read a topic that is still mirrored. Its writers move last.</summary>
+    /// <summary>
+    /// The copiers move one at a time, and then read a topic that is still mirrored. Its writers move last.
+    /// </summary>
     private async Task MoveInAsync()
     {
         await using var writers = StartWriters(source);
@@ -123,7 +134,9 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
         foreach (var site in sites)
         {
             site.WaitUntilAllInSync(Topics);
-            violations.AddRange(_histories.SelectMany(history => Checker.Check(history, ReplicasOf(site, history.Partition), ordered: true)));
+            violations.AddRange(
+                _histories.SelectMany(
+                    history => Checker.Check(history, ReplicasOf(site, history.Partition), ordered: true)));
         }
 
         print($"{_histories.Sum(history => history.AcknowledgedCount)} records acknowledged, {_kills} nodes killed");
@@ -145,7 +158,8 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
     }
 
     /// <summary>In the two clusters in turns.</summary>
-    private Task KillDuringAsync(Func<Task> step) => KillDuringAsync((options.Seed + _kills) % 2 == 0 ? source : own, step);
+    private Task KillDuringAsync(Func<Task> step) =>
+        KillDuringAsync((options.Seed + _kills) % 2 == 0 ? source : own, step);
 
     /// <summary>Kills a node in the first seconds of a step. Ends when all replicas are in sync again.</summary>
     private async Task KillDuringAsync(Site site, Func<Task> step)
@@ -167,7 +181,8 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
 
     private MovedWriters StartWriters(Site site) =>
         new(new LoadSettings(
-            site.Bootstrap, Load, -1, MovedWriters.Count, options.Rate, options.ValueBytes, _histories, clock, print, _ => { }, null));
+            site.Bootstrap, Load, -1, MovedWriters.Count, options.Rate, options.ValueBytes, _histories, clock, print,
+            _ => { }, null));
 
     private void ReportViolation(ViolationKind kind, string what) => _reportedViolations.Add($"{kind}: {what}");
 }

@@ -13,7 +13,8 @@ internal sealed class Site : IAsyncDisposable
 
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
-    private static readonly string[] SmallInternalTopics = ["offsets.topic.num.partitions=4", "transaction.state.log.num.partitions=4"];
+    private static readonly string[] SmallInternalTopics =
+        ["offsets.topic.num.partitions=4", "transaction.state.log.num.partitions=4"];
 
     private readonly RealCluster? _nodes;
     private readonly KafkaProcess? _kafka;
@@ -41,7 +42,8 @@ internal sealed class Site : IAsyncDisposable
     {
         var logs = new CampaignLogs(options.Logs is null ? null : Path.Combine(options.Logs, name), count);
         string[] alone = count == 1 ? ["default.replication.factor=1", "min.insync.replicas=1"] : [];
-        var nodes = new RealCluster(count, onLine: logs.Node, settings: [.. SmallInternalTopics, .. alone, .. options.Settings]);
+        var nodes = new RealCluster(
+            count, onLine: logs.Node, settings: [.. SmallInternalTopics, .. alone, .. options.Settings]);
         try
         {
             return new(name, nodes.Start(), null, logs);
@@ -57,7 +59,9 @@ internal sealed class Site : IAsyncDisposable
         ? new("source", null, StartKafka(), null)
         : OfMilena("source", RealCluster.Replicas, options);
 
-    /// <summary>Runs <c>milena mirror</c> against this cluster, and repeats it while it is refused, as a user would.</summary>
+    /// <summary>
+    /// Runs <c>milena mirror</c> against this cluster, and repeats it while it is refused, as a user would.
+    /// </summary>
     /// <param name="print">Takes each rejection.</param>
     public void Command(Action<string> print, string verb, params string[] arguments)
     {
@@ -79,7 +83,8 @@ internal sealed class Site : IAsyncDisposable
     }
 
     /// <summary>Starts the mirror in this cluster, and waits until its topics are here.</summary>
-    public async Task StartMirrorAsync(Site source, IReadOnlyList<string> topics, Action<string> print, params string[] more)
+    public async Task StartMirrorAsync(
+        Site source, IReadOnlyList<string> topics, Action<string> print, params string[] more)
     {
         Command(print, "start", ["--from", source.Bootstrap, "--topics", string.Join(',', topics), .. more]);
         await Wait.UntilAsync(
@@ -98,12 +103,19 @@ internal sealed class Site : IAsyncDisposable
                 return mirror.Topics.All(topic => topic.State == state);
             },
             () => $"all topics are {state}: {string.Join("; ", mirror!.Topics.Select(topic => $"{topic.Name} is {topic.State} {topic.Note}"))}; "
-                + string.Join("; ", mirror.Rounds.SelectMany(round => round.Notes.Select(note => note.Text).Append(round.Error)).OfType<string>()));
+                + string.Join(
+                    "; ",
+                    mirror.Rounds.SelectMany(round => round.Notes.Select(note => note.Text).Append(round.Error))
+                        .OfType<string>()));
     }
 
     /// <summary>For each partition, in order.</summary>
     public async Task<long[]> OffsetsAsync(string topic, OffsetSpec which) =>
-        [.. (await Client.Admin.ListOffsetsAsync(topic, which)).OrderBy(pair => pair.Key).Select(pair => pair.Value.Offset ?? -1)];
+        [
+            .. (await Client.Admin.ListOffsetsAsync(topic, which))
+                .OrderBy(pair => pair.Key)
+                .Select(pair => pair.Value.Offset ?? -1),
+        ];
 
     /// <summary>Waits until a topic begins and ends here where it does in another cluster.</summary>
     public async Task FollowAsync(Site other, string topic)
@@ -127,7 +139,10 @@ internal sealed class Site : IAsyncDisposable
             .Select(directory => Path.Combine(directory, $"{topic}-{partition}")).Where(Directory.Exists)
     ];
 
-    /// <summary>Kills a node with SIGKILL and starts it again. Half of the time it is the controller, on which a mirror's supervisor runs.</summary>
+    /// <summary>
+    /// Kills a node with SIGKILL and starts it again. Half of the time it is the controller, on which a mirror's
+    /// supervisor runs.
+    /// </summary>
     public void KillAndStart(Random random, Action<string> print)
     {
         if (_nodes is null)
@@ -170,7 +185,10 @@ internal sealed class Site : IAsyncDisposable
 
     private static KafkaProcess StartKafka() => new(
     [
-        .. SmallInternalTopics, "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "log.cleaner.backoff.ms=200",
+        .. SmallInternalTopics,
+        "transaction.state.log.replication.factor=1",
+        "transaction.state.log.min.isr=1",
+        "log.cleaner.backoff.ms=200",
         "log.cleaner.dedupe.buffer.size=33554432",
     ]);
 
@@ -178,5 +196,7 @@ internal sealed class Site : IAsyncDisposable
         Shell.TryRun(NodeProcess.Program, ["mirror", verb, Mirror, .. arguments, "--server", Bootstrap]);
 
     private async Task<string> DescribeOffsetRangesAsync(string topic) => string.Join(
-        ", ", (await OffsetsAsync(topic, OffsetSpec.Earliest)).Zip(await OffsetsAsync(topic, OffsetSpec.Latest), (start, end) => $"{start}-{end}"));
+        ", ",
+        (await OffsetsAsync(topic, OffsetSpec.Earliest))
+            .Zip(await OffsetsAsync(topic, OffsetSpec.Latest), (start, end) => $"{start}-{end}"));
 }

@@ -4,7 +4,10 @@ using Milena.Support;
 
 namespace Milena.Faults.Nodes;
 
-/// <summary>Asks nodes in Kafka's protocol. Each request has a connection of its own, since any node may be gone by the next one.</summary>
+/// <summary>
+/// Asks nodes in Kafka's protocol. Each request has a connection of its own, since any node may be gone by the next
+/// one.
+/// </summary>
 public sealed class ClusterClient(IReadOnlyList<NodeProcess> nodes)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);

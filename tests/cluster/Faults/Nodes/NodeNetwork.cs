@@ -4,11 +4,12 @@ using System.Net.NetworkInformation;
 namespace Milena.Faults.Nodes;
 
 /// <summary>
-/// A network namespace for each node, all on one bridge of this machine, on which the clients are. Needs Linux, root and <c>ip</c>.
+/// A network namespace for each node, all on one bridge of this machine, on which the clients are. Needs Linux, root
+/// and <c>ip</c>.
 /// </summary>
 /// <remarks>
-/// A direction of a link is cut by a permanent neighbour entry at the sender that names hardware nobody has: its packets leave and are dropped,
-/// no side is notified.
+/// A direction of a link is cut by a permanent neighbour entry at the sender that names hardware nobody has: its
+/// packets leave and are dropped, no side is notified.
 /// </remarks>
 public sealed class NodeNetwork : IDisposable
 {
@@ -22,16 +23,21 @@ public sealed class NodeNetwork : IDisposable
     /// <summary>A subnet counts as free until the bridge has its address.</summary>
     private static readonly Lock ChoosingSubnet = new();
 
-    /// <summary>A process may have several, one after the other or at once: what one of them takes away must be its own.</summary>
+    /// <summary>
+    /// A process may have several, one after the other or at once: what one of them takes away must be its own.
+    /// </summary>
     private static int _last;
 
     private readonly int _nodes;
-    private readonly string _name = string.Create(CultureInfo.InvariantCulture, $"mf{Environment.ProcessId:x}x{Interlocked.Increment(ref _last)}");
+    private readonly string _name = string.Create(
+        CultureInfo.InvariantCulture, $"mf{Environment.ProcessId:x}x{Interlocked.Increment(ref _last)}");
     private readonly string _subnet;
     private readonly HashSet<(int From, int To)> _cut = [];
     private readonly HashSet<int> _slow = [];
 
-    /// <exception cref="InvalidOperationException">It is not permitted here; the message has the system's reason.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// It is not permitted here; the message has the system's reason.
+    /// </exception>
     public NodeNetwork(int nodes)
     {
         _nodes = nodes;
@@ -60,7 +66,8 @@ public sealed class NodeNetwork : IDisposable
     private string Bridge => $"{_name}b";
 
     /// <param name="id">A node's, or <see cref="Clients"/>.</param>
-    public string HostOf(int id) => string.Create(CultureInfo.InvariantCulture, $"{_subnet}.{(id == Clients ? ClientsHost : id)}");
+    public string HostOf(int id) =>
+        string.Create(CultureInfo.InvariantCulture, $"{_subnet}.{(id == Clients ? ClientsHost : id)}");
 
     /// <summary>What runs a program in a node's namespace.</summary>
     public IReadOnlyList<string> LauncherOf(int id) => ["ip", "netns", "exec", Namespace(id)];
@@ -117,10 +124,13 @@ public sealed class NodeNetwork : IDisposable
 
     private static string FreeSubnet()
     {
-        var taken = NetworkInterface.GetAllNetworkInterfaces().SelectMany(networkInterface => networkInterface.GetIPProperties().UnicastAddresses)
+        var taken = NetworkInterface.GetAllNetworkInterfaces()
+            .SelectMany(networkInterface => networkInterface.GetIPProperties().UnicastAddresses)
             .Select(information => information.Address.ToString()).ToList();
         return Enumerable.Range(0, byte.MaxValue)
-            .Select(step => string.Create(CultureInfo.InvariantCulture, $"10.231.{(Environment.ProcessId + step) % byte.MaxValue}"))
+            .Select(
+                step => string.Create(
+                    CultureInfo.InvariantCulture, $"10.231.{(Environment.ProcessId + step) % byte.MaxValue}"))
             .First(subnet => !taken.Exists(address => address.StartsWith($"{subnet}.", StringComparison.Ordinal)));
     }
 
@@ -131,7 +141,9 @@ public sealed class NodeNetwork : IDisposable
     private void AddNode(int id)
     {
         Shell.Run("ip", "netns", "add", Namespace(id));
-        Shell.Run("ip", "link", "add", BridgesEnd(id), "type", "veth", "peer", "name", NodesInterface, "netns", Namespace(id));
+        Shell.Run(
+            "ip", "link", "add", BridgesEnd(id), "type", "veth", "peer", "name", NodesInterface, "netns",
+            Namespace(id));
         Shell.Run("ip", "link", "set", BridgesEnd(id), "master", Bridge, "up");
         Shell.Run("ip", "-n", Namespace(id), "addr", "add", $"{HostOf(id)}/24", "dev", NodesInterface);
         Shell.Run("ip", "-n", Namespace(id), "link", "set", NodesInterface, "up");
@@ -141,7 +153,8 @@ public sealed class NodeNetwork : IDisposable
     private void ChangeNeighbourEntry(string verb, int from, int to, params string[] more)
     {
         string[] place = from == Clients ? [] : ["-n", Namespace(from)];
-        Shell.Run("ip", [.. place, "neigh", verb, HostOf(to), .. more, "dev", from == Clients ? Bridge : NodesInterface]);
+        Shell.Run(
+            "ip", [.. place, "neigh", verb, HostOf(to), .. more, "dev", from == Clients ? Bridge : NodesInterface]);
     }
 
     private void SlowOneWay(int from, int to, int kbit, int packets)
@@ -151,10 +164,14 @@ public sealed class NodeNetwork : IDisposable
         Shell.Run("tc", [.. tc, "qdisc", "add", .. link, "root", "handle", "1:", "htb", "default", "10"]);
         _slow.Add(from);
         Shell.Run("tc", [.. tc, "class", "add", .. link, "parent", "1:", "classid", "1:10", "htb", "rate", "10gbit"]);
-        Shell.Run("tc", [.. tc, "class", "add", .. link, "parent", "1:", "classid", "1:20", "htb", "rate", $"{kbit}kbit"]);
+        Shell.Run(
+            "tc", [.. tc, "class", "add", .. link, "parent", "1:", "classid", "1:20", "htb", "rate", $"{kbit}kbit"]);
         Shell.Run("tc", [.. tc, "qdisc", "add", .. link, "parent", "1:20", "pfifo", "limit", $"{packets}"]);
         Shell.Run(
             "tc",
-            [.. tc, "filter", "add", .. link, "parent", "1:", "protocol", "ip", "u32", "match", "ip", "dst", $"{HostOf(to)}/32", "flowid", "1:20"]);
+            [
+                .. tc, "filter", "add", .. link, "parent", "1:", "protocol", "ip", "u32", "match", "ip", "dst",
+                $"{HostOf(to)}/32", "flowid", "1:20",
+            ]);
     }
 }

@@ -3,13 +3,17 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Faults.Nodes;
 
-/// <summary>An ext4 file system on a loop device, which can lose its power. Needs Linux and the right to mount.</summary>
+/// <summary>
+/// An ext4 file system on a loop device, which can lose its power. Needs Linux and the right to mount.
+/// </summary>
 public sealed class PowerCutDisk : IDisposable
 {
     /// <summary>The image is sparse, so only what is written takes space.</summary>
     private const long ImageBytes = 16L << 30;
 
-    /// <summary>EXT4_IOC_SHUTDOWN, and its flag that writes neither data nor the journal (the kernel's <c>ext4.h</c>).</summary>
+    /// <summary>
+    /// EXT4_IOC_SHUTDOWN, and its flag that writes neither data nor the journal (the kernel's <c>ext4.h</c>).
+    /// </summary>
     private const uint Shutdown = 0x8004587D, WithoutFlush = 2;
 
     private readonly string _root = Directory.CreateTempSubdirectory("milena-power-").FullName;
@@ -25,7 +29,9 @@ public sealed class PowerCutDisk : IDisposable
                 image.SetLength(ImageBytes);
             }
 
-            Shell.Run("mkfs.ext4", "-q", "-N", "65536", "-J", "size=32", "-E", "lazy_itable_init=1,lazy_journal_init=1", Image);
+            Shell.Run(
+                "mkfs.ext4", "-q", "-N", "65536", "-J", "size=32", "-E", "lazy_itable_init=1,lazy_journal_init=1",
+                Image);
             Mount();
         }
         catch
@@ -39,7 +45,9 @@ public sealed class PowerCutDisk : IDisposable
 
     private string Image => Path.Combine(_root, "image");
 
-    /// <summary>Drops all that was neither synced nor written back yet. The processes that use the disk must have been killed.</summary>
+    /// <summary>
+    /// Drops all that was neither synced nor written back yet. The processes that use the disk must have been killed.
+    /// </summary>
     public void Cut()
     {
         var path = Path.Combine(Folder, "power");
@@ -53,7 +61,8 @@ public sealed class PowerCutDisk : IDisposable
         }
 
         Unmount();
-        // The mount namespaces of other nodes may still hold the dead file system, and mounting the same image would bring that one back.
+        // The mount namespaces of other nodes may still hold the dead file system, and mounting the same image would
+        // bring that one back.
         var copy = Image + ".copy";
         Shell.Run("cp", "--sparse=always", Image, copy);
         File.Move(copy, Image, overwrite: true);

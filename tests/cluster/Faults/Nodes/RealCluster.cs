@@ -6,7 +6,8 @@ using Milena.Support;
 namespace Milena.Faults.Nodes;
 
 /// <summary>
-/// A cluster of real processes on this machine, three or more, with replication factor 3 and min ISR 2 unless a topic says otherwise.
+/// A cluster of real processes on this machine, three or more, with replication factor 3 and min ISR 2 unless a topic
+/// says otherwise.
 /// </summary>
 public sealed class RealCluster : IDisposable
 {
@@ -26,14 +27,18 @@ public sealed class RealCluster : IDisposable
 
     /// <param name="count">How many nodes; their ids are from 1.</param>
     /// <param name="network">The nodes' own network; null: they share the machine's loopback.</param>
-    /// <param name="disks">For each node one that holds its second log directory; null: each has one log directory.</param>
+    /// <param name="disks">
+    /// For each node one that holds its second log directory; null: each has one log directory.
+    /// </param>
     /// <param name="clocks">Each node's wall clock; null: all have the machine's.</param>
     /// <param name="onLine">Takes each line that a node prints, with its id.</param>
     /// <param name="settings">KEY=VALUE, for all nodes.</param>
     /// <param name="from">The program of another build, as which they begin.</param>
     /// <param name="registries">Whether each node serves the schema registry.</param>
     /// <param name="health">Whether each node serves its health.</param>
-    /// <param name="powerCutDisks">For each node one that holds its log directories; null: they lie on the machine's disk.</param>
+    /// <param name="powerCutDisks">
+    /// For each node one that holds its log directories; null: they lie on the machine's disk.
+    /// </param>
     public RealCluster(
         int count = Replicas,
         NodeNetwork? network = null,
@@ -99,13 +104,15 @@ public sealed class RealCluster : IDisposable
 
     /// <summary>Starts a node, and ends it after some time, whether it takes clients by then or not.</summary>
     /// <param name="inOrder">SIGTERM; else SIGKILL.</param>
-    public void StartAndEnd(int id, TimeSpan after, bool inOrder) => Node(id).StartAndEnd(after, inOrder ? "TERM" : "KILL", BuildNodeArguments(id));
+    public void StartAndEnd(int id, TimeSpan after, bool inOrder) =>
+        Node(id).StartAndEnd(after, inOrder ? "TERM" : "KILL", BuildNodeArguments(id));
 
     public NodeProcess Node(int id) => _nodes[id - 1];
 
     /// <summary>The address of a node's schema registry, without a slash at the end.</summary>
     /// <exception cref="InvalidOperationException">The cluster was made without registries.</exception>
-    public string RegistryOf(int id) => $"http://{RegistryAddress(id) ?? throw new InvalidOperationException("No node serves a schema registry.")}";
+    public string RegistryOf(int id) =>
+        $"http://{RegistryAddress(id) ?? throw new InvalidOperationException("No node serves a schema registry.")}";
 
     /// <summary>A node has two. The second is on its small disk where it has one.</summary>
     public IReadOnlyList<string> LogDirectoriesOf(int id) =>
@@ -114,8 +121,10 @@ public sealed class RealCluster : IDisposable
     /// <summary>The folder that holds a node's replica of a partition.</summary>
     /// <exception cref="InvalidDataException">There is none.</exception>
     public string FolderOf(int id, string topic, int partition) => LogDirectoriesOf(id)
-        .Select(directory => Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"{topic}-{partition}")))
-        .FirstOrDefault(Directory.Exists) ?? throw new InvalidDataException($"Node {id} has no folder of partition {partition}.");
+        .Select(
+            directory => Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"{topic}-{partition}")))
+        .FirstOrDefault(Directory.Exists) ?? throw new InvalidDataException(
+            $"Node {id} has no folder of partition {partition}.");
 
     /// <summary>The node that said last that it leads the metadata quorum, among those that run.</summary>
     public int Controller() => Ids.MaxBy(id => Node(id).IsRunning ? LastEpochLed(Node(id).Output) : -1);
@@ -126,13 +135,19 @@ public sealed class RealCluster : IDisposable
         CreateTopic(new() { Name = name, NumPartitions = partitions, ReplicationFactor = Replicas });
 
     /// <inheritdoc cref="CreateTopic(string, int)"/>
-    public void CreateTopic(string name, int partitions, IReadOnlyDictionary<string, string> settings) => CreateTopic(new()
-    {
-        Name = name,
-        NumPartitions = partitions,
-        ReplicationFactor = Replicas,
-        Configs = [.. settings.Select(setting => new CreateTopicsRequest.CreatableTopicConfig { Name = setting.Key, Value = setting.Value })],
-    });
+    public void CreateTopic(string name, int partitions, IReadOnlyDictionary<string, string> settings) =>
+        CreateTopic(new()
+        {
+            Name = name,
+            NumPartitions = partitions,
+            ReplicationFactor = Replicas,
+            Configs =
+            [
+                .. settings.Select(
+                    setting =>
+                        new CreateTopicsRequest.CreatableTopicConfig { Name = setting.Key, Value = setting.Value }),
+            ],
+        });
 
     /// <summary>Makes a topic of one partition on certain nodes, which may be down.</summary>
     /// <param name="replicas">The first of them is to lead it.</param>
@@ -199,12 +214,16 @@ public sealed class RealCluster : IDisposable
     public List<MetadataResponse.MetadataResponsePartition> Describe(string topic) =>
         SortPartitions(
             Client.RequestAny<MetadataResponse>(
-                ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false }));
+                ApiKey.Metadata,
+                12,
+                new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false }));
 
     public List<MetadataResponse.MetadataResponseTopic> DescribeAll() =>
         Client.RequestAny<MetadataResponse>(ApiKey.Metadata, 12, new MetadataRequest { Topics = null }).Topics;
 
-    /// <summary>Makes a node the preferred leader of those of the partitions that it has a replica of, and elects it.</summary>
+    /// <summary>
+    /// Makes a node the preferred leader of those of the partitions that it has a replica of, and elects it.
+    /// </summary>
     /// <returns>Whether it has led each of them within the time. It cannot while it is out of sync.</returns>
     public bool TryLead(int id, IReadOnlyList<TopicPartition> partitions, TimeSpan timeout)
     {
@@ -232,7 +251,8 @@ public sealed class RealCluster : IDisposable
             if (state.ReplicaNodes[0] != id)
             {
                 List<int> replicas = [id, .. state.ReplicaNodes.Except([id])];
-                Reassign(partition.Topic, new Dictionary<int, IReadOnlyList<int>?> { [partition.Partition] = replicas });
+                Reassign(
+                    partition.Topic, new Dictionary<int, IReadOnlyList<int>?> { [partition.Partition] = replicas });
             }
 
             Client.RequestAny<ElectLeadersResponse>(ApiKey.ElectLeaders, 2, new ElectLeadersRequest
@@ -244,7 +264,9 @@ public sealed class RealCluster : IDisposable
         }
     }
 
-    /// <summary>The sum of a node's samples of a metric; null where the node does not serve its health or does not respond.</summary>
+    /// <summary>
+    /// The sum of a node's samples of a metric; null where the node does not serve its health or does not respond.
+    /// </summary>
     public double? GaugeOf(int id, string name)
     {
         if (_healthPorts is null)
@@ -255,7 +277,9 @@ public sealed class RealCluster : IDisposable
         try
         {
             using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-            var page = http.GetStringAsync(new Uri($"http://{Node(id).Host}:{_healthPorts[id - 1]}/metrics")).GetAwaiter().GetResult();
+            var page = http.GetStringAsync(new Uri($"http://{Node(id).Host}:{_healthPorts[id - 1]}/metrics"))
+                .GetAwaiter()
+                .GetResult();
             return page.Split('\n').Where(line => line.StartsWith(name, StringComparison.Ordinal))
                 .Sum(line => double.Parse(line[line.LastIndexOf(' ')..], CultureInfo.InvariantCulture));
         }
@@ -265,7 +289,9 @@ public sealed class RealCluster : IDisposable
         }
     }
 
-    /// <summary>All nodes must report full ISRs and the same leaders: a node that was paused has stale metadata for a while.</summary>
+    /// <summary>
+    /// All nodes must report full ISRs and the same leaders: a node that was paused has stale metadata for a while.
+    /// </summary>
     /// <exception cref="TimeoutException">They do not; the message has what each says.</exception>
     public void WaitUntilAllInSync(string topic) => Wait.Until(
         () =>
@@ -276,7 +302,9 @@ public sealed class RealCluster : IDisposable
         Timeout,
         () => $"all replicas of {topic} are in sync; the nodes say: {string.Join(" | ", Ids.Select(id => StateAt(id, topic).Leaders))}");
 
-    /// <summary>Reassigns partitions to other replicas, replacing any reassignment of them that is in progress.</summary>
+    /// <summary>
+    /// Reassigns partitions to other replicas, replacing any reassignment of them that is in progress.
+    /// </summary>
     /// <param name="replicas">By partition; null: what is under way is cancelled.</param>
     /// <exception cref="InvalidOperationException">The cluster refused.</exception>
     public void Reassign(string topic, IReadOnlyDictionary<int, IReadOnlyList<int>?> replicas)
@@ -284,13 +312,22 @@ public sealed class RealCluster : IDisposable
         var request = new AlterPartitionReassignmentsRequest
         {
             TimeoutMs = CreateTimeoutMs,
-            Topics = [new() { Name = topic, Partitions = [.. replicas.Select(replica => CreateReassignment(replica.Key, replica.Value))] }],
+            Topics =
+            [
+                new()
+                {
+                    Name = topic,
+                    Partitions = [.. replicas.Select(replica => CreateReassignment(replica.Key, replica.Value))],
+                },
+            ],
         };
         List<ErrorCode> errors = [];
         Wait.Until(
             () =>
             {
-                errors = ErrorsOf(Client.RequestAny<AlterPartitionReassignmentsResponse>(ApiKey.AlterPartitionReassignments, 0, request));
+                errors = ErrorsOf(
+                    Client.RequestAny<AlterPartitionReassignmentsResponse>(
+                        ApiKey.AlterPartitionReassignments, 0, request));
                 return !errors.Exists(IsControllerUnavailable);
             },
             Timeout,
@@ -302,19 +339,22 @@ public sealed class RealCluster : IDisposable
             throw new InvalidOperationException($"Partitions of {topic} cannot be reassigned: {wrong}");
         }
 
-        static AlterPartitionReassignmentsRequest.ReassignablePartition CreateReassignment(int partition, IReadOnlyList<int>? ids) => new()
-        {
-            PartitionIndex = partition,
-            Replicas = ids is null ? null : [.. ids],
-        };
+        static AlterPartitionReassignmentsRequest.ReassignablePartition CreateReassignment(
+            int partition, IReadOnlyList<int>? ids) => new()
+            {
+                PartitionIndex = partition,
+                Replicas = ids is null ? null : [.. ids],
+            };
 
         static List<ErrorCode> ErrorsOf(AlterPartitionReassignmentsResponse response) =>
             [response.ErrorCode,
-                .. response.Responses.SelectMany(topicResponse => topicResponse.Partitions).Select(partitionResponse => partitionResponse.ErrorCode)];
+                .. response.Responses.SelectMany(topicResponse => topicResponse.Partitions)
+                    .Select(partitionResponse => partitionResponse.ErrorCode)];
     }
 
     /// <summary>
-    /// Moves each replica of a node to the node's other log directory, the groups' offsets among them. A node that does not respond moves nothing.
+    /// Moves each replica of a node to the node's other log directory, the groups' offsets among them. A node that does
+    /// not respond moves nothing.
     /// </summary>
     /// <exception cref="TimeoutException">Some do not arrive.</exception>
     public void MoveLogs(int id)
@@ -331,26 +371,29 @@ public sealed class RealCluster : IDisposable
             () => $"node {id} has moved its replicas; left: {string.Join(", ", left)}");
 
         // Asked again, a node goes on with a move that is under way.
-        bool TryMove() => Client.TryRequest<AlterReplicaLogDirsResponse>(id, ApiKey.AlterReplicaLogDirs, 2, new AlterReplicaLogDirsRequest
-        {
-            Dirs = [.. left.GroupBy(entry => LogDirectoriesOf(id).First(path => path != entry.Directory))
-                .Select(target => new AlterReplicaLogDirsRequest.AlterReplicaLogDir
-            {
-                Path = target.Key,
-                Topics =
-                [
-                    .. target.GroupBy(entry => entry.Topic).Select(
-                        topic => new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic
-                        {
-                            Name = topic.Key, Partitions = [.. topic.Select(entry => entry.Partition)]
-                        })
-                ],
-            })],
-        }) is not null;
+        bool TryMove() =>
+            Client.TryRequest<AlterReplicaLogDirsResponse>(
+                id, ApiKey.AlterReplicaLogDirs, 2, new AlterReplicaLogDirsRequest
+                {
+                    Dirs = [.. left.GroupBy(entry => LogDirectoriesOf(id).First(path => path != entry.Directory))
+                        .Select(target => new AlterReplicaLogDirsRequest.AlterReplicaLogDir
+                    {
+                        Path = target.Key,
+                        Topics =
+                        [
+                            .. target.GroupBy(entry => entry.Topic).Select(
+                                topic => new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic
+                                {
+                                    Name = topic.Key, Partitions = [.. topic.Select(entry => entry.Partition)]
+                                })
+                        ],
+                    })],
+                }) is not null;
     }
 
     /// <summary>
-    /// What a node says of the topic: whether all its replicas are in sync, and of each partition who leads it, with "; " between them.
+    /// What a node says of the topic: whether all its replicas are in sync, and of each partition who leads it, with ";
+    /// " between them.
     /// </summary>
     public (bool InSync, string Leaders) StateAt(int id, string topic)
     {
@@ -423,7 +466,8 @@ public sealed class RealCluster : IDisposable
         return [.. arguments, .. _settings];
     }
 
-    private string? RegistryAddress(int id) => _registryPorts is null ? null : $"{Node(id).Host}:{_registryPorts[id - 1]}";
+    private string? RegistryAddress(int id) =>
+        _registryPorts is null ? null : $"{Node(id).Host}:{_registryPorts[id - 1]}";
 
     private string ClusterAddress(int id) => $"{Node(id).Host}:{_clusterPorts[id - 1]}";
 
@@ -431,6 +475,9 @@ public sealed class RealCluster : IDisposable
     {
         const string said = "leads the metadata quorum in epoch ";
         var at = output.LastIndexOf(said, StringComparison.Ordinal);
-        return at < 0 ? -1 : int.Parse(string.Concat(output[(at + said.Length)..].TakeWhile(char.IsAsciiDigit)), CultureInfo.InvariantCulture);
+        return at < 0
+            ? -1
+            : int.Parse(
+                string.Concat(output[(at + said.Length)..].TakeWhile(char.IsAsciiDigit)), CultureInfo.InvariantCulture);
     }
 }

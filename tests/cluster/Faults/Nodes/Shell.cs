@@ -5,7 +5,9 @@ namespace Milena.Faults.Nodes;
 /// <summary>Runs the system's own small programs.</summary>
 internal static class Shell
 {
-    /// <exception cref="InvalidOperationException">It could not be started, or ended with an error; the message has what it printed.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// It could not be started, or ended with an error; the message has what it printed.
+    /// </exception>
     public static void Run(string program, params string[] arguments)
     {
         if (TryRun(program, arguments) is { } error)

@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Faults.Nodes;
 
-/// <summary>A file system of its own, in memory and small, that can be filled. Needs Linux and the right to mount.</summary>
+/// <summary>
+/// A file system of its own, in memory and small, that can be filled. Needs Linux and the right to mount.
+/// </summary>
 public sealed class SmallDisk : IDisposable
 {
     private const int NoSpaceLeft = 28;
@@ -18,7 +20,9 @@ public sealed class SmallDisk : IDisposable
 
     /// <summary>Null, or why there can be none here.</summary>
     public static string? WhyNot =>
-        RuntimeInformation.IsOSPlatform(OSPlatform.Linux) && Environment.UserName == "root" ? null : "only root can mount a small file system";
+        RuntimeInformation.IsOSPlatform(OSPlatform.Linux) && Environment.UserName == "root"
+            ? null
+            : "only root can mount a small file system";
 
     public string Folder { get; }
 

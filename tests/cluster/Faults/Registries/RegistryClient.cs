@@ -8,8 +8,8 @@ using Milena.Faults.Nodes;
 namespace Milena.Faults.Registries;
 
 /// <summary>
-/// Registers schemas, one after another, at registries chosen by chance, and deletes some. What gets no response is sent to another registry, as
-/// clients do.
+/// Registers schemas, one after another, at registries chosen by chance, and deletes some. What gets no response is
+/// sent to another registry, as clients do.
 /// </summary>
 internal sealed class RegistryClient : IDisposable
 {
@@ -32,12 +32,20 @@ internal sealed class RegistryClient : IDisposable
     private readonly Action<string> _rejected;
     private readonly LoadThread _thread;
 
-    /// <param name="next">Numbers schemas. Several clients get each number, so that they register the same schema at the same time.</param>
+    /// <param name="next">
+    /// Numbers schemas. Several clients get each number, so that they register the same schema at the same time.
+    /// </param>
     /// <param name="acknowledge">Takes subject, schema and id.</param>
     /// <param name="delete">Takes a subject that is about to be deleted.</param>
     /// <param name="rejected">Takes what a registry said against a valid request.</param>
     public RegistryClient(
-        RealCluster cluster, HttpClient http, int number, int seed, Func<int> next, Action<string, string, int> acknowledge, Action<string> delete,
+        RealCluster cluster,
+        HttpClient http,
+        int number,
+        int seed,
+        Func<int> next,
+        Action<string, string, int> acknowledge,
+        Action<string> delete,
         Action<string> rejected)
     {
         _cluster = cluster;
@@ -86,7 +94,8 @@ internal sealed class RegistryClient : IDisposable
                 // An earlier try may have deleted it and lost its response.
                 if (TrySend(HttpMethod.Delete, $"/subjects/{_ownSubject}", null, HttpStatusCode.NotFound))
                 {
-                    TrySend(HttpMethod.Delete, $"/subjects/{_ownSubject}?permanent=true", null, HttpStatusCode.NotFound);
+                    TrySend(
+                        HttpMethod.Delete, $"/subjects/{_ownSubject}?permanent=true", null, HttpStatusCode.NotFound);
                 }
             }
         }
@@ -104,11 +113,13 @@ internal sealed class RegistryClient : IDisposable
     }
 
     /// <returns>False where the client stops before any registry has responded.</returns>
-    private bool TrySend(HttpMethod method, string path, JsonObject? body, HttpStatusCode? alsoFine, Action<JsonNode>? take = null)
+    private bool TrySend(
+        HttpMethod method, string path, JsonObject? body, HttpStatusCode? alsoFine, Action<JsonNode>? take = null)
     {
         for (; !_thread.IsStopping; _thread.Pause(BetweenTries))
         {
-            using var request = new HttpRequestMessage(method, _cluster.RegistryOf(_cluster.Ids[_random.Next(_cluster.Ids.Count)]) + path);
+            using var request = new HttpRequestMessage(
+                method, _cluster.RegistryOf(_cluster.Ids[_random.Next(_cluster.Ids.Count)]) + path);
             request.Content = body is null ? null : JsonContent.Create(body);
             try
             {

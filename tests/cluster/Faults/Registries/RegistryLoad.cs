@@ -6,11 +6,12 @@ using Milena.Support;
 namespace Milena.Faults.Registries;
 
 /// <summary>
-/// Clients that register schemas through all nodes at once. They begin with the first fault that needs them; from then on the registries are looked
-/// at after every fault.
+/// Clients that register schemas through all nodes at once. They begin with the first fault that needs them; from then
+/// on the registries are looked at after every fault.
 /// </summary>
 /// <param name="reportViolation">Takes what the registries did wrong.</param>
-public sealed class RegistryLoad(RealCluster cluster, int seed, Action<ViolationKind, string> reportViolation) : IDisposable
+public sealed class RegistryLoad(RealCluster cluster, int seed, Action<ViolationKind, string> reportViolation)
+    : IDisposable
 {
     /// <summary>The topic that all registries keep their schemas in.</summary>
     public const string Topic = "_schemas";
@@ -44,7 +45,8 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
 
         Wait.Until(TryDisableCompatibilityChecks, StartTimeout, () => "a schema registry takes changes");
         _clients.AddRange(Enumerable.Range(1, Clients).Select(number => new RegistryClient(
-            cluster, _http, number, seed + number, () => Interlocked.Increment(ref _lastNumber) / 2, Acknowledge, _ledger.Delete,
+            cluster, _http, number, seed + number, () => Interlocked.Increment(ref _lastNumber) / 2, Acknowledge,
+            _ledger.Delete,
             what => reportViolation(ViolationKind.SchemaLost, what))));
     }
 
@@ -69,7 +71,8 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
                 CheckTimeout);
             foreach (var kind in wrong.GroupBy(entry => entry.Kind))
             {
-                reportViolation(kind.Key, $"the registry of node {id}: {kind.First().What}; {kind.Count()} such in all");
+                reportViolation(
+                    kind.Key, $"the registry of node {id}: {kind.First().What}; {kind.Count()} such in all");
             }
         }
     }

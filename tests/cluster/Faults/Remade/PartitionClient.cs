@@ -6,8 +6,8 @@ using Milena.Protocol;
 namespace Milena.Faults.Remade;
 
 /// <summary>
-/// Writes and reads the one partition of a topic at its leader. Records are written and fetched by the topic's id, which no other topic of the name
-/// ever has.
+/// Writes and reads the one partition of a topic at its leader. Records are written and fetched by the topic's id,
+/// which no other topic of the name ever has.
 /// </summary>
 internal sealed class PartitionClient(ClusterClient client, string topic, Guid topicId)
 {
@@ -27,13 +27,19 @@ internal sealed class PartitionClient(ClusterClient client, string topic, Guid t
             batch.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), null, value.ToBytes(Value.Size));
         }
 
-        var response = client.TryRequest<ProduceResponse>(FindLeader(), ApiKey.Produce, ProduceVersion, new ProduceRequest
-        {
-            Acks = -1,
-            TimeoutMs = TimeoutMs,
-            TopicData = [new() { TopicId = topicId, PartitionData = [new() { Records = new Records(batch.Build()) }] }],
-        });
-        return response?.Responses[0].PartitionResponses[0] is { ErrorCode: ErrorCode.None } written ? written.BaseOffset : null;
+        var response = client.TryRequest<ProduceResponse>(
+            FindLeader(), ApiKey.Produce, ProduceVersion, new ProduceRequest
+            {
+                Acks = -1,
+                TimeoutMs = TimeoutMs,
+                TopicData =
+                [
+                    new() { TopicId = topicId, PartitionData = [new() { Records = new Records(batch.Build()) }] },
+                ],
+            });
+        return response?.Responses[0].PartitionResponses[0] is { ErrorCode: ErrorCode.None } written
+            ? written.BaseOffset
+            : null;
     }
 
     /// <summary>Reads from the first record on, as a consumer does.</summary>
@@ -72,22 +78,33 @@ internal sealed class PartitionClient(ClusterClient client, string topic, Guid t
     }
 
     /// <returns>Whether it is acknowledged.</returns>
-    public bool DeleteRecords(long before) => client.TryRequest<DeleteRecordsResponse>(FindLeader(), ApiKey.DeleteRecords, 2, new DeleteRecordsRequest
-    {
-        TimeoutMs = TimeoutMs,
-        Topics = [new() { Name = topic, Partitions = [new() { Offset = before }] }],
-    })?.Topics[0].Partitions[0].ErrorCode == ErrorCode.None;
+    public bool DeleteRecords(long before) =>
+        client.TryRequest<DeleteRecordsResponse>(FindLeader(), ApiKey.DeleteRecords, 2, new DeleteRecordsRequest
+        {
+            TimeoutMs = TimeoutMs,
+            Topics = [new() { Name = topic, Partitions = [new() { Offset = before }] }],
+        })?.Topics[0].Partitions[0].ErrorCode == ErrorCode.None;
 
-    private FetchResponse.PartitionData? Fetch(int leader, long offset) => client.TryRequest<FetchResponse>(leader, ApiKey.Fetch, FetchVersion, new FetchRequest
-    {
-        MaxBytes = MaxBytes,
-        Topics = [new() { TopicId = topicId, Partitions = [new() { FetchOffset = offset, PartitionMaxBytes = MaxBytes }] }],
-    })?.Responses[0].Partitions[0];
+    private FetchResponse.PartitionData? Fetch(int leader, long offset) =>
+        client.TryRequest<FetchResponse>(leader, ApiKey.Fetch, FetchVersion, new FetchRequest
+        {
+            MaxBytes = MaxBytes,
+            Topics =
+            [
+                new()
+                {
+                    TopicId = topicId,
+                    Partitions = [new() { FetchOffset = offset, PartitionMaxBytes = MaxBytes }],
+                },
+            ],
+        })?.Responses[0].Partitions[0];
 
     private int FindLeader()
     {
         var topics = client.RequestAny<MetadataResponse>(
-            ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false }).Topics;
+            ApiKey.Metadata,
+            12,
+            new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false }).Topics;
         return topics[0] is { Partitions: [var partition] } known && known.TopicId == topicId ? partition.LeaderId : -1;
     }
 }

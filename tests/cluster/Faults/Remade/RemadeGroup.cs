@@ -6,9 +6,12 @@ using Milena.Protocol;
 
 namespace Milena.Faults.Remade;
 
-/// <summary>A group without members whose offset of a topic's first partition is committed, deleted, and asked for.</summary>
+/// <summary>
+/// A group without members whose offset of a topic's first partition is committed, deleted, and asked for.
+/// </summary>
 /// <remarks>
-/// The ledger takes a deletion for a commit of nothing. Each request is sent once: one without a response may be carried out at any time.
+/// The ledger takes a deletion for a commit of nothing. Each request is sent once: one without a response may be
+/// carried out at any time.
 /// </remarks>
 /// <param name="clock">Runs since the campaign began.</param>
 internal sealed class RemadeGroup(ClusterClient client, string name, string topic, Stopwatch clock)
@@ -23,11 +26,21 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
     public void Commit()
     {
         var offset = ++_next;
-        SendAndRecordChange(offset, coordinator => client.TryRequest<OffsetCommitResponse>(coordinator, ApiKey.OffsetCommit, 8, new OffsetCommitRequest
-        {
-            GroupId = name,
-            Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = Partition, CommittedOffset = offset }] }],
-        })?.Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
+        SendAndRecordChange(
+            offset,
+            coordinator => client.TryRequest<OffsetCommitResponse>(
+                coordinator, ApiKey.OffsetCommit, 8, new OffsetCommitRequest
+                {
+                    GroupId = name,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = topic,
+                            Partitions = [new() { PartitionIndex = Partition, CommittedOffset = offset }],
+                        },
+                    ],
+                })?.Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
     }
 
     public void Delete() => SendAndRecordChange(CommitLedger.Nothing, coordinator =>
@@ -35,18 +48,20 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
             coordinator,
             ApiKey.DeleteGroups,
             2,
-            new DeleteGroupsRequest { GroupsNames = [name] })?.Results[0].ErrorCode is ErrorCode.None or ErrorCode.GroupIdNotFound);
+            new DeleteGroupsRequest { GroupsNames = [name] })?.Results[0].ErrorCode is ErrorCode.None
+                or ErrorCode.GroupIdNotFound);
 
     /// <summary>Has the ledger see what the coordinator says is committed.</summary>
     /// <returns>False where none responds.</returns>
     public bool Check()
     {
         var asked = clock.Elapsed;
-        var response = client.TryRequest<OffsetFetchResponse>(FindCoordinator(), ApiKey.OffsetFetch, 7, new OffsetFetchRequest
-        {
-            GroupId = name,
-            Topics = [new() { Name = topic, PartitionIndexes = [Partition] }],
-        });
+        var response = client.TryRequest<OffsetFetchResponse>(
+            FindCoordinator(), ApiKey.OffsetFetch, 7, new OffsetFetchRequest
+            {
+                GroupId = name,
+                Topics = [new() { Name = topic, PartitionIndexes = [Partition] }],
+            });
         if (response is not { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [{ ErrorCode: ErrorCode.None, CommittedOffset: var committed }] }] })
         {
             return false;
@@ -69,5 +84,6 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
 
     /// <returns>-1 where it is not known.</returns>
     private int FindCoordinator() =>
-        client.RequestAny<FindCoordinatorResponse>(ApiKey.FindCoordinator, 3, new FindCoordinatorRequest { Key = name }).NodeId;
+        client.RequestAny<FindCoordinatorResponse>(ApiKey.FindCoordinator, 3, new FindCoordinatorRequest { Key = name })
+            .NodeId;
 }

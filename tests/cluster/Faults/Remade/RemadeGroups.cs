@@ -23,7 +23,9 @@ public sealed class RemadeGroups
         _groups =
         [
             .. Enumerable.Range(0, Count)
-                .Select(index => new RemadeGroup(client, string.Create(CultureInfo.InvariantCulture, $"remade-group-{index}"), topic, clock))
+                .Select(
+                    index => new RemadeGroup(
+                        client, string.Create(CultureInfo.InvariantCulture, $"remade-group-{index}"), topic, clock))
         ];
     }
 
@@ -46,5 +48,6 @@ public sealed class RemadeGroups
 
     /// <summary>Asks what is committed, of every group.</summary>
     /// <exception cref="TimeoutException">A group has no coordinator that responds.</exception>
-    public void Check() => _groups.ForEach(group => Wait.Until(group.Check, Timeout, () => "the coordinator of every group answers"));
+    public void Check() =>
+        _groups.ForEach(group => Wait.Until(group.Check, Timeout, () => "the coordinator of every group answers"));
 }

@@ -14,7 +14,12 @@ public sealed class RemadeLoad
 
     /// <param name="topic">The topic for which the groups commit offsets.</param>
     /// <param name="reportViolation">Called for each violation that is found.</param>
-    public RemadeLoad(RealCluster cluster, string topic, Stopwatch clock, Random random, Action<ViolationKind, string> reportViolation)
+    public RemadeLoad(
+        RealCluster cluster,
+        string topic,
+        Stopwatch clock,
+        Random random,
+        Action<ViolationKind, string> reportViolation)
     {
         Topics = new RemadeTopics(cluster, clock, random, reportViolation);
         _groups = new RemadeGroups(cluster.Client, topic, clock, random);
@@ -26,7 +31,9 @@ public sealed class RemadeLoad
     /// <summary>Fetched offsets that contradict what the groups committed or deleted.</summary>
     public IEnumerable<Violation> CommitViolations => _groups.Violations;
 
-    /// <summary>Checks topics and groups, then changes the groups again. Call it after a fault, when all nodes run.</summary>
+    /// <summary>
+    /// Checks topics and groups, then changes the groups again. Call it after a fault, when all nodes run.
+    /// </summary>
     public void Check()
     {
         Topics.Check();

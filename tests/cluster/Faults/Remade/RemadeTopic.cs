@@ -7,8 +7,8 @@ using Milena.Support;
 namespace Milena.Faults.Remade;
 
 /// <summary>
-/// A topic of one partition that is deleted and made again under its name. Each time another writer fills it, so that an earlier topic's records can
-/// be distinguished.
+/// A topic of one partition that is deleted and made again under its name. Each time another writer fills it, so that
+/// an earlier topic's records can be distinguished.
 /// </summary>
 /// <param name="minInSync">How many replicas must have a record before it is acknowledged.</param>
 /// <param name="clock">Runs since the campaign began.</param>
@@ -74,7 +74,10 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
         }
 
         var before = random.NextInt64(_history.StartOffset, End) + 1;
-        Wait.Until(() => _client.DeleteRecords(before), Timeout, () => $"the records of {name} below offset {before} are deleted");
+        Wait.Until(
+            () => _client.DeleteRecords(before),
+            Timeout,
+            () => $"the records of {name} below offset {before} are deleted");
         _history.Delete(before);
     }
 
@@ -82,10 +85,14 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
     public bool IsReadable()
     {
         var read = _client.Read()?.Select(placed => placed.Offset).ToHashSet();
-        return read is not null && _history.Acknowledged.All(placed => placed.Offset < _history.StartOffset || read.Contains(placed.Offset));
+        return read is not null
+            && _history.Acknowledged.All(
+                placed => placed.Offset < _history.StartOffset || read.Contains(placed.Offset));
     }
 
-    /// <summary>What is wrong with it, as a reader sees it now and as it lies on each node. All replicas must be in sync.</summary>
+    /// <summary>
+    /// What is wrong with it, as a reader sees it now and as it lies on each node. All replicas must be in sync.
+    /// </summary>
     public IReadOnlyList<Violation> Check()
     {
         var now = clock.Elapsed;
@@ -135,5 +142,7 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
 
     private Guid FetchTopicId() =>
         cluster.Client.RequestAny<MetadataResponse>(
-            ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = name }], AllowAutoTopicCreation = false }).Topics[0].TopicId;
+            ApiKey.Metadata,
+            12,
+            new MetadataRequest { Topics = [new() { Name = name }], AllowAutoTopicCreation = false }).Topics[0].TopicId;
 }

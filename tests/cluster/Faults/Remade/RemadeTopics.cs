@@ -6,7 +6,9 @@ using Milena.Support;
 
 namespace Milena.Faults.Remade;
 
-/// <summary>Small topics beside the load that are deleted and made again under their names while nodes are harmed.</summary>
+/// <summary>
+/// Small topics beside the load that are deleted and made again under their names while nodes are harmed.
+/// </summary>
 public sealed class RemadeTopics
 {
     private const int Count = 16;
@@ -14,7 +16,10 @@ public sealed class RemadeTopics
     /// <summary>So many are made again at once: a step of a node's start may be short.</summary>
     private const int AtOnce = 4;
 
-    /// <summary>Topics whose records must be on all replicas: with one node away they take none, and still show all that they have.</summary>
+    /// <summary>
+    /// Topics whose records must be on all replicas: with one node away they take none, and still show all that they
+    /// have.
+    /// </summary>
     private const int StrictCount = 4;
 
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(30);
@@ -27,7 +32,8 @@ public sealed class RemadeTopics
 
     /// <summary>Makes all topics.</summary>
     /// <param name="reportViolation">Takes what the cluster did wrong.</param>
-    public RemadeTopics(RealCluster cluster, Stopwatch clock, Random random, Action<ViolationKind, string> reportViolation)
+    public RemadeTopics(
+        RealCluster cluster, Stopwatch clock, Random random, Action<ViolationKind, string> reportViolation)
     {
         _cluster = cluster;
         _reportViolation = reportViolation;
@@ -36,7 +42,8 @@ public sealed class RemadeTopics
         Parallel.ForEach(All, topic => topic.Remake());
 
         RemadeTopic Topic(string kind, int index, int minInSync) =>
-            new(cluster, string.Create(CultureInfo.InvariantCulture, $"{kind}-{index}"), minInSync, clock, new Random(random.Next()));
+            new(cluster, string.Create(CultureInfo.InvariantCulture, $"{kind}-{index}"), minInSync, clock, new Random(
+                random.Next()));
     }
 
     private List<RemadeTopic> All => [.. _topics, .. _strict];
@@ -61,12 +68,15 @@ public sealed class RemadeTopics
             ReadTimeout);
         if (!areAllReadable)
         {
-            _reportViolation(ViolationKind.Unavailable, $"not all that was acknowledged can be read within {ReadTimeout.TotalSeconds} s of {string.Join(", ", missing.Select(topic => topic.Name))}");
+            _reportViolation(
+                ViolationKind.Unavailable,
+                $"not all that was acknowledged can be read within {ReadTimeout.TotalSeconds} s of {string.Join(", ", missing.Select(topic => topic.Name))}");
         }
     }
 
     /// <summary>
-    /// Looks for every record, with all nodes there. A topic that is not as it should be is made again, so that each mistake counts once.
+    /// Looks for every record, with all nodes there. A topic that is not as it should be is made again, so that each
+    /// mistake counts once.
     /// </summary>
     public void Check()
     {

@@ -7,7 +7,10 @@ using Milena.Support;
 
 namespace Milena.Faults.Scheduling;
 
-/// <summary>Writers that schedule, replace and cancel records, and a reader of their target: no record may be early, lost or doubled.</summary>
+/// <summary>
+/// Writers that schedule, replace and cancel records, and a reader of their target: no record may be early, lost or
+/// doubled.
+/// </summary>
 public sealed class ScheduleLoad : IDisposable
 {
     public const string Topic = "reminders-later";
@@ -28,13 +31,22 @@ public sealed class ScheduleLoad : IDisposable
     private readonly Task _writing;
     private readonly Task _reading;
 
-    /// <param name="shiftsClocks">Whether a node's clock may be ahead, so that it delivers a record before a timely cancel.</param>
-    public ScheduleLoad(RealCluster cluster, int partitions, int writers, int seed, bool shiftsClocks, Action<ViolationKind, string> reportViolation)
+    /// <param name="shiftsClocks">
+    /// Whether a node's clock may be ahead, so that it delivers a record before a timely cancel.
+    /// </param>
+    public ScheduleLoad(
+        RealCluster cluster,
+        int partitions,
+        int writers,
+        int seed,
+        bool shiftsClocks,
+        Action<ViolationKind, string> reportViolation)
     {
         _shiftsClocks = shiftsClocks;
         _report = reportViolation;
         cluster.CreateTopic(Target, partitions);
-        _client = MilenaClient.Connect(cluster.Bootstrap, new ClientOptions { ClientId = "schedules", AllowTopicCreation = false });
+        _client = MilenaClient.Connect(
+            cluster.Bootstrap, new ClientOptions { ClientId = "schedules", AllowTopicCreation = false });
         var settings = new Dictionary<string, string>
         {
             ["milena.schedule.target"] = Target,
@@ -45,7 +57,9 @@ public sealed class ScheduleLoad : IDisposable
         _client.Admin.CreateTopicAsync(Topic, partitions, RealCluster.Replicas, settings).GetAwaiter().GetResult();
         cluster.WaitUntilAllInSync(Topic);
         _reading = Task.Run(ReadAsync);
-        _writing = Task.WhenAll(Enumerable.Range(1, writers).Select(number => Task.Run(() => WriteAsync(number, new Random(seed + number)))));
+        _writing = Task.WhenAll(
+            Enumerable.Range(1, writers)
+                .Select(number => Task.Run(() => WriteAsync(number, new Random(seed + number)))));
     }
 
     private enum Fate { Either, Delivered, Withdrawn }
@@ -58,7 +72,9 @@ public sealed class ScheduleLoad : IDisposable
     /// <summary>The longest time from a due time until the reader had the record.</summary>
     public TimeSpan MaxLateness { get; private set; }
 
-    /// <summary>Ends the writers, waits for all that must be delivered, and reports what is missing or should be.</summary>
+    /// <summary>
+    /// Ends the writers, waits for all that must be delivered, and reports what is missing or should be.
+    /// </summary>
     public void Finish()
     {
         _endWriting.Cancel();
@@ -74,7 +90,9 @@ public sealed class ScheduleLoad : IDisposable
 
         foreach (var value in FindSchedules(Fate.Withdrawn, isDelivered: true))
         {
-            _report(ViolationKind.Returned, $"the schedule {value} was replaced or cancelled before it was due, and is delivered");
+            _report(
+                ViolationKind.Returned,
+                $"the schedule {value} was replaced or cancelled before it was due, and is delivered");
         }
     }
 
@@ -89,7 +107,8 @@ public sealed class ScheduleLoad : IDisposable
     }
 
     private IEnumerable<string> FindSchedules(Fate fate, bool isDelivered) =>
-        _sent.Where(sent => sent.Value.Fate == fate && _delivered.ContainsKey(sent.Key) == isDelivered).Select(sent => sent.Key);
+        _sent.Where(sent => sent.Value.Fate == fate && _delivered.ContainsKey(sent.Key) == isDelivered)
+            .Select(sent => sent.Key);
 
     private async Task WriteAsync(int writer, Random random)
     {
@@ -106,7 +125,10 @@ public sealed class ScheduleLoad : IDisposable
         }
     }
 
-    /// <summary>Schedules a key, and then replaces or cancels it up to twice. Half of the schedules are due around the next change.</summary>
+    /// <summary>
+    /// Schedules a key, and then replaces or cancels it up to twice. Half of the schedules are due around the next
+    /// change.
+    /// </summary>
     private async Task ChangeAsync(string key, Random random)
     {
         string? waiting = null;
@@ -142,7 +164,8 @@ public sealed class ScheduleLoad : IDisposable
 
     private async Task ReadAsync()
     {
-        await using var consumer = _client.CreateConsumer<string, string>([Target], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = _client.CreateConsumer<string, string>(
+            [Target], group: null, new ConsumerOptions { ReadCommitted = true });
         while (!_endReading.IsCancellationRequested)
         {
             try
@@ -162,13 +185,18 @@ public sealed class ScheduleLoad : IDisposable
         MaxLateness = TimeSpan.FromTicks(Math.Max(MaxLateness.Ticks, (DateTimeOffset.UtcNow - due).Ticks));
         if (!_delivered.TryAdd(record.Value!, true))
         {
-            _report(ViolationKind.Duplicated, $"the schedule {record.Value} is delivered again at {record.TopicPartition}, offset {record.Offset}");
+            _report(
+                ViolationKind.Duplicated,
+                $"the schedule {record.Value} is delivered again at {record.TopicPartition}, offset {record.Offset}");
         }
 
-        // The timestamp is that of the scheduler's clock, which may also have been set back since it found the record due.
+        // The timestamp is that of the scheduler's clock, which may also have been set back since it found the record
+        // due.
         if (!_shiftsClocks && record.Timestamp < due)
         {
-            _report(ViolationKind.Early, $"the schedule {record.Value} is delivered {due - record.Timestamp} before its time");
+            _report(
+                ViolationKind.Early,
+                $"the schedule {record.Value} is delivered {due - record.Timestamp} before its time");
         }
     }
 }

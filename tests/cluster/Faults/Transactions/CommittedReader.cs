@@ -17,8 +17,11 @@ internal sealed class CommittedReader : IAsyncDisposable
     public CommittedReader(CopyTopics topics)
     {
         _client = MilenaClient.Connect(topics.Bootstrap, new ClientOptions { ClientId = "committed-reader" });
-        _consumer = _client.CreateConsumer<byte[], byte[]>(options: new ConsumerOptions { ReadCommitted = true, OffsetReset = OffsetReset.None });
-        _consumer.Assign(Enumerable.Range(0, topics.Partitions).ToDictionary(partition => new TopicPartition(topics.Copy, partition), _ => 0L));
+        _consumer = _client.CreateConsumer<byte[], byte[]>(
+            options: new ConsumerOptions { ReadCommitted = true, OffsetReset = OffsetReset.None });
+        _consumer.Assign(
+            Enumerable.Range(0, topics.Partitions)
+                .ToDictionary(partition => new TopicPartition(topics.Copy, partition), _ => 0L));
         _reading = Task.Run(ReadAsync);
     }
 
@@ -60,7 +63,8 @@ internal sealed class CommittedReader : IAsyncDisposable
     {
         while (!_stopping.IsCancellationRequested)
         {
-            // A call that ends now and then tells how far the reader is, where the last thing in a partition is the end of a transaction.
+            // A call that ends now and then tells how far the reader is, where the last thing in a partition is the end
+            // of a transaction.
             using var turn = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
             turn.CancelAfter(RetryBackoff);
             try

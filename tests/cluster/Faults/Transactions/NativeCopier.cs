@@ -3,7 +3,8 @@ using Confluent.Kafka;
 namespace Milena.Faults.Transactions;
 
 /// <summary>
-/// Copies the load with librdkafka, which speaks the first version of the protocol: it adds partitions itself, and goes on with the same epoch.
+/// Copies the load with librdkafka, which speaks the first version of the protocol: it adds partitions itself, and goes
+/// on with the same epoch.
 /// </summary>
 internal sealed class NativeCopier(CopyTopics topics, int number, Random random, TransactionLedger ledger) : ICopier
 {
@@ -20,7 +21,9 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan PollTime = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>librdkafka may wait for ever in this call when the group's coordinator goes away (its issues 5456 and 5511).</summary>
+    /// <summary>
+    /// librdkafka may wait for ever in this call when the group's coordinator goes away (its issues 5456 and 5511).
+    /// </summary>
     private static readonly TimeSpan HangsAfter = TimeSpan.FromSeconds(60);
 
     private readonly List<ConsumeResult<Ignore, byte[]>> _records = [];
@@ -29,7 +32,8 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
     public int Restarts { get; private set; }
 
     public Task RunAsync(CancellationToken stopping) =>
-        Task.Factory.StartNew(() => Run(stopping), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Task.Factory.StartNew(
+            () => Run(stopping), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private void Run(CancellationToken stopping)
     {
@@ -89,7 +93,10 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
             LingerMs = 1,
         }).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
 
-    /// <summary>Partitions are given up within a call for records: what lies ready of them is dropped then, and their next member reads it.</summary>
+    /// <summary>
+    /// Partitions are given up within a call for records: what lies ready of them is dropped then, and their next
+    /// member reads it.
+    /// </summary>
     private IConsumer<Ignore, byte[]> NewConsumer() => new ConsumerBuilder<Ignore, byte[]>(new ConsumerConfig
     {
         BootstrapServers = topics.Bootstrap,
@@ -137,12 +144,18 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
             foreach (var record in _records)
             {
                 var copy = new CopiedRecord(id, _records.Count, record.Partition, record.Offset);
-                producer.Produce(new TopicPartition(topics.Copy, topics.PartitionOf(copy)), new Message<Null, byte[]> { Value = copy.ToBytes() });
+                producer.Produce(
+                    new TopicPartition(topics.Copy, topics.PartitionOf(copy)),
+                    new Message<Null, byte[]> { Value = copy.ToBytes() });
             }
 
             var offsets = _records.GroupBy(record => record.TopicPartition)
-                .Select(partition => new TopicPartitionOffset(partition.Key, partition.Max(record => record.Offset.Value) + 1));
-            var sending = Task.Run(() => RetryWhileRetriable(() => producer.SendOffsetsToTransaction(offsets, consumer.ConsumerGroupMetadata, CallTimeout)));
+                .Select(
+                    partition =>
+                        new TopicPartitionOffset(partition.Key, partition.Max(record => record.Offset.Value) + 1));
+            var sending = Task.Run(
+                () => RetryWhileRetriable(
+                    () => producer.SendOffsetsToTransaction(offsets, consumer.ConsumerGroupMetadata, CallTimeout)));
             _isHanging = Task.WaitAny([sending], HangsAfter) < 0;
             if (_isHanging)
             {
@@ -166,7 +179,9 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
         ledger.End(id, isCommitted: false);
         foreach (var committed in consumer.Committed(consumer.Assignment, CallTimeout))
         {
-            consumer.Seek(new TopicPartitionOffset(committed.TopicPartition, committed.Offset.IsSpecial ? Offset.Beginning : committed.Offset));
+            consumer.Seek(
+                new TopicPartitionOffset(
+                    committed.TopicPartition, committed.Offset.IsSpecial ? Offset.Beginning : committed.Offset));
         }
     }
 

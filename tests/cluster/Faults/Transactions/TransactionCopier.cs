@@ -4,12 +4,16 @@ using Milena.Faults.Checking;
 namespace Milena.Faults.Transactions;
 
 /// <summary>
-/// Copies the load with Milena's client, some records in each transaction. It aborts some of them, and sometimes another producer takes its
-/// transactional id over.
+/// Copies the load with Milena's client, some records in each transaction. It aborts some of them, and sometimes
+/// another producer takes its transactional id over.
 /// </summary>
 /// <param name="reportViolation">Takes what the cluster did wrong.</param>
 internal sealed class TransactionCopier(
-    CopyTopics topics, int number, Random random, TransactionLedger ledger, Action<ViolationKind, string> reportViolation)
+    CopyTopics topics,
+    int number,
+    Random random,
+    TransactionLedger ledger,
+    Action<ViolationKind, string> reportViolation)
     : ICopier
 {
     private const int MaxRecords = 200;
@@ -54,7 +58,8 @@ internal sealed class TransactionCopier(
     /// <summary>Ends when another producer has taken over.</summary>
     private async Task CopyAsync(CancellationToken stopping)
     {
-        await using var client = MilenaClient.Connect(topics.Bootstrap, new ClientOptions { ClientId = _id, CallTimeout = CallTimeout });
+        await using var client = MilenaClient.Connect(
+            topics.Bootstrap, new ClientOptions { ClientId = _id, CallTimeout = CallTimeout });
         await using var consumer = client.CreateConsumer<byte[], byte[]>(
             [topics.Source], topics.Group,
             new ConsumerOptions
@@ -98,7 +103,11 @@ internal sealed class TransactionCopier(
     }
 
     private async Task FillTransactionAsync(
-        Producer producer, Transaction transaction, long id, IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, Consumer<byte[], byte[]> consumer)
+        Producer producer,
+        Transaction transaction,
+        long id,
+        IReadOnlyList<ConsumedRecord<byte[], byte[]>> records,
+        Consumer<byte[], byte[]> consumer)
     {
         foreach (var record in records)
         {
@@ -109,7 +118,9 @@ internal sealed class TransactionCopier(
         await transaction.AddPositionsAsync(consumer);
     }
 
-    /// <summary>Retries until the coordinator responds, because the transaction's outcome is unknown until then.</summary>
+    /// <summary>
+    /// Retries until the coordinator responds, because the transaction's outcome is unknown until then.
+    /// </summary>
     private async Task CommitAsync(Transaction transaction, long id)
     {
         while (true)
@@ -142,7 +153,9 @@ internal sealed class TransactionCopier(
         }
     }
 
-    /// <summary>From the moment at which another producer has the transactional id, this one must not be able to commit.</summary>
+    /// <summary>
+    /// From the moment at which another producer has the transactional id, this one must not be able to commit.
+    /// </summary>
     private async Task CheckFencingAsync(MilenaClient client, Transaction transaction, long id)
     {
         await using var successor = NewProducer(client);
@@ -151,7 +164,9 @@ internal sealed class TransactionCopier(
         try
         {
             await transaction.CommitAsync();
-            reportViolation(ViolationKind.AbortedRead, $"transaction {id} of '{_id}' was committed after another producer had taken over");
+            reportViolation(
+                ViolationKind.AbortedRead,
+                $"transaction {id} of '{_id}' was committed after another producer had taken over");
         }
         catch (ClientException)
         {
@@ -172,5 +187,10 @@ internal sealed class TransactionCopier(
 
     private Producer NewProducer(MilenaClient client) =>
         client.CreateProducer(
-            new ProducerOptions { TransactionalId = _id, TransactionTimeout = TransactionTimeout, DeliveryTimeout = TransactionTimeout });
+            new ProducerOptions
+            {
+                TransactionalId = _id,
+                TransactionTimeout = TransactionTimeout,
+                DeliveryTimeout = TransactionTimeout,
+            });
 }

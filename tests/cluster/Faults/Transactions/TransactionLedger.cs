@@ -3,10 +3,13 @@ using Milena.Faults.Checking;
 
 namespace Milena.Faults.Transactions;
 
-/// <summary>Knows how transactions have ended, and holds that against what readers of committed records were given.</summary>
+/// <summary>
+/// Knows how transactions have ended, and holds that against what readers of committed records were given.
+/// </summary>
 /// <remarks>
-/// Each transaction copies records of the load, and commits the offsets up to which it has read them. Since every record of the load has to be copied
-/// once, the copies alone tell what was lost, doubled or torn, also by transactions of which no client knows how they have ended.
+/// Each transaction copies records of the load, and commits the offsets up to which it has read them. Since every
+/// record of the load has to be copied once, the copies alone tell what was lost, doubled or torn, also by transactions
+/// of which no client knows how they have ended.
 /// </remarks>
 /// <param name="clock">Time since the campaign began.</param>
 public sealed class TransactionLedger(Func<TimeSpan> clock)
@@ -22,7 +25,9 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
     /// <returns>The number of a new transaction.</returns>
     public long Begin() => Interlocked.Increment(ref _last);
 
-    /// <summary>The cluster has acknowledged the end of a transaction. Those whose clients got no response are not to be noted.</summary>
+    /// <summary>
+    /// The cluster has acknowledged the end of a transaction. Those whose clients got no response are not to be noted.
+    /// </summary>
     public void End(long transaction, bool isCommitted)
     {
         if (!_ends.TryAdd(transaction, (isCommitted, clock())))
@@ -37,7 +42,9 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
     }
 
     /// <param name="reader">The reader's name in the messages of violations.</param>
-    /// <param name="copies">All that the reader was given; those of a partition in the order in which they came.</param>
+    /// <param name="copies">
+    /// All that the reader was given; those of a partition in the order in which they came.
+    /// </param>
     /// <param name="offsets">What the group has committed at the end, for each partition of the load.</param>
     public IReadOnlyList<Violation> Check(string reader, IReadOnlyList<FoundCopy> copies, IReadOnlyList<long> offsets)
     {
@@ -70,27 +77,44 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
     private IEnumerable<Violation> CheckTransactions(string reader, IReadOnlyList<FoundCopy> copies)
     {
         var found = copies.GroupBy(copy => copy.Record.Transaction)
-            .ToDictionary(transaction => transaction.Key, transaction => (Count: transaction.Count(), First: transaction.First()));
+            .ToDictionary(
+                transaction => transaction.Key,
+                transaction => (Count: transaction.Count(), First: transaction.First()));
         foreach (var (transaction, (count, first)) in found)
         {
             if (_ends.TryGetValue(transaction, out var end) && !end.IsCommitted)
             {
-                yield return new(ViolationKind.AbortedRead, first.Partition, end.At, $"transaction {transaction} was aborted, and {reader} was given {count} of its {first.Record.Count} records, the first at offset {first.Offset}");
+                yield return new(
+                    ViolationKind.AbortedRead,
+                    first.Partition,
+                    end.At,
+                    $"transaction {transaction} was aborted, and {reader} was given {count} of its {first.Record.Count} records, the first at offset {first.Offset}");
             }
             else if (count != first.Record.Count)
             {
-                yield return new(ViolationKind.Torn, first.Partition, GetEndTime(transaction), $"{reader} was given {count} of the {first.Record.Count} records of transaction {transaction}, the first at offset {first.Offset}");
+                yield return new(
+                    ViolationKind.Torn,
+                    first.Partition,
+                    GetEndTime(transaction),
+                    $"{reader} was given {count} of the {first.Record.Count} records of transaction {transaction}, the first at offset {first.Offset}");
             }
         }
 
         foreach (var (transaction, end) in _ends.Where(end => end.Value.IsCommitted && !found.ContainsKey(end.Key)))
         {
-            yield return new(ViolationKind.Lost, -1, end.At, $"transaction {transaction} was committed, and {reader} was given none of its records");
+            yield return new(
+                ViolationKind.Lost,
+                -1,
+                end.At,
+                $"transaction {transaction} was committed, and {reader} was given none of its records");
         }
     }
 
-    /// <summary>Of one partition of the load, each record below the committed offset was copied once, and no other.</summary>
-    private IEnumerable<Violation> CheckSource(string reader, int partition, IReadOnlyList<FoundCopy> copies, long committed)
+    /// <summary>
+    /// Of one partition of the load, each record below the committed offset was copied once, and no other.
+    /// </summary>
+    private IEnumerable<Violation> CheckSource(
+        string reader, int partition, IReadOnlyList<FoundCopy> copies, long committed)
     {
         var seen = new Dictionary<long, FoundCopy>(copies.Count);
         foreach (var copy in copies)
@@ -130,11 +154,13 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
     }
 
     /// <summary>The copies of one partition of the load stand in its order.</summary>
-    private IEnumerable<Violation> CheckOrder(string reader, IReadOnlyList<FoundCopy> copies) => copies.Zip(copies.Skip(1))
-        .Where(pair => pair.Second.Record.Offset < pair.First.Record.Offset)
-        .Select(pair => new Violation(
-            ViolationKind.Reordered, pair.Second.Partition, GetEndTime(pair.Second.Record.Transaction),
-            $"{reader} was given the copy of offset {pair.Second.Record.Offset} of partition {pair.Second.Record.Partition} at {pair.Second.Offset}, after that of {pair.First.Record.Offset}"));
+    private IEnumerable<Violation> CheckOrder(string reader, IReadOnlyList<FoundCopy> copies) =>
+        copies.Zip(copies.Skip(1))
+            .Where(pair => pair.Second.Record.Offset < pair.First.Record.Offset)
+            .Select(pair => new Violation(
+                ViolationKind.Reordered, pair.Second.Partition, GetEndTime(pair.Second.Record.Transaction),
+                $"{reader} was given the copy of offset {pair.Second.Record.Offset} of partition {pair.Second.Record.Partition} at {pair.Second.Offset}, after that of {pair.First.Record.Offset}"));
 
-    private TimeSpan GetEndTime(long transaction) => _ends.TryGetValue(transaction, out var end) ? end.At : TimeSpan.MaxValue;
+    private TimeSpan GetEndTime(long transaction) =>
+        _ends.TryGetValue(transaction, out var end) ? end.At : TimeSpan.MaxValue;
 }

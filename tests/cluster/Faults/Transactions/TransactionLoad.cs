@@ -7,7 +7,8 @@ using Milena.Support;
 namespace Milena.Faults.Transactions;
 
 /// <summary>
-/// Applications that copy the load in transactions, which also commit how far a group has read it; and a reader of what is committed.
+/// Applications that copy the load in transactions, which also commit how far a group has read it; and a reader of what
+/// is committed.
 /// </summary>
 public sealed class TransactionLoad : IDisposable
 {
@@ -50,7 +51,9 @@ public sealed class TransactionLoad : IDisposable
         var goal = Committed + _copiers.Length;
         if (!Wait.TryUntil(() => Committed >= goal || _copying.IsFaulted, Timeout))
         {
-            _reportViolation(ViolationKind.Unavailable, $"no {_copiers.Length} transactions are committed within {Timeout.TotalSeconds} s");
+            _reportViolation(
+                ViolationKind.Unavailable,
+                $"no {_copiers.Length} transactions are committed within {Timeout.TotalSeconds} s");
         }
 
         ThrowIfFailed();
@@ -70,7 +73,9 @@ public sealed class TransactionLoad : IDisposable
 
     /// <summary>Both versions of the protocol take part, in one group.</summary>
     private ICopier NewCopier(int number, Random random) =>
-        number % 2 == 0 ? new NativeCopier(_topics, number, random, _ledger) : new TransactionCopier(_topics, number, random, _ledger, _reportViolation);
+        number % 2 == 0
+            ? new NativeCopier(_topics, number, random, _ledger)
+            : new TransactionCopier(_topics, number, random, _ledger, _reportViolation);
 
     private async Task<IReadOnlyList<Violation>> FinishAsync(IReadOnlyList<long> last)
     {
@@ -107,7 +112,11 @@ public sealed class TransactionLoad : IDisposable
 
         // One has read all the time, the other sees what is there in the end.
         await using var late = new CommittedReader(_topics);
-        foreach (var (name, reader) in new[] { ("the reader of committed records", _reader), ("a reader of committed records at the end", late) })
+        foreach (var (name, reader) in new[]
+        {
+            ("the reader of committed records", _reader),
+            ("a reader of committed records at the end", late),
+        })
         {
             using var timeout = new CancellationTokenSource(Timeout);
             try
@@ -127,10 +136,13 @@ public sealed class TransactionLoad : IDisposable
 
         return violations;
 
-        bool HasAll(IReadOnlyList<long> reached) => reached.Count == last.Count && reached.Zip(last).All(pair => pair.First > pair.Second);
+        bool HasAll(IReadOnlyList<long> reached) =>
+            reached.Count == last.Count && reached.Zip(last).All(pair => pair.First > pair.Second);
     }
 
-    /// <summary>What the group has committed, for each partition. Offsets of open transactions are waited for.</summary>
+    /// <summary>
+    /// What the group has committed, for each partition. Offsets of open transactions are waited for.
+    /// </summary>
     private List<long> FetchCommittedOffsets(MilenaClient client)
     {
         var committed = client.Admin.ListGroupOffsetsAsync(_topics.Group).GetAwaiter().GetResult();

@@ -25,7 +25,8 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
     [InlineData(@"EXAMPLE\alice", "alice", false)]
     [InlineData("al*", "alice", false)]
     [InlineData("nobody", "nobody", false)]
-    public async Task A_user_logs_in_with_its_exact_account_name_and_its_password(string user, string passwordOf, bool isRight)
+    public async Task A_user_logs_in_with_its_exact_account_name_and_its_password(
+        string user, string passwordOf, bool isRight)
     {
         Assert.True(isRight == await DirectoryWith().VerifyAsync(user, SambaDomain.PasswordOf(passwordOf)), Log);
         Assert.Empty(Log);
@@ -58,7 +59,10 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
     public async Task Groups_list_their_members_by_common_name_and_not_by_account_name()
     {
         var groups = DirectoryWith(
-            "ldap.search.mode=GROUPS", "ldap.group.search.base=dc=example,dc=test", "ldap.group.search.scope=2", "ldap.group.object.class=group",
+            "ldap.search.mode=GROUPS",
+            "ldap.group.search.base=dc=example,dc=test",
+            "ldap.group.search.scope=2",
+            "ldap.group.object.class=group",
             "ldap.group.member.attribute.pattern=CN=([^,]+),.*").Groups!;
 
         Assert.True(await groups.ReadAsync(CancellationToken.None), Log);
@@ -95,7 +99,8 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
     private LdapDirectory DirectoryWith(params string[] settings)
     {
         var time = new FakeTimeProvider();
-        string[] arguments = ["start", .. domain.Settings.Concat(settings).SelectMany(setting => new[] { "--set", setting })];
+        string[] arguments =
+            ["start", .. domain.Settings.Concat(settings).SelectMany(setting => new[] { "--set", setting })];
         var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, arguments), []);
         return new LdapDirectory(LdapSettings.Read(configuration.Kafka, time)!, time, _logs);
     }

@@ -41,25 +41,34 @@ public sealed class AuditTests : IDisposable
         await using var client = node.CreateClient();
         await client.Admin.CreateTopicAsync("orders");
         await client.Admin.SetScramPasswordAsync("alice", "a secret");
-        await client.Admin.CreateAclsAsync([new AclRule(AclResourceType.Topic, "orders", "User:bob", AclOperation.Read)]);
+        await client.Admin.CreateAclsAsync(
+            [new AclRule(AclResourceType.Topic, "orders", "User:bob", AclOperation.Read)]);
         await client.Admin.AlterQuotasAsync(
-            new QuotaEntity("bob", QuotaEntity.Default), new Dictionary<string, double?> { ["producer_byte_rate"] = 1_000_000 });
+            new QuotaEntity("bob", QuotaEntity.Default),
+            new Dictionary<string, double?> { ["producer_byte_rate"] = 1_000_000 });
         await client.SendAsync("orders", "key", "2 apples");
         using var http = new HttpClient { Timeout = Wait.Timeout };
         Assert.Equal(
-            HttpStatusCode.Unauthorized, await StatusAsync(http, node.AddressOf(RestModule.Port)!, HttpMethod.Get, "/topics", "alice:a wrong one"));
+            HttpStatusCode.Unauthorized,
+            await StatusAsync(http, node.AddressOf(RestModule.Port)!, HttpMethod.Get, "/topics", "alice:a wrong one"));
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(
             http, node.AddressOf(RestModule.Port)!, HttpMethod.Post, "/topics/orders", "alice:a secret"));
         Assert.Equal(
             HttpStatusCode.Forbidden,
-            await StatusAsync(http, node.AddressOf(ConnectModule.Port)!, HttpMethod.Delete, "/connectors/none?token=hidden", "alice:a secret"));
+            await StatusAsync(
+                http,
+                node.AddressOf(ConnectModule.Port)!,
+                HttpMethod.Delete,
+                "/connectors/none?token=hidden",
+                "alice:a secret"));
         await client.Admin.DeleteTopicAsync("orders");
 
         var events = new List<string>();
         var whole = new StringBuilder();
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         await node.WhenAsync(image => image.FindTopic(Topic) is not null);
-        await foreach (var record in client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: timeout.Token))
+        await foreach (var record in client.ConsumeAsync<string, string>(
+            Topic, group: "auditors", cancellation: timeout.Token))
         {
             var json = JsonNode.Parse(record.Value!)!;
             var data = json["data"]!;
@@ -89,7 +98,10 @@ public sealed class AuditTests : IDisposable
         ], events.Distinct());
         Assert.Contains("Connect.DELETE /connectors/{connector}", whole.ToString(), StringComparison.Ordinal);
         Assert.Contains("\"about\":[\"User:alice\"]", whole.ToString(), StringComparison.Ordinal);
-        Assert.Contains("\"about\":[\"Allow User:bob Read on Literal Topic 'orders' from *\"]", whole.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"about\":[\"Allow User:bob Read on Literal Topic 'orders' from *\"]",
+            whole.ToString(),
+            StringComparison.Ordinal);
         Assert.Contains("\"about\":[\"user bob, client-id <default>\"]", whole.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("secret", whole.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("a wrong one", whole.ToString(), StringComparison.Ordinal);
@@ -114,7 +126,8 @@ public sealed class AuditTests : IDisposable
         var time = new PausingClock();
         using var logs = new CapturedLogs();
         var trail = new AuditTrail(Topic, AuditedKinds.Management, time);
-        var service = new AuditService(trail, "cluster", () => node.CreateClient(), () => Task.CompletedTask, time, logs);
+        var service =
+            new AuditService(trail, "cluster", () => node.CreateClient(), () => Task.CompletedTask, time, logs);
         await service.StartAsync(default);
         Add("first");
         await time.NextPauseAsync();
@@ -134,11 +147,13 @@ public sealed class AuditTests : IDisposable
 
         Assert.Contains(
             "lost: 3 ",
-            Assert.Single(logs.Messages, line => line.Contains($"{Topic} could not be written: ", StringComparison.Ordinal)),
+            Assert.Single(
+                logs.Messages, line => line.Contains($"{Topic} could not be written: ", StringComparison.Ordinal)),
             StringComparison.Ordinal);
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         var names = new List<string?>();
-        await foreach (var record in client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: timeout.Token))
+        await foreach (var record in client.ConsumeAsync<string, string>(
+            Topic, group: "auditors", cancellation: timeout.Token))
         {
             names.Add((string?)JsonNode.Parse(record.Value!)!["data"]!["authorizationInfo"]!["resourceName"]);
             if (names.Count == capacity + 1)
@@ -152,7 +167,8 @@ public sealed class AuditTests : IDisposable
         void Add(string topic) =>
             trail.Add(
                 new AuditEvent.Decision(
-                    trail.Now, "kafka.DeleteTopics", Principal.User("alice"), "10.0.0.1", Operation.Delete, Resource.Topic(topic), IsGranted: false));
+                    trail.Now, "kafka.DeleteTopics", Principal.User("alice"), "10.0.0.1", Operation.Delete,
+                    Resource.Topic(topic), IsGranted: false));
     }
 
     [Fact]
@@ -172,7 +188,8 @@ public sealed class AuditTests : IDisposable
         ]);
         await using var client = node.CreateClient();
         await client.Admin.CreateTopicAsync("orders");
-        await client.Admin.CreateAclsAsync([new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Write)]);
+        await client.Admin.CreateAclsAsync(
+            [new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Write)]);
         Assert.Equal(HttpStatusCode.OK, await RegisterAsync(node, "CN=Alice,O=Acme"));
         Assert.Equal(HttpStatusCode.Forbidden, await RegisterAsync(node, "CN=Bob,O=Acme"));
         // No rule makes a name of it.
@@ -180,7 +197,8 @@ public sealed class AuditTests : IDisposable
         await Assert.ThrowsAsync<HttpRequestException>(() => RegisterAsync(node, null));
     }
 
-    private static AclRule Rule(AclOperation operation) => new(AclResourceType.Topic, Topic, "User:ANONYMOUS", operation);
+    private static AclRule Rule(AclOperation operation) =>
+        new(AclResourceType.Topic, Topic, "User:ANONYMOUS", operation);
 
     private async Task<HttpStatusCode> RegisterAsync(MilenaNode node, string? subject)
     {
@@ -190,16 +208,20 @@ public sealed class AuditTests : IDisposable
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
         using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
         using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");
-        using var response = await http.PostAsync(new Uri(node.AddressOf(RegistryModule.Port)!, "/subjects/orders-value/versions"), body);
+        using var response = await http.PostAsync(
+            new Uri(node.AddressOf(RegistryModule.Port)!, "/subjects/orders-value/versions"), body);
         return response.StatusCode;
     }
 
-    private static async Task<HttpStatusCode> StatusAsync(HttpClient http, Uri address, HttpMethod method, string path, string login)
+    private static async Task<HttpStatusCode> StatusAsync(
+        HttpClient http, Uri address, HttpMethod method, string path, string login)
     {
         using var request = new HttpRequestMessage(method, new Uri(address, path));
-        request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
+        request.Headers.Authorization = new AuthenticationHeaderValue(
+            "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
         request.Content = method == HttpMethod.Post
-            ? new StringContent("""{"records":[{"value":"MQ=="}]}""", Encoding.UTF8, "application/vnd.kafka.binary.v2+json")
+            ? new StringContent(
+                """{"records":[{"value":"MQ=="}]}""", Encoding.UTF8, "application/vnd.kafka.binary.v2+json")
             : null;
         using var response = await http.SendAsync(request);
         return response.StatusCode;

@@ -10,14 +10,15 @@ using Milena.Support;
 namespace Milena.MultiNode.Tests.Access;
 
 /// <summary>
-/// Every API, asked by an anonymous client, a user without rights, one with just the right ones, one of whose rights is denied, and an administrator.
+/// Every API, asked by an anonymous client, a user without rights, one with just the right ones, one of whose rights is
+/// denied, and an administrator.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed partial class AuthorizationTests
 {
     /// <summary>
-    /// The API, the rules that its request in <see cref="Requests"/> needs, and the error for a client that lacks the first of them. "hidden" stands
-    /// for APIs that tell such a client nothing, and have no error for it.
+    /// The API, the rules that its request in <see cref="Requests"/> needs, and the error for a client that lacks the
+    /// first of them. "hidden" stands for APIs that tell such a client nothing, and have no error for it.
     /// </summary>
     private const string Matrix = """
         Produce                       Write Topic secret                                                  TopicAuthorizationFailed
@@ -106,7 +107,8 @@ public sealed partial class AuthorizationTests
     private static readonly (string Api, string[] Rights, string Error)[] Rows =
         [
             .. Matrix.ReplaceLineEndings("\n").Split('\n')
-                .Select(line => line.Split("  ", StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+                .Select(
+                    line => line.Split("  ", StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
                 .Select(row => (row[0], row[1].Split(", "), row[2]))
         ];
 
@@ -127,7 +129,14 @@ public sealed partial class AuthorizationTests
             var byId = rules.ToDictionary(_ => Guid.NewGuid());
             _rules.Instead = new RuleAuthorizer(() => byId, ["User:administrator"], allowWithoutRule: false);
             foreach (var (client, expected)
-                in new[] { ("ANONYMOUS", error), ("nobody", error), ("right", Allowed), ("denied", error), ("administrator", Allowed) })
+                in new[]
+                {
+                    ("ANONYMOUS", error),
+                    ("nobody", error),
+                    ("right", Allowed),
+                    ("denied", error),
+                    ("administrator", Allowed),
+                })
             {
                 var response = await GetAuthorizationOutcomeAsync(Enum.Parse<ApiKey>(api), Principal.User(client));
                 if (response != expected)
@@ -147,7 +156,9 @@ public sealed partial class AuthorizationTests
             throw new ArgumentException($"'{right}' is no right.");
         }
 
-        return new(Enum.Parse<ResourceType>(type), name, RulePattern.Literal, $"User:{user}", "*", Enum.Parse<Operation>(operation), RulePermission.Allow);
+        return new(
+            Enum.Parse<ResourceType>(type), name, RulePattern.Literal, $"User:{user}", "*",
+            Enum.Parse<Operation>(operation), RulePermission.Allow);
     }
 
     /// <returns>"allowed", "hidden", or the error that is about permissions.</returns>
@@ -180,7 +191,10 @@ public sealed partial class AuthorizationTests
             ListGroupsResponse => GetVisibility(Resource.Group(Group)),
             ListTransactionsResponse => GetVisibility(Resource.TransactionalId(Secret)),
             DescribeClusterResponse cluster => cluster.ClusterAuthorizedOperations == 0 ? Hidden : Allowed,
-            _ => ErrorsIn(response).Where(AuthorizationErrors.Contains).Select(error => $"{error}").FirstOrDefault(Allowed),
+            _ => ErrorsIn(response)
+                .Where(AuthorizationErrors.Contains)
+                .Select(error => $"{error}")
+                .FirstOrDefault(Allowed),
         };
 
         string GetVisibility(Resource resource) => context.Allows(Operation.Describe, resource) ? Allowed : Hidden;

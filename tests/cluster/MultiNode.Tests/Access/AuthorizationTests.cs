@@ -12,7 +12,8 @@ using Milena.Support;
 namespace Milena.MultiNode.Tests.Access;
 
 /// <summary>
-/// What each API asks of the authorizer, and what a client hears that lacks a permission. The broker has metadata, and nothing else.
+/// What each API asks of the authorizer, and what a client hears that lacks a permission. The broker has metadata, and
+/// nothing else.
 /// </summary>
 public sealed partial class AuthorizationTests : IDisposable
 {
@@ -20,7 +21,9 @@ public sealed partial class AuthorizationTests : IDisposable
     private const string Open = "open";
     private const string Group = "group";
 
-    /// <summary>Kafka's table "Operations and Resources on Protocols", and what its broker asks for beyond it.</summary>
+    /// <summary>
+    /// Kafka's table "Operations and Resources on Protocols", and what its broker asks for beyond it.
+    /// </summary>
     private const string Table = """
         Produce: Write Topic, Write TransactionalId
         Fetch: Read Topic, ClusterAction Cluster
@@ -103,24 +106,43 @@ public sealed partial class AuthorizationTests : IDisposable
         """;
 
     /// <summary>
-    /// A request of each API that names a topic, a group or nothing, in a version that names topics and not their ids if there is one. New ones
-    /// each time: handlers take out what they refuse.
+    /// A request of each API that names a topic, a group or nothing, in a version that names topics and not their ids
+    /// if there is one. New ones each time: handlers take out what they refuse.
     /// </summary>
     private static (ApiKey Key, short Version, IRequestMessage Request)[] Requests =>
     [
         (ApiKey.Produce, 12,
             new ProduceRequest
             {
-                Acks = -1, TopicData = [new() { Name = Secret, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }]
+                Acks = -1,
+                TopicData =
+                [
+                    new() { Name = Secret, PartitionData = [new() { Records = new Records(Batches.Plain()) }] },
+                ]
             }),
-        (ApiKey.Fetch, 12, new FetchRequest { ReplicaId = -1, MaxBytes = 1, Topics = [new() { Topic = Secret, Partitions = [new()] }] }),
-        (ApiKey.FetchCompressed, 0, WrapInCompressedFetch(new FetchRequest { MaxBytes = 1, Topics = [new() { Topic = Secret, Partitions = [new()] }] })),
+        (ApiKey.Fetch, 12,
+            new FetchRequest
+            {
+                ReplicaId = -1,
+                MaxBytes = 1,
+                Topics = [new() { Topic = Secret, Partitions = [new()] }],
+            }),
+        (ApiKey.FetchCompressed, 0,
+            WrapInCompressedFetch(
+                new FetchRequest { MaxBytes = 1, Topics = [new() { Topic = Secret, Partitions = [new()] }] })),
         (ApiKey.AppendToKeys, 0,
-            new AppendToKeysRequest { Appends = [new() { TopicId = LoneBroker.IdOf(Secret), Records = new Records(Batches.Plain()) }] }),
+            new AppendToKeysRequest
+            {
+                Appends = [new() { TopicId = LoneBroker.IdOf(Secret), Records = new Records(Batches.Plain()) }],
+            }),
         (ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = LoneBroker.IdOf(Secret) }),
         (ApiKey.RestoreRecords, 0, new RestoreRecordsRequest { TopicId = LoneBroker.IdOf(Secret) }),
         (ApiKey.ListOffsets, 9,
-            new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = Secret, Partitions = [new() { Timestamp = -1 }] }] }),
+            new ListOffsetsRequest
+            {
+                ReplicaId = -1,
+                Topics = [new() { Name = Secret, Partitions = [new() { Timestamp = -1 }] }],
+            }),
         (ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = Secret }] }),
         (ApiKey.OffsetCommit, 9, CreateOffsetCommit()),
         (ApiKey.OffsetFetch, 9, new OffsetFetchRequest { Groups = [new() { GroupId = Group, Topics = null }] }),
@@ -128,37 +150,66 @@ public sealed partial class AuthorizationTests : IDisposable
         (ApiKey.JoinGroup, 9, new JoinGroupRequest { GroupId = Group }),
         (ApiKey.Heartbeat, 4, new HeartbeatRequest { GroupId = Group }),
         (ApiKey.LeaveGroup, 5, new LeaveGroupRequest { GroupId = Group }),
-        (ApiKey.SyncGroup, 5, new SyncGroupRequest { GroupId = Group, ProtocolName = "range", ProtocolType = "consumer" }),
+        (ApiKey.SyncGroup, 5,
+            new SyncGroupRequest { GroupId = Group, ProtocolName = "range", ProtocolType = "consumer" }),
         (ApiKey.DescribeGroups, 5, new DescribeGroupsRequest { Groups = [Group] }),
         (ApiKey.ListGroups, 5, new ListGroupsRequest()),
         (ApiKey.CreateTopics, 7, new CreateTopicsRequest { Topics = [new() { Name = "new" }] }),
         (ApiKey.DeleteTopics, 6, new DeleteTopicsRequest { Topics = [new() { Name = Secret }] }),
-        (ApiKey.DeleteRecords, 2, new DeleteRecordsRequest { Topics = [new() { Name = Secret, Partitions = [new()] }] }),
+        (ApiKey.DeleteRecords, 2,
+            new DeleteRecordsRequest { Topics = [new() { Name = Secret, Partitions = [new()] }] }),
         (ApiKey.InitProducerId, 5, new InitProducerIdRequest { TransactionalId = null }),
         (ApiKey.AddPartitionsToTxn, 3,
-            new AddPartitionsToTxnRequest { V3AndBelowTransactionalId = Secret, V3AndBelowTopics = [new() { Name = Open, Partitions = [0] }] }),
+            new AddPartitionsToTxnRequest
+            {
+                V3AndBelowTransactionalId = Secret,
+                V3AndBelowTopics = [new() { Name = Open, Partitions = [0] }],
+            }),
         (ApiKey.AddOffsetsToTxn, 4, new AddOffsetsToTxnRequest { TransactionalId = Secret, GroupId = Group }),
         (ApiKey.EndTxn, 4, new EndTxnRequest { TransactionalId = Secret }),
         (ApiKey.ReadReplica, 0, new ReadReplicaRequest()),
-        (ApiKey.WriteTxnMarkers, 1, new WriteTxnMarkersRequest { Markers = [new() { Topics = [new() { Name = Open, PartitionIndexes = [0] }] }] }),
+        (ApiKey.WriteTxnMarkers, 1,
+            new WriteTxnMarkersRequest
+            {
+                Markers = [new() { Topics = [new() { Name = Open, PartitionIndexes = [0] }] }],
+            }),
         (ApiKey.TxnOffsetCommit, 4,
-            new TxnOffsetCommitRequest { TransactionalId = Secret, GroupId = Group, Topics = [new() { Name = Open, Partitions = [new()] }] }),
-        (ApiKey.DescribeProducers, 0, new DescribeProducersRequest { Topics = [new() { Name = Secret, PartitionIndexes = [0] }] }),
+            new TxnOffsetCommitRequest
+            {
+                TransactionalId = Secret,
+                GroupId = Group,
+                Topics = [new() { Name = Open, Partitions = [new()] }],
+            }),
+        (ApiKey.DescribeProducers, 0,
+            new DescribeProducersRequest { Topics = [new() { Name = Secret, PartitionIndexes = [0] }] }),
         (ApiKey.DescribeTransactions, 0, new DescribeTransactionsRequest { TransactionalIds = [Secret] }),
         (ApiKey.ListTransactions, 0, new ListTransactionsRequest()),
-        (ApiKey.OffsetForLeaderEpoch, 4, new OffsetForLeaderEpochRequest { Topics = [new() { Topic = Secret, Partitions = [new()] }] }),
+        (ApiKey.OffsetForLeaderEpoch, 4,
+            new OffsetForLeaderEpochRequest { Topics = [new() { Topic = Secret, Partitions = [new()] }] }),
         (ApiKey.DescribeConfigs, 4,
-            new DescribeConfigsRequest { Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = Secret }] }),
+            new DescribeConfigsRequest
+            {
+                Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = Secret }],
+            }),
         (ApiKey.AlterConfigs, 2,
-            new AlterConfigsRequest { Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = Secret }] }),
+            new AlterConfigsRequest
+            {
+                Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = Secret }],
+            }),
         (ApiKey.AlterReplicaLogDirs, 2,
-            new AlterReplicaLogDirsRequest { Dirs = [new() { Path = "/data", Topics = [new() { Name = Secret, Partitions = [0] }] }] }),
+            new AlterReplicaLogDirsRequest
+            {
+                Dirs = [new() { Path = "/data", Topics = [new() { Name = Secret, Partitions = [0] }] }],
+            }),
         (ApiKey.DescribeLogDirs, 4, new DescribeLogDirsRequest()),
         (ApiKey.CreatePartitions, 3, new CreatePartitionsRequest { Topics = [new() { Name = Secret, Count = 2 }] }),
         (ApiKey.DeleteGroups, 2, new DeleteGroupsRequest { GroupsNames = [Group] }),
         (ApiKey.ElectLeaders, 2, new ElectLeadersRequest()),
         (ApiKey.IncrementalAlterConfigs, 1,
-            new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = "1" }] }),
+            new IncrementalAlterConfigsRequest
+            {
+                Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = "1" }],
+            }),
         (ApiKey.AlterPartitionReassignments, 1, new AlterPartitionReassignmentsRequest()),
         (ApiKey.ListPartitionReassignments, 0, new ListPartitionReassignmentsRequest()),
         (ApiKey.OffsetDelete, 0, new OffsetDeleteRequest { GroupId = Group }),
@@ -169,17 +220,20 @@ public sealed partial class AuthorizationTests : IDisposable
         (ApiKey.CopyGroupOffsets, 0, new CopyGroupOffsetsRequest { Groups = [new() { GroupId = Group }] }),
         (ApiKey.DescribeScramKeys, 0, new DescribeScramKeysRequest()),
         (ApiKey.SetScramKeys, 0, new SetScramKeysRequest()),
-        (ApiKey.DescribeCluster, 2, new DescribeClusterRequest { EndpointType = 1, IncludeClusterAuthorizedOperations = true }),
+        (ApiKey.DescribeCluster, 2,
+            new DescribeClusterRequest { EndpointType = 1, IncludeClusterAuthorizedOperations = true }),
         (ApiKey.UnregisterBroker, 0, new UnregisterBrokerRequest()),
         (ApiKey.DescribeUserScramCredentials, 0, new DescribeUserScramCredentialsRequest()),
-        (ApiKey.AlterUserScramCredentials, 0, new AlterUserScramCredentialsRequest { Deletions = [new() { Name = "alice", Mechanism = 1 }] }),
+        (ApiKey.AlterUserScramCredentials, 0,
+            new AlterUserScramCredentialsRequest { Deletions = [new() { Name = "alice", Mechanism = 1 }] }),
         (ApiKey.DescribeAcls, 3, new DescribeAclsRequest()),
         (ApiKey.CreateAcls, 3, new CreateAclsRequest { Creations = [new()] }),
         (ApiKey.DeleteAcls, 3, new DeleteAclsRequest { Filters = [new()] }),
         (ApiKey.DescribeClientQuotas, 1, new DescribeClientQuotasRequest()),
         (ApiKey.AlterClientQuotas, 1, new AlterClientQuotasRequest { Entries = [new()] }),
         (ApiKey.ListConfigResources, 1, new ListConfigResourcesRequest()),
-        (ApiKey.DescribeTopicPartitions, 0, new DescribeTopicPartitionsRequest { Topics = [new() { Name = Secret }], ResponsePartitionLimit = 10 }),
+        (ApiKey.DescribeTopicPartitions, 0,
+            new DescribeTopicPartitionsRequest { Topics = [new() { Name = Secret }], ResponsePartitionLimit = 10 }),
         (ApiKey.AddRaftVoter, 1, new AddRaftVoterRequest()),
         (ApiKey.RemoveRaftVoter, 0, new RemoveRaftVoterRequest()),
         (ApiKey.ConsumerGroupHeartbeat, 1, new ConsumerGroupHeartbeatRequest { GroupId = Group, MemberId = "member" }),
@@ -190,19 +244,31 @@ public sealed partial class AuthorizationTests : IDisposable
         (ApiKey.StreamsGroupDescribe, 0, new StreamsGroupDescribeRequest { GroupIds = [Group] }),
         (ApiKey.ShareFetch, 2, new ShareFetchRequest { GroupId = Group, MemberId = "member" }),
         (ApiKey.ShareAcknowledge, 2, new ShareAcknowledgeRequest { GroupId = Group, MemberId = "member" }),
-        (ApiKey.InitializeShareGroupState, 0, new InitializeShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
-        (ApiKey.ReadShareGroupState, 0, new ReadShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
-        (ApiKey.WriteShareGroupState, 1, new WriteShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
-        (ApiKey.DeleteShareGroupState, 0, new DeleteShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
-        (ApiKey.ReadShareGroupStateSummary, 1, new ReadShareGroupStateSummaryRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
-        (ApiKey.DescribeShareGroupOffsets, 1, new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = Group }] }),
+        (ApiKey.InitializeShareGroupState, 0,
+            new InitializeShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
+        (ApiKey.ReadShareGroupState, 0,
+            new ReadShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
+        (ApiKey.WriteShareGroupState, 1,
+            new WriteShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
+        (ApiKey.DeleteShareGroupState, 0,
+            new DeleteShareGroupStateRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
+        (ApiKey.ReadShareGroupStateSummary, 1,
+            new ReadShareGroupStateSummaryRequest { GroupId = Group, Topics = [new() { Partitions = [new()] }] }),
+        (ApiKey.DescribeShareGroupOffsets, 1,
+            new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = Group }] }),
         (ApiKey.AlterShareGroupOffsets, 0, new AlterShareGroupOffsetsRequest { GroupId = Group }),
         (ApiKey.DeleteShareGroupOffsets, 0, new DeleteShareGroupOffsetsRequest { GroupId = Group }),
     ];
 
     /// <summary>What a client may ask before it is known, and the two APIs for its own metrics.</summary>
     private static readonly ApiKey[] UnrestrictedApis =
-        [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate, ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry];
+        [
+            ApiKey.ApiVersions,
+            ApiKey.SaslHandshake,
+            ApiKey.SaslAuthenticate,
+            ApiKey.GetTelemetrySubscriptions,
+            ApiKey.PushTelemetry,
+        ];
 
     private static readonly ErrorCode[] AuthorizationErrors =
     [
@@ -223,16 +289,19 @@ public sealed partial class AuthorizationTests : IDisposable
         var declared = _broker.Dispatcher.Handlers.Where(handler => !UnrestrictedApis.Contains(handler.Key))
             .Select(handler =>
                 $"{handler.Key}: {string.Join(", ", handler.Permissions.Select(permission => $"{permission.Operation} {permission.Resource}"))}");
-        Assert.Equal(Table.ReplaceLineEndings("\n").Split('\n').Order(StringComparer.Ordinal), declared.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            Table.ReplaceLineEndings("\n").Split('\n').Order(StringComparer.Ordinal),
+            declared.Order(StringComparer.Ordinal));
     }
 
     [Fact]
-    public void Every_api_serves_versions_that_there_are_codecs_for() => Assert.All(_broker.Dispatcher.Handlers, handler =>
-    {
-        var codecs = ApiCatalog.Find((short)handler.Key)!;
-        Assert.InRange(handler.Versions.Min, codecs.MinVersion, handler.Versions.Max);
-        Assert.InRange(handler.Versions.Max, handler.Versions.Min, codecs.MaxVersion);
-    });
+    public void Every_api_serves_versions_that_there_are_codecs_for() =>
+        Assert.All(_broker.Dispatcher.Handlers, handler =>
+        {
+            var codecs = ApiCatalog.Find((short)handler.Key)!;
+            Assert.InRange(handler.Versions.Min, codecs.MinVersion, handler.Versions.Max);
+            Assert.InRange(handler.Versions.Max, handler.Versions.Min, codecs.MaxVersion);
+        });
 
     [Fact]
     public async Task Every_api_asks_for_a_permission_that_it_declares_and_refuses_a_client_without_any()
@@ -245,7 +314,8 @@ public sealed partial class AuthorizationTests : IDisposable
             _rules.Asked.Clear();
             var response = await RequestAsync<IResponseMessage>(key, version, request);
             Assert.True(_rules.Asked.Count > 0, $"{key} asks for no permission.");
-            Assert.Empty(_rules.Asked.Except(_broker.Dispatcher.Handlers.Single(handler => handler.Key == key).Permissions));
+            Assert.Empty(
+                _rules.Asked.Except(_broker.Dispatcher.Handlers.Single(handler => handler.Key == key).Permissions));
             Assert.True(IsRejection(response), $"{key} is answered as if the client were allowed to ask.");
         }
     }
@@ -289,9 +359,15 @@ public sealed partial class AuthorizationTests : IDisposable
     public async Task A_follower_fetches_with_the_permission_of_a_broker_and_no_other()
     {
         _rules.Allows = (operation, _) => operation == Operation.Read;
-        var request = new FetchRequest { ReplicaId = 2, MaxBytes = 1, Topics = [new() { Topic = Open, Partitions = [new()] }] };
+        var request = new FetchRequest
+        {
+            ReplicaId = 2,
+            MaxBytes = 1,
+            Topics = [new() { Topic = Open, Partitions = [new()] }],
+        };
         Assert.Equal(
-            ErrorCode.TopicAuthorizationFailed, (await RequestAsync<FetchResponse>(ApiKey.Fetch, 12, request)).Responses[0].Partitions[0].ErrorCode);
+            ErrorCode.TopicAuthorizationFailed,
+            (await RequestAsync<FetchResponse>(ApiKey.Fetch, 12, request)).Responses[0].Partitions[0].ErrorCode);
         _rules.Allows = (operation, _) => operation == Operation.ClusterAction;
         Assert.Equal(ErrorCode.NotLeaderOrFollower,
             (await RequestAsync<FetchResponse>(ApiKey.Fetch, 12, request)).Responses[0].Partitions[0].ErrorCode);
@@ -310,8 +386,10 @@ public sealed partial class AuthorizationTests : IDisposable
                 Topics = [new() { Name = Secret }, new() { Name = "missing" }, new() { Name = Open }]
             });
         Assert.Equal(
-            [ErrorCode.TopicAuthorizationFailed, ErrorCode.TopicAuthorizationFailed, ErrorCode.None], named.Topics.Select(topic => topic.ErrorCode));
-        Assert.All(named.Topics.Take(2), topic => Assert.Equal((Guid.Empty, 0), (topic.TopicId, topic.Partitions.Count)));
+            [ErrorCode.TopicAuthorizationFailed, ErrorCode.TopicAuthorizationFailed, ErrorCode.None],
+            named.Topics.Select(topic => topic.ErrorCode));
+        Assert.All(
+            named.Topics.Take(2), topic => Assert.Equal((Guid.Empty, 0), (topic.TopicId, topic.Partitions.Count)));
         var all = await RequestAsync<MetadataResponse>(ApiKey.Metadata, 12, new MetadataRequest { Topics = null });
         Assert.Equal([Open], all.Topics.Select(topic => topic.Name));
         var pages = await RequestAsync<DescribeTopicPartitionsResponse>(
@@ -334,7 +412,9 @@ public sealed partial class AuthorizationTests : IDisposable
     {
         _rules.Allows = (operation, _) => operation == Operation.Describe;
         var response = await RequestAsync<MetadataResponse>(
-            ApiKey.Metadata, 12, new MetadataRequest { AllowAutoTopicCreation = true, Topics = [new() { Name = "missing" }] });
+            ApiKey.Metadata,
+            12,
+            new MetadataRequest { AllowAutoTopicCreation = true, Topics = [new() { Name = "missing" }] });
         Assert.Equal(ErrorCode.TopicAuthorizationFailed, response.Topics.Single().ErrorCode);
     }
 
@@ -350,7 +430,8 @@ public sealed partial class AuthorizationTests : IDisposable
         Assert.Equal([("a", ErrorCode.NotController), ("b", ErrorCode.NotController)], await CreateAsync());
 
         async Task<IEnumerable<(string, ErrorCode)>> CreateAsync() =>
-            (await RequestAsync<CreateTopicsResponse>(ApiKey.CreateTopics, 7, request)).Topics.Select(topic => (topic.Name, topic.ErrorCode));
+            (await RequestAsync<CreateTopicsResponse>(ApiKey.CreateTopics, 7, request)).Topics.Select(
+                topic => (topic.Name, topic.ErrorCode));
     }
 
     [Fact]
@@ -358,13 +439,17 @@ public sealed partial class AuthorizationTests : IDisposable
     {
         _rules.Allows = (operation, _) => operation == Operation.Describe;
         var response = await RequestAsync<DeleteTopicsResponse>(
-            ApiKey.DeleteTopics, 6, new DeleteTopicsRequest { Topics = [new() { Name = Secret }, new() { Name = "missing" }] });
+            ApiKey.DeleteTopics,
+            6,
+            new DeleteTopicsRequest { Topics = [new() { Name = Secret }, new() { Name = "missing" }] });
         Assert.Equal(
             [(Secret, ErrorCode.TopicAuthorizationFailed), ("missing", ErrorCode.UnknownTopicOrPartition)],
             response.Responses.Select(topic => (topic.Name, topic.ErrorCode)));
         _rules.Allows = (_, _) => false;
         response = await RequestAsync<DeleteTopicsResponse>(
-            ApiKey.DeleteTopics, 6, new DeleteTopicsRequest { Topics = [new() { Name = Secret }, new() { Name = "missing" }] });
+            ApiKey.DeleteTopics,
+            6,
+            new DeleteTopicsRequest { Topics = [new() { Name = Secret }, new() { Name = "missing" }] });
         Assert.All(response.Responses, topic => Assert.Equal(ErrorCode.TopicAuthorizationFailed, topic.ErrorCode));
     }
 
@@ -372,10 +457,14 @@ public sealed partial class AuthorizationTests : IDisposable
     public async Task A_topic_that_this_broker_has_yet_to_hear_of_is_deleted_only_by_a_name_that_the_client_may_delete()
     {
         // There is no controller that could delete what goes there.
-        _rules.Allows = (operation, resource) => resource.Type == ResourceType.Topic && (operation == Operation.Describe || resource.Name == "new");
+        _rules.Allows = (operation, resource) =>
+            resource.Type == ResourceType.Topic && (operation == Operation.Describe || resource.Name == "new");
         var response = await RequestAsync<DeleteTopicsResponse>(
             ApiKey.DeleteTopics, 6,
-            new DeleteTopicsRequest { Topics = [new() { Name = "new" }, new() { Name = "missing" }, new() { TopicId = Guid.NewGuid() }] });
+            new DeleteTopicsRequest
+            {
+                Topics = [new() { Name = "new" }, new() { Name = "missing" }, new() { TopicId = Guid.NewGuid() }],
+            });
         Assert.Equal(
             [ErrorCode.NotController, ErrorCode.UnknownTopicOrPartition, ErrorCode.UnknownTopicId],
             response.Responses.Select(topic => topic.ErrorCode));
@@ -392,7 +481,10 @@ public sealed partial class AuthorizationTests : IDisposable
         Assert.Equal(ErrorCode.NotCoordinator, await CommitAsync());
 
         async Task<ErrorCode> CommitAsync() =>
-            (await RequestAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, 9, CreateOffsetCommit())).Topics.Single().Partitions.Single().ErrorCode;
+            (await RequestAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, 9, CreateOffsetCommit()))
+                .Topics.Single()
+                .Partitions.Single()
+                .ErrorCode;
     }
 
     [Fact]
@@ -401,32 +493,49 @@ public sealed partial class AuthorizationTests : IDisposable
         _rules.Allows = (operation, _) => operation != Operation.Read;
         Assert.Equal(
             ErrorCode.GroupAuthorizationFailed,
-            (await RequestAsync<JoinGroupResponse>(ApiKey.JoinGroup, 9, new JoinGroupRequest { GroupId = Group })).ErrorCode);
+            (await RequestAsync<JoinGroupResponse>(ApiKey.JoinGroup, 9, new JoinGroupRequest { GroupId = Group }))
+                .ErrorCode);
     }
 
     [Theory]
     [InlineData(ConfigResourceType.Topic, Secret, ErrorCode.TopicAuthorizationFailed)]
     [InlineData(ConfigResourceType.Broker, "1", ErrorCode.ClusterAuthorizationFailed)]
     [InlineData(ConfigResourceType.Group, Group, ErrorCode.GroupAuthorizationFailed)]
-    public async Task Settings_are_described_with_the_permission_of_their_resource(ConfigResourceType type, string name, ErrorCode expected)
+    public async Task Settings_are_described_with_the_permission_of_their_resource(
+        ConfigResourceType type, string name, ErrorCode expected)
     {
         _rules.Allows = (operation, _) => operation != Operation.DescribeConfigs;
         var response = await RequestAsync<DescribeConfigsResponse>(
-            ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest { Resources = [new() { ResourceType = (sbyte)type, ResourceName = name }] });
+            ApiKey.DescribeConfigs,
+            4,
+            new DescribeConfigsRequest { Resources = [new() { ResourceType = (sbyte)type, ResourceName = name }] });
         Assert.Equal((expected, 0), (response.Results.Single().ErrorCode, response.Results.Single().Configs.Count));
     }
 
     [Theory]
     [InlineData(ErrorCode.None, "milena.forks")]
     [InlineData(ErrorCode.TopicAuthorizationFailed, "milena.forks", "retention.ms")]
-    public async Task A_client_that_may_describe_a_topic_gets_its_forks_and_no_other_setting(ErrorCode expected, params string[] names)
+    public async Task A_client_that_may_describe_a_topic_gets_its_forks_and_no_other_setting(
+        ErrorCode expected, params string[] names)
     {
         _rules.Allows = (operation, _) => operation == Operation.Describe;
         var request = new DescribeConfigsRequest
         {
-            Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = Secret, ConfigurationKeys = [.. names] }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = (sbyte)ConfigResourceType.Topic,
+                    ResourceName = Secret,
+                    ConfigurationKeys = [.. names],
+                },
+            ],
         };
-        Assert.Equal(expected, (await RequestAsync<DescribeConfigsResponse>(ApiKey.DescribeConfigs, 4, request)).Results.Single().ErrorCode);
+        Assert.Equal(
+            expected,
+            (await RequestAsync<DescribeConfigsResponse>(ApiKey.DescribeConfigs, 4, request))
+                .Results.Single()
+                .ErrorCode);
     }
 
     [Fact]
@@ -434,10 +543,16 @@ public sealed partial class AuthorizationTests : IDisposable
     {
         _rules.Allows = (operation, _) => operation is Operation.Describe or Operation.Read;
         var topics = await RequestAsync<MetadataResponse>(
-            ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = Open }], IncludeTopicAuthorizedOperations = true });
-        Assert.Equal((1 << (int)Operation.Describe) | (1 << (int)Operation.Read), topics.Topics.Single().TopicAuthorizedOperations);
+            ApiKey.Metadata,
+            12,
+            new MetadataRequest { Topics = [new() { Name = Open }], IncludeTopicAuthorizedOperations = true });
+        Assert.Equal(
+            (1 << (int)Operation.Describe) | (1 << (int)Operation.Read),
+            topics.Topics.Single().TopicAuthorizedOperations);
         var cluster = await RequestAsync<DescribeClusterResponse>(
-            ApiKey.DescribeCluster, 2, new DescribeClusterRequest { EndpointType = 1, IncludeClusterAuthorizedOperations = true });
+            ApiKey.DescribeCluster,
+            2,
+            new DescribeClusterRequest { EndpointType = 1, IncludeClusterAuthorizedOperations = true });
         Assert.Equal(1 << (int)Operation.Describe, cluster.ClusterAuthorizedOperations);
     }
 
@@ -445,7 +560,9 @@ public sealed partial class AuthorizationTests : IDisposable
     public void Services_that_need_no_rules_change_neither_rules_nor_users()
     {
         var authorizer = NodeAuthorizer.Of(
-            new StaticSettings([new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")]), new MetadataStore());
+            new StaticSettings(
+                [new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")]),
+            new MetadataStore());
         var registry = Principal.Service("schema-registry");
         Assert.True(authorizer.IsAllowed(registry, "10.0.0.1", Operation.Write, Resource.Topic("_schemas")));
         Assert.False(authorizer.IsAllowed(registry, "10.0.0.1", Operation.Read, Resource.Topic(Secret)));
@@ -482,9 +599,14 @@ public sealed partial class AuthorizationTests : IDisposable
         new(new ClientConnection("test", "PLAINTEXT", "10.0.0.1", default), (short)key, version, 1, null);
 
     private async Task<TResponse> RequestAsync<TResponse>(ApiKey key, short version, IRequestMessage request) =>
-        (TResponse)(await _broker.Dispatcher.DispatchAsync(CreateRequestContext(key, version), request).AsTask().InTime())!;
+        (TResponse)(await _broker.Dispatcher.DispatchAsync(CreateRequestContext(key, version), request)
+            .AsTask()
+            .InTime())!;
 
-    /// <summary>Whether a response has one of Kafka's codes for a missing permission, or tells nothing where Kafka has no code for it.</summary>
+    /// <summary>
+    /// Whether a response has one of Kafka's codes for a missing permission, or tells nothing where Kafka has no code
+    /// for it.
+    /// </summary>
     private static bool IsRejection(IResponseMessage response) => response switch
     {
         ListGroupsResponse groups => groups.Groups.Count == 0,
@@ -504,7 +626,9 @@ public sealed partial class AuthorizationTests : IDisposable
 
     private static FetchResponse DecompressFetchResponse(FetchCompressedResponse packed)
     {
-        Assert.True(Compression.TryDecompress(CompressionCodec.Zstd, packed.Fetch.Span, 1 << 20, out var plain, out var reason), reason);
+        Assert.True(
+            Compression.TryDecompress(CompressionCodec.Zstd, packed.Fetch.Span, 1 << 20, out var plain, out var reason),
+            reason);
         using (plain)
         {
             var reader = new ProtocolReader(plain!.Span.ToArray());
@@ -513,14 +637,15 @@ public sealed partial class AuthorizationTests : IDisposable
         }
     }
 
-    private static bool HasAuthorizationError(object message) => message.GetType().GetProperties().Where(property => property.GetIndexParameters().Length == 0)
-        .Select(property => property.GetValue(message)).Any(value => value switch
-    {
-        ErrorCode error => AuthorizationErrors.Contains(error),
-        string => false,
-        IEnumerable parts => parts.Cast<object>().Where(part => part.GetType().IsClass).Any(HasAuthorizationError),
-        _ => false,
-    });
+    private static bool HasAuthorizationError(object message) =>
+        message.GetType().GetProperties().Where(property => property.GetIndexParameters().Length == 0)
+            .Select(property => property.GetValue(message)).Any(value => value switch
+        {
+            ErrorCode error => AuthorizationErrors.Contains(error),
+            string => false,
+            IEnumerable parts => parts.Cast<object>().Where(part => part.GetType().IsClass).Any(HasAuthorizationError),
+            _ => false,
+        });
 
     /// <summary>An authorizer that a test gives its rules, and that remembers what it was asked.</summary>
     private sealed class Rules : IAuthorizer

@@ -22,7 +22,8 @@ public sealed class BrokerLoginTests
             "--set", "sasl.enabled.mechanisms=PLAIN",
             "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
             "--set", "super.users=User:broker1;User:broker2",
-            "--set", $"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker{id}\" password=\"secret{id}\" user_broker1=\"secret1\" user_broker2=\"secret2\";",
+            "--set",
+            $"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker{id}\" password=\"secret{id}\" user_broker1=\"secret1\" user_broker2=\"secret2\";",
         ];
         await Task.WhenAll(cluster.StartAsync(1, more: SettingsOf(1)), cluster.StartAsync(2, more: SettingsOf(2)));
         using var http = new HttpClient { Timeout = Wait.Timeout };
@@ -30,7 +31,8 @@ public sealed class BrokerLoginTests
         {
             using var schema = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");
             using var response =
-                await http.PostAsync(new Uri(cluster[id].AddressOf(RegistryModule.Port)!, $"/subjects/of-node-{id}/versions"), schema);
+                await http.PostAsync(
+                    new Uri(cluster[id].AddressOf(RegistryModule.Port)!, $"/subjects/of-node-{id}/versions"), schema);
             Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         }
     }

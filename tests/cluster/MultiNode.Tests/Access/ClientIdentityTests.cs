@@ -42,7 +42,10 @@ public sealed class ClientIdentityTests : IDisposable
         ]);
         await using var client = MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions
         {
-            Security = new() { Sasl = new() { Mechanism = "PLAIN", User = "alice", Password = "secret", ActAs = actAs } },
+            Security = new()
+            {
+                Sasl = new() { Mechanism = "PLAIN", User = "alice", Password = "secret", ActAs = actAs },
+            },
         });
         await Assert.ThrowsAsync<ClientException>(() => client.Admin.CreateTopicAsync("unseen").InTime());
     }
@@ -64,15 +67,19 @@ public sealed class ClientIdentityTests : IDisposable
     public async Task A_consumer_over_http_is_found_from_another_address_of_its_user()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
-        var node = await cluster.StartAsync(1, join: "", more: ["--rest-listen", "127.0.0.1:0", "--set", "milena.http.authentication=basic"]);
+        var node = await cluster.StartAsync(
+            1, join: "", more: ["--rest-listen", "127.0.0.1:0", "--set", "milena.http.authentication=basic"]);
         await using var client = node.CreateClient();
         await client.Admin.SetScramPasswordAsync("alice", "secret");
         using var here = ClientFrom("127.0.0.1");
         using var there = ClientFrom("127.0.0.2");
-        using var settings = new StringContent("""{"name":"one","format":"json"}""", Encoding.UTF8, "application/vnd.kafka.v2+json");
-        using var created = await here.PostAsync(new Uri(node.AddressOf(RestModule.Port)!, "/consumers/billing"), settings);
+        using var settings =
+            new StringContent("""{"name":"one","format":"json"}""", Encoding.UTF8, "application/vnd.kafka.v2+json");
+        using var created =
+            await here.PostAsync(new Uri(node.AddressOf(RestModule.Port)!, "/consumers/billing"), settings);
         Assert.Equal(HttpStatusCode.OK, created.StatusCode);
-        using var found = await there.GetAsync(new Uri(node.AddressOf(RestModule.Port)!, "/consumers/billing/instances/one/subscription"));
+        using var found = await there.GetAsync(
+            new Uri(node.AddressOf(RestModule.Port)!, "/consumers/billing/instances/one/subscription"));
         Assert.Equal(HttpStatusCode.OK, found.StatusCode);
     }
 
@@ -94,7 +101,8 @@ public sealed class ClientIdentityTests : IDisposable
         _nodes.IssueFile("node.pem", "CN=renewed");
         using var certificate = _clients.Issue("CN=alice");
         await Wait.UntilAsync(
-            () => ExecuteStatement("SHOW STREAMS;") is (HttpStatusCode.OK, "CN=renewed"), () => "SQL has started, and shows the new certificate");
+            () => ExecuteStatement("SHOW STREAMS;") is (HttpStatusCode.OK, "CN=renewed"),
+            () => "SQL has started, and shows the new certificate");
         // SQL asks the connectors' service for them, and has not before.
         Assert.Equal(HttpStatusCode.OK, ExecuteStatement("SHOW CONNECTORS;").Status);
 
@@ -109,7 +117,8 @@ public sealed class ClientIdentityTests : IDisposable
             };
             handler.SslOptions.ClientCertificates = [certificate];
             using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
-            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.AddressOf(SqlModule.Port)!, "/ksql"))
+            using var request = new HttpRequestMessage(
+                HttpMethod.Post, new Uri(node.AddressOf(SqlModule.Port)!, "/ksql"))
             {
                 Content = new StringContent($$"""{"ksql":"{{statement}}"}""", Encoding.UTF8, "application/json")
             };
@@ -133,7 +142,8 @@ public sealed class ClientIdentityTests : IDisposable
         {
             Timeout = Wait.Timeout,
         };
-        http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String("alice:secret"u8));
+        http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue(
+            "Basic", Convert.ToBase64String("alice:secret"u8));
         return http;
     }
 }

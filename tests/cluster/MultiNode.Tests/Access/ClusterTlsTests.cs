@@ -69,13 +69,15 @@ public sealed class ClusterTlsTests : IDisposable
     [InlineData("HTTP lets in every client at 0.0.0.0:0 (REST proxy)", "--rest-listen", "0.0.0.0:0")]
     [InlineData("the listener PLAINTEXT at 0.0.0.0:0 lets in every client", "--listen", "0.0.0.0:0")]
     [InlineData("the address for other nodes, 0.0.0.0:0, lets in every node", "--cluster-listen", "0.0.0.0:0")]
-    [InlineData("the metadata quorum at 0.0.0.0:0 gives every client the cluster's metadata", "--quorum-listen", "0.0.0.0:0")]
+    [InlineData(
+        "the metadata quorum at 0.0.0.0:0 gives every client the cluster's metadata", "--quorum-listen", "0.0.0.0:0")]
     [InlineData("every client at 0.0.0.0:0 (metrics) can drain this node", "--metrics-listen", "0.0.0.0:0")]
     public async Task An_address_without_a_login_can_be_refused(string what, string option, string address)
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(
-            () => cluster.StartAsync(1, join: "", more: ["--set", "milena.allow-open-listeners=false", option, address]));
+            () => cluster.StartAsync(
+                1, join: "", more: ["--set", "milena.allow-open-listeners=false", option, address]));
         Assert.Contains(what, error.Message, StringComparison.Ordinal);
     }
 
@@ -84,9 +86,17 @@ public sealed class ClusterTlsTests : IDisposable
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(
-            1, join: "", more: ["--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "--set", "sasl.enabled.mechanisms=GSSAPI"]));
-        Assert.Contains("sasl.enabled.mechanisms has GSSAPI, which does not exist here", error.Message, StringComparison.Ordinal);
-        Assert.Contains("'User:a,User:b'", Assert.Single(Load("User:a,User:b;User:c").Warnings), StringComparison.Ordinal);
+            1,
+            join: "",
+            more:
+            [
+                "--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "--set",
+                "sasl.enabled.mechanisms=GSSAPI",
+            ]));
+        Assert.Contains(
+            "sasl.enabled.mechanisms has GSSAPI, which does not exist here", error.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "'User:a,User:b'", Assert.Single(Load("User:a,User:b;User:c").Warnings), StringComparison.Ordinal);
         Assert.Empty(Load("User:CN=a,O=b;User:c").Warnings);
 
         static NodeConfiguration Load(string users) =>

@@ -17,7 +17,8 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
     private const string PathName = @"(^|\.)(file|filename|path|dir|directory|folder|location|(trust|key)store|ssl\.?(key|cert|rootcert|ca\.cert))$";
 
     /// <summary>Folders within buckets, a part of a record, and a setting that is always refused.</summary>
-    private static readonly string[] NoLocalPaths = ["topics.dir", "milena.iceberg.dir", "metadata.location", "kerberos.keytab.path"];
+    private static readonly string[] NoLocalPaths =
+        ["topics.dir", "milena.iceberg.dir", "metadata.location", "kerberos.keytab.path"];
 
     private static readonly string[] Secured =
     [
@@ -55,9 +56,13 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
         File.CreateSymbolicLink(PathOf("allowed/loop"), "loop");
         await StartAsync([.. Secured, $"milena.connect.files.folders={PathOf("alias")}"]);
         string[] inside = ["allowed", "allowed/new/a", "alias/a", "allowed/..a", "other/../allowed/a"];
-        string[] outside = ["", "allowed-too/a", "allowed/../a", "allowed/out/a", "allowed/dangling", "allowed/up", "allowed/loop"];
+        string[] outside =
+            ["", "allowed-too/a", "allowed/../a", "allowed/out/a", "allowed/dangling", "allowed/up", "allowed/loop"];
         var keys = (
-            from type in NodeModules.All.OfType<ConnectModule>().Single().LoadBuiltIn().SelectMany(assembly => assembly.GetExportedTypes())
+            from type in NodeModules.All.OfType<ConnectModule>()
+                .Single()
+                .LoadBuiltIn()
+                .SelectMany(assembly => assembly.GetExportedTypes())
             where type.IsSubclassOf(typeof(Connector)) && !type.IsAbstract
             from key in ((Connector)Activator.CreateInstance(type)!).Config
             where key.Type == ConfigType.String && Regex.IsMatch(key.Name, PathName) && !NoLocalPaths.Contains(key.Name)
@@ -67,21 +72,35 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
         {
             foreach (var path in key == "file" ? inside.Concat(outside) : ["allowed/a", "allowed/out/a"])
             {
-                var text = await SendAsync("PUT", $"connector-plugins/{plugin}/config/validate", $"{key}={PathOf(path)}");
-                Assert.Equal((plugin, key, path, outside.Contains(path)), (plugin, key, path, text.Contains(Outside, StringComparison.Ordinal)));
+                var text =
+                    await SendAsync("PUT", $"connector-plugins/{plugin}/config/validate", $"{key}={PathOf(path)}");
+                Assert.Equal(
+                    (plugin, key, path, outside.Contains(path)),
+                    (plugin, key, path, text.Contains(Outside, StringComparison.Ordinal)));
             }
         }
 
         const string Jdbc = "connector-plugins/JdbcSourceConnector/config/validate";
-        Assert.Contains("\"error_count\":0", await SendAsync("PUT", Jdbc, "name=a", $"connection.url=jdbc:sqlite:{PathOf("allowed/db")}"));
-        foreach (var file in new[] { PathOf("other/db"), PathOf("allowed/out/../db"), $"file:{PathOf("allowed/%2e%2e/db")}" })
+        Assert.Contains(
+            "\"error_count\":0",
+            await SendAsync("PUT", Jdbc, "name=a", $"connection.url=jdbc:sqlite:{PathOf("allowed/db")}"));
+        foreach (var file in new[]
         {
-            Assert.Contains(Outside, await SendAsync("PUT", Jdbc, $"connection.url=jdbc:sqlite:{file}"), StringComparison.Ordinal);
+            PathOf("other/db"),
+            PathOf("allowed/out/../db"),
+            $"file:{PathOf("allowed/%2e%2e/db")}",
+        })
+        {
+            Assert.Contains(
+                Outside, await SendAsync("PUT", Jdbc, $"connection.url=jdbc:sqlite:{file}"), StringComparison.Ordinal);
         }
 
         await File.WriteAllTextAsync(PathOf("allowed/a"), "a line\n");
         const string Preview = "connector-plugins/FileStreamSource/preview?count=1";
-        Assert.Contains("a line", await SendAsync("POST", Preview, "topic=t", $"file={PathOf("allowed/a")}"), StringComparison.Ordinal);
+        Assert.Contains(
+            "a line",
+            await SendAsync("POST", Preview, "topic=t", $"file={PathOf("allowed/a")}"),
+            StringComparison.Ordinal);
         await AssertRefusedAsync("POST", Preview, "topic=t", $"file={PathOf("other/a")}");
     }
 
@@ -133,7 +152,8 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
 
     private async Task<string> SendAsync(string method, string path, params string[] settings)
     {
-        using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(_cluster[1].AddressOf(ConnectModule.Port)!, path));
+        using var request =
+            new HttpRequestMessage(new HttpMethod(method), new Uri(_cluster[1].AddressOf(ConnectModule.Port)!, path));
         var body = settings.Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]);
         request.Content = body.Count == 0 ? null : JsonContent.Create(body);
         using var response = await _http.SendAsync(request);

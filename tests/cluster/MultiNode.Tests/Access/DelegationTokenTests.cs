@@ -18,7 +18,8 @@ public sealed class DelegationTokenTests
         "--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
         "--set", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
         "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
-        "--set", "sasl.jaas.config=Module required username=broker password=secret user_broker=secret user_alice=secret user_bob=secret "
+        "--set",
+        "sasl.jaas.config=Module required username=broker password=secret user_broker=secret user_alice=secret user_bob=secret "
             + "user_carol=secret;",
         "--set", "delegation.token.secret.key=of all brokers",
         "--set", "delegation.token.expiry.check.interval.ms=200",
@@ -28,14 +29,20 @@ public sealed class DelegationTokenTests
     public async Task A_token_logs_in_as_its_owner_at_all_brokers_until_it_ends()
     {
         await using var cluster = await InProcessCluster.StartedAsync(2, Settings);
-        var create = new CreateDelegationTokenRequest { OwnerPrincipalType = null, OwnerPrincipalName = null, MaxLifetimeMs = -1 };
+        var create = new CreateDelegationTokenRequest
+        {
+            OwnerPrincipalType = null,
+            OwnerPrincipalName = null,
+            MaxLifetimeMs = -1,
+        };
         await using var admin = ClientOf(UserOf("broker"));
         await using var alice = ClientOf(UserOf("alice"));
         await using var bob = ClientOf(UserOf("bob"));
         await using var carol = ClientOf(UserOf("carol"));
         await admin.Admin.CreateTopicAsync("orders", replicationFactor: 1);
         await admin.Admin.CreateTopicAsync("salaries", replicationFactor: 1);
-        (await admin.Admin.CreateAclsAsync([new(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read)])).ThrowIfFailed();
+        (await admin.Admin.CreateAclsAsync([new(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read)]))
+            .ThrowIfFailed();
         var token = await alice.Admin.CreateDelegationTokenAsync(["User:bob"], TimeSpan.FromDays(30));
         Assert.Equal(
             ("User:alice", TimeSpan.FromDays(1), TimeSpan.FromDays(7)),
@@ -49,30 +56,49 @@ public sealed class DelegationTokenTests
             "SCRAM-SHA-256");
         foreach (var node in new[] { cluster[1], cluster[2] })
         {
-            var seen = await RequestAsync<MetadataResponse>(node, login, ApiKey.Metadata, new MetadataRequest { Topics = null });
+            var seen = await RequestAsync<MetadataResponse>(
+                node, login, ApiKey.Metadata, new MetadataRequest { Topics = null });
             Assert.Equal(["orders"], seen.Topics.Select(topic => topic.Name));
-            Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed, (await CreateTokenAsync(node, login, create)).ErrorCode);
+            Assert.Equal(
+                ErrorCode.DelegationTokenRequestNotAllowed, (await CreateTokenAsync(node, login, create)).ErrorCode);
         }
 
-        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateTokenAsync(cluster[1], login with { Password = "wrong" }, create));
-        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateTokenAsync(cluster[1], login with { IsDelegationToken = false }, create));
-        await Assert.ThrowsAsync<LoginRefusedException>(() => CreateTokenAsync(cluster[1], login with { ActAs = "User:broker" }, create));
+        await Assert.ThrowsAsync<LoginRefusedException>(
+            () => CreateTokenAsync(cluster[1], login with { Password = "wrong" }, create));
+        await Assert.ThrowsAsync<LoginRefusedException>(
+            () => CreateTokenAsync(cluster[1], login with { IsDelegationToken = false }, create));
+        await Assert.ThrowsAsync<LoginRefusedException>(
+            () => CreateTokenAsync(cluster[1], login with { ActAs = "User:broker" }, create));
 
-        Assert.Equal(token.Hmac.ToArray(), Assert.Single(await bob.Admin.DescribeDelegationTokensAsync()).Hmac.ToArray());
+        Assert.Equal(
+            token.Hmac.ToArray(), Assert.Single(await bob.Admin.DescribeDelegationTokensAsync()).Hmac.ToArray());
         Assert.Single(await admin.Admin.DescribeDelegationTokensAsync(["User:alice"]));
         Assert.Empty(await admin.Admin.DescribeDelegationTokensAsync(["User:carol"]));
         Assert.Empty(await carol.Admin.DescribeDelegationTokensAsync());
-        Assert.Equal(ErrorCode.DelegationTokenOwnerMismatch, await GetRejectionCodeAsync(carol.Admin.ExpireDelegationTokenAsync(token.Hmac)));
-        Assert.Equal(ErrorCode.DelegationTokenNotFound, await GetRejectionCodeAsync(alice.Admin.RenewDelegationTokenAsync(new byte[64])));
-        Assert.InRange(await bob.Admin.RenewDelegationTokenAsync(token.Hmac, TimeSpan.FromHours(1)), token.Issued.AddHours(1), token.Expires);
+        Assert.Equal(
+            ErrorCode.DelegationTokenOwnerMismatch,
+            await GetRejectionCodeAsync(carol.Admin.ExpireDelegationTokenAsync(token.Hmac)));
+        Assert.Equal(
+            ErrorCode.DelegationTokenNotFound,
+            await GetRejectionCodeAsync(alice.Admin.RenewDelegationTokenAsync(new byte[64])));
+        Assert.InRange(
+            await bob.Admin.RenewDelegationTokenAsync(token.Hmac, TimeSpan.FromHours(1)),
+            token.Issued.AddHours(1),
+            token.Expires);
 
         foreach (var (user, type, error) in new[]
         {
-            ("carol", "User", ErrorCode.DelegationTokenAuthorizationFailed), ("broker", "Service", ErrorCode.InvalidPrincipalType),
+            ("carol", "User", ErrorCode.DelegationTokenAuthorizationFailed),
+            ("broker", "Service", ErrorCode.InvalidPrincipalType),
             ("broker", "User", ErrorCode.None),
         })
         {
-            var forAnother = new CreateDelegationTokenRequest { OwnerPrincipalType = type, OwnerPrincipalName = "sql", MaxLifetimeMs = 1 };
+            var forAnother = new CreateDelegationTokenRequest
+            {
+                OwnerPrincipalType = type,
+                OwnerPrincipalName = "sql",
+                MaxLifetimeMs = 1,
+            };
             Assert.Equal(error, (await CreateTokenAsync(cluster[2], UserOf(user), forAnother)).ErrorCode);
         }
 
@@ -86,15 +112,19 @@ public sealed class DelegationTokenTests
 
     private static SaslOptions UserOf(string name) => new() { Mechanism = "PLAIN", User = name, Password = "secret" };
 
-    private static async Task<ErrorCode> GetRejectionCodeAsync(Task call) => (await Assert.ThrowsAsync<ClientException>(() => call)).Code;
+    private static async Task<ErrorCode> GetRejectionCodeAsync(Task call) =>
+        (await Assert.ThrowsAsync<ClientException>(() => call)).Code;
 
-    private static Task<CreateDelegationTokenResponse> CreateTokenAsync(MilenaNode node, SaslOptions login, CreateDelegationTokenRequest request) =>
+    private static Task<CreateDelegationTokenResponse> CreateTokenAsync(
+        MilenaNode node, SaslOptions login, CreateDelegationTokenRequest request) =>
         RequestAsync<CreateDelegationTokenResponse>(node, login, ApiKey.CreateDelegationToken, request);
 
-    private static async Task<T> RequestAsync<T>(MilenaNode node, SaslOptions login, ApiKey key, IRequestMessage request)
+    private static async Task<T> RequestAsync<T>(
+        MilenaNode node, SaslOptions login, ApiKey key, IRequestMessage request)
     {
         using var client = new WireClient("127.0.0.1", node.Bound[0].Port, Wait.Timeout);
-        await SaslClient.LogInAsync(login, (step, message) => Task.FromResult(client.Ask(step, 1, message)!), CancellationToken.None);
+        await SaslClient.LogInAsync(
+            login, (step, message) => Task.FromResult(client.Ask(step, 1, message)!), CancellationToken.None);
         return (T)client.Ask(key, ApiCatalog.Find((short)key)!.MaxVersion, request)!;
     }
 }

@@ -13,15 +13,17 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>What each route of each service over HTTP asks of its users. A route without a row in the table fails.</summary>
+/// <summary>
+/// What each route of each service over HTTP asks of its users. A route without a row in the table fails.
+/// </summary>
 /// <remarks>The pages of the console have one right in common: see <see cref="HttpLoginTests"/>.</remarks>
 [Trait("Set", "Full")]
 public sealed partial class HttpAuthorizationTests
 {
     /// <summary>
-    /// A route; the rights that it needs, or <c>-</c> where every user that logs in gets a response, if only to learn that there is nothing that it
-    /// may see, or <c>open</c> for a route without a login, or <c>nodes</c> for one that lets in no user; and a query, a body or both that make
-    /// sense to it.
+    /// A route; the rights that it needs, or <c>-</c> where every user that logs in gets a response, if only to learn
+    /// that there is nothing that it may see, or <c>open</c> for a route without a login, or <c>nodes</c> for one that
+    /// lets in no user; and a query, a body or both that make sense to it.
     /// </summary>
     private const string Table = """
         registry GET / | -
@@ -252,7 +254,8 @@ public sealed partial class HttpAuthorizationTests
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
-            "--registry-listen", "127.0.0.1:0", "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
+            "--registry-listen", "127.0.0.1:0", "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0",
+            "--sql-listen", "127.0.0.1:0",
             "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "--set", "super.users=User:admin;User:ANONYMOUS;Service:connect;Service:sql",
             "--set", "milena.http.authentication=basic",
@@ -264,7 +267,9 @@ public sealed partial class HttpAuthorizationTests
         // The registry has all of its paths once more for each context.
         var routes = node.Context.All<IServiceEndpoint>().Where(endpoint => !endpoint.Port.IsForBrowsers)
             .SelectMany(endpoint => endpoint.Routes, (endpoint, route) => (Service: endpoint.Port.Key, Route: route))
-            .Select(entry => $"{entry.Service} {entry.Route.Replace("/contexts/{context}", "", StringComparison.Ordinal)}").ToHashSet();
+            .Select(
+                entry => $"{entry.Service} {entry.Route.Replace("/contexts/{context}", "", StringComparison.Ordinal)}")
+            .ToHashSet();
         AssertNone("Routes without a row", routes.Except(rows.Select(row => row[0])));
         AssertNone("Rows without a route", rows.Select(row => row[0]).Except(routes));
 
@@ -273,20 +278,33 @@ public sealed partial class HttpAuthorizationTests
         await client.Admin.CreateTopicAsync("old");
         var rights = rows.Select(row => row[1]).Where(right => right.Contains(' ')).Distinct().ToList();
         await Task.WhenAll(
-            rights.SelectMany(right => new[] { GetAllowedUser(right), GetDeniedUser(right) }).Concat([Nothing, Administrator])
+            rights.SelectMany(right => new[] { GetAllowedUser(right), GetDeniedUser(right) })
+                .Concat([Nothing, Administrator])
                 .Select(user => client.Admin.SetScramPasswordAsync(user, "secret")));
         await client.Admin.CreateAclsAsync(rights.SelectMany(CreateAclRules));
-        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Wait.Timeout };
+        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false })
+        {
+            Timeout = Wait.Timeout,
+        };
         var clusterId = (await client.Admin.DescribeClusterAsync()).Id!;
         Assert.Equal(
-            HttpStatusCode.OK, await RequestAsync(["registry POST /subjects/{subject}/versions", "", """{"schema":"\"int\""}"""], Administrator));
+            HttpStatusCode.OK,
+            await RequestAsync(
+                ["registry POST /subjects/{subject}/versions", "", """{"schema":"\"int\""}"""], Administrator));
         Assert.Equal(HttpStatusCode.OK, await RequestAsync(["sql POST /ksql", "", """
             {"ksql":"CREATE STREAM orders (v INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON'); CREATE STREAM dropped (v INT) WITH (KAFKA_TOPIC='dropped', VALUE_FORMAT='JSON', PARTITIONS=1);"}
             """], Administrator));
 
         // Users without rights come first, because the later users delete the resources.
         var found = rows.ToDictionary(row => row, _ => new List<string>());
-        foreach (var userOf in new Func<string, string?>[] { _ => null, _ => Nothing, GetDeniedUser, GetAllowedUser, _ => Administrator })
+        foreach (var userOf in new Func<string, string?>[]
+        {
+            _ => null,
+            _ => Nothing,
+            GetDeniedUser,
+            GetAllowedUser,
+            _ => Administrator,
+        })
         {
             foreach (var row in rows)
             {
@@ -325,15 +343,21 @@ public sealed partial class HttpAuthorizationTests
             var parts = row[0].Split(' ');
             // The rows behind need their topic.
             var path = Name()
-                .Replace(parts[2], name => name.Groups[1].Value == "cluster_id" ? clusterId : Names.GetValueOrDefault(name.Groups[1].Value, "none"));
+                .Replace(
+                    parts[2],
+                    name => name.Groups[1].Value == "cluster_id"
+                        ? clusterId
+                        : Names.GetValueOrDefault(name.Groups[1].Value, "none"));
             path = parts[1] == "DELETE" && path.EndsWith("/topics/orders", StringComparison.Ordinal)
                 ? path.Replace("/orders", "/old", StringComparison.Ordinal)
                 : path;
             using var request = new HttpRequestMessage(
-                new HttpMethod(parts[1]), new Uri(AddressOf(node, parts[0]), row is [_, _, ['?', ..] query, ..] ? path + query : path));
+                new HttpMethod(parts[1]),
+                new Uri(AddressOf(node, parts[0]), row is [_, _, ['?', ..] query, ..] ? path + query : path));
             request.Headers.Authorization = user is null
                 ? null
-                : new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
+                : new AuthenticationHeaderValue(
+                    "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
             var type = "application/json";
             if (parts[0] == "rest" && !path.StartsWith("/v3", StringComparison.Ordinal))
             {
@@ -344,13 +368,15 @@ public sealed partial class HttpAuthorizationTests
             request.Content = row is [_, _, .., not ['?', ..]] ? new StringContent(row[^1], Encoding.UTF8, type) : null;
             using var response = await http.SendAsync(request);
             // Records have errors of their own.
-            return (await response.Content.ReadAsStringAsync()).Contains("\"error_code\":40301", StringComparison.Ordinal)
+            return (await response.Content.ReadAsStringAsync())
+                .Contains("\"error_code\":40301", StringComparison.Ordinal)
                 ? HttpStatusCode.Forbidden
                 : response.StatusCode;
         }
     }
 
-    private static void AssertNone(string what, IEnumerable<string> wrong) => Assert.True(!wrong.Any(), $"{what}:\n{string.Join('\n', wrong)}");
+    private static void AssertNone(string what, IEnumerable<string> wrong) =>
+        Assert.True(!wrong.Any(), $"{what}:\n{string.Join('\n', wrong)}");
 
     private static string GetAllowedUser(string rights) => $"may {rights}";
 

@@ -30,7 +30,8 @@ public sealed class HttpLoginExpiryTests
             "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ]);
         await using var client = node.CreateClient();
-        await Task.WhenAll(client.Admin.SetScramPasswordAsync("alice", "secret"), client.Admin.SetScramPasswordAsync("bob", "secret"));
+        await Task.WhenAll(
+            client.Admin.SetScramPasswordAsync("alice", "secret"), client.Admin.SetScramPasswordAsync("bob", "secret"));
         using var alice = new User(node, "alice");
         using var bob = new User(node, "bob");
         using var timeout = new CancellationTokenSource(Wait.Timeout);
@@ -40,10 +41,18 @@ public sealed class HttpLoginExpiryTests
         var records = $"/v3/clusters/{node.ClusterId}/topics/orders/records";
         using var staying = await alice.RequestAsync(node.AddressOf(SqlModule.Port)!, "/query", Changes);
         using var changes = await bob.RequestAsync(node.AddressOf(SqlModule.Port)!, "/query", Changes);
-        using var events = await bob.RequestAsync(node.AddressOf(RestModule.Port)!, records, body: null, accept: "text/event-stream");
-        using var rows = await bob.ConnectAsync(node.AddressOf(SqlModule.Port)!, $"/ws/query?request={Uri.EscapeDataString(Changes)}");
+        using var events =
+            await bob.RequestAsync(node.AddressOf(RestModule.Port)!, records, body: null, accept: "text/event-stream");
+        using var rows = await bob.ConnectAsync(
+            node.AddressOf(SqlModule.Port)!, $"/ws/query?request={Uri.EscapeDataString(Changes)}");
         using var tab = await bob.OpenConsoleAsync();
-        Task[] open = [changes.ReadToEndAsync(timeout.Token), events.ReadToEndAsync(timeout.Token), ReadAsync(rows), ReadAsync(tab)];
+        Task[] open =
+        [
+            changes.ReadToEndAsync(timeout.Token),
+            events.ReadToEndAsync(timeout.Token),
+            ReadAsync(rows),
+            ReadAsync(tab),
+        ];
 
         await client.Admin.DeleteScramPasswordAsync("bob");
         foreach (var connection in open)
@@ -66,7 +75,8 @@ public sealed class HttpLoginExpiryTests
         {
             while ((await socket.ReceiveAsync(new byte[4096], timeout.Token)).MessageType != WebSocketMessageType.Close)
             {
-                await socket.SendAsync(new byte[] { 2, 0x91, 6 }, WebSocketMessageType.Binary, endOfMessage: true, timeout.Token);
+                await socket.SendAsync(
+                    new byte[] { 2, 0x91, 6 }, WebSocketMessageType.Binary, endOfMessage: true, timeout.Token);
             }
         }
     }
@@ -78,7 +88,8 @@ public sealed class HttpLoginExpiryTests
 
         public async Task<StreamReader> RequestAsync(Uri service, string path, string? body, string accept = "*/*")
         {
-            using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, new Uri(service, path));
+            using var request =
+                new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, new Uri(service, path));
             request.Headers.Add("Authorization", _login);
             request.Headers.Add("Accept", accept);
             request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
@@ -98,9 +109,11 @@ public sealed class HttpLoginExpiryTests
         /// <summary>The socket by which a tab of the console does all that it does.</summary>
         public async Task<ClientWebSocket> OpenConsoleAsync()
         {
-            using var offer = await RequestAsync(node.AddressOf(ConsoleModule.Port)!, "/_blazor/negotiate?negotiateVersion=1", "");
+            using var offer =
+                await RequestAsync(node.AddressOf(ConsoleModule.Port)!, "/_blazor/negotiate?negotiateVersion=1", "");
             var socket = await ConnectAsync(
-                node.AddressOf(ConsoleModule.Port)!, $"/_blazor?id={JsonNode.Parse(await offer.ReadToEndAsync())!["connectionToken"]}");
+                node.AddressOf(ConsoleModule.Port)!,
+                $"/_blazor?id={JsonNode.Parse(await offer.ReadToEndAsync())!["connectionToken"]}");
             var handshake = Encoding.UTF8.GetBytes("{\"protocol\":\"blazorpack\",\"version\":1}\u001e");
             await socket.SendAsync(handshake, WebSocketMessageType.Text, endOfMessage: true, CancellationToken.None);
             return socket;

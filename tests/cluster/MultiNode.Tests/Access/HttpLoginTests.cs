@@ -20,7 +20,10 @@ namespace Milena.MultiNode.Tests.Access;
 [Trait("Set", "Full")]
 public sealed class HttpLoginTests
 {
-    /// <summary>A reading and a changing request to each service, the one right that it needs, and the status that a client with it gets.</summary>
+    /// <summary>
+    /// A reading and a changing request to each service, the one right that it needs, and the status that a client with
+    /// it gets.
+    /// </summary>
     private const string Requests = """
         registry | POST   | /subjects/orders-value/versions      | {"schema":"\"int\""}                | Write    | Topic orders | 200
         registry | GET    | /subjects/orders-value/versions      |                                     | Describe | Topic orders | 200
@@ -36,7 +39,8 @@ public sealed class HttpLoginTests
 
     private static readonly string[] Settings =
     [
-        "--registry-listen", "127.0.0.1:0", "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
+        "--registry-listen", "127.0.0.1:0", "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0",
+        "--sql-listen", "127.0.0.1:0",
         "--console-listen", "127.0.0.1:0",
         "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "--set", "super.users=User:admin;User:ANONYMOUS;Service:connect;Service:sql",
@@ -71,11 +75,19 @@ public sealed class HttpLoginTests
         {
             var statuses = new List<int>();
             foreach (var login
-                in new[] { null, "admin:wrong", "nothing:nothing's secret", $"user-{index}:user-{index}'s secret", "admin:admin's secret" })
+                in new[]
+                {
+                    null,
+                    "admin:wrong",
+                    "nothing:nothing's secret",
+                    $"user-{index}:user-{index}'s secret",
+                    "admin:admin's secret",
+                })
             {
                 using var response = await RequestAsync(http, () => CreateRequest(node, row, login));
                 statuses.Add((int)response.StatusCode);
-                if (row[0] != "console" && response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
+                if (row[0] != "console"
+                    && response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
                 {
                     Assert.Equal(
                         response.StatusCode == HttpStatusCode.Unauthorized ? 401 : 40301,
@@ -94,24 +106,36 @@ public sealed class HttpLoginTests
 
         // A user that may describe connectors but not alter them does not see their passwords.
         const string stopped = """{"name":"copy","initial_state":"STOPPED","config":{"connector.class":"FileStreamSink","topics":"orders","file":"copy.txt","archive.password":"geheim"}}""";
-        Assert.Equal(HttpStatusCode.Created, GetStatus(node, http, ["connect", "POST", "/connectors", stopped], "admin:admin's secret"));
+        Assert.Equal(
+            HttpStatusCode.Created,
+            GetStatus(node, http, ["connect", "POST", "/connectors", stopped], "admin:admin's secret"));
         foreach (var path in new[] { "/connectors/copy", "/connectors/copy/config", "/connectors?expand=info" })
         {
-            using var shown = await http.SendAsync(CreateRequest(node, ["connect", "GET", path, ""], "admin:admin's secret"));
+            using var shown =
+                await http.SendAsync(CreateRequest(node, ["connect", "GET", path, ""], "admin:admin's secret"));
             Assert.Contains("geheim", await shown.Content.ReadAsStringAsync(), StringComparison.Ordinal);
-            using var hidden = await http.SendAsync(CreateRequest(node, ["connect", "GET", path, ""], "user-5:user-5's secret"));
-            Assert.Contains("\"archive.password\":\"[hidden]\"", await hidden.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+            using var hidden =
+                await http.SendAsync(CreateRequest(node, ["connect", "GET", path, ""], "user-5:user-5's secret"));
+            Assert.Contains(
+                "\"archive.password\":\"[hidden]\"",
+                await hidden.Content.ReadAsStringAsync(),
+                StringComparison.Ordinal);
         }
 
         // A password that was right a moment ago is forgotten with the credential.
         await client.Admin.SetScramPasswordAsync("admin", "another secret");
-        await cluster.WhenAsync(() => GetStatus(node, http, rows[1], "admin:another secret") == HttpStatusCode.OK, () => "the new password counts");
+        await cluster.WhenAsync(
+            () => GetStatus(node, http, rows[1], "admin:another secret") == HttpStatusCode.OK,
+            () => "the new password counts");
         Assert.Equal(HttpStatusCode.Unauthorized, GetStatus(node, http, rows[1], "admin:admin's secret"));
     }
 
-    /// <summary>Asks again while the service says that it is still starting, which it does behind its listener.</summary>
+    /// <summary>
+    /// Asks again while the service says that it is still starting, which it does behind its listener.
+    /// </summary>
     private static Task<HttpResponseMessage> RequestAsync(HttpClient http, Func<HttpRequestMessage> request) =>
-        Wait.UntilAsync(() => http.SendAsync(request()), response => response.StatusCode != HttpStatusCode.ServiceUnavailable);
+        Wait.UntilAsync(
+            () => http.SendAsync(request()), response => response.StatusCode != HttpStatusCode.ServiceUnavailable);
 
     [Fact]
     public async Task A_user_of_the_proxy_has_its_own_rights_at_the_brokers_of_other_nodes()
@@ -141,7 +165,11 @@ public sealed class HttpLoginTests
         await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenBrokersAreAsync(1, 2)));
         await using var client = cluster[1].CreateClient();
         await client.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 1);
-        Assert.Equal(2, (await client.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader).Distinct().Count());
+        Assert.Equal(
+            2,
+            (await client.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader)
+                .Distinct()
+                .Count());
         await client.Admin.CreateAclsAsync(
         [
             new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Write),
@@ -154,12 +182,16 @@ public sealed class HttpLoginTests
         await cluster.WhenLeadersServeAsync(1, "orders");
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
-        using var elsewhere = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromAsync }) { Timeout = Wait.Timeout };
+        using var elsewhere = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromAsync })
+        {
+            Timeout = Wait.Timeout,
+        };
         http.DefaultRequestHeaders.Add("X-Forwarded-For", "127.0.0.2");
         http.DefaultRequestHeaders.Add("Forwarded", "for=127.0.0.2");
         foreach (var partition in new[] { 0, 1 })
         {
-            string[] row = ["rest", "POST", $"/topics/orders/partitions/{partition}", """{"records":[{"value":"MQ=="}]}"""];
+            string[] row =
+                ["rest", "POST", $"/topics/orders/partitions/{partition}", """{"records":[{"value":"MQ=="}]}"""];
             Assert.Equal(HttpStatusCode.OK, GetStatus(cluster[1], http, row, "alice:secret"));
             Assert.Equal(HttpStatusCode.Forbidden, GetStatus(cluster[1], http, row, "carol:secret"));
             // The rule is for an address. The user's own one counts at both brokers, and not what a header says.
@@ -173,10 +205,12 @@ public sealed class HttpLoginTests
     {
         await using var cluster = new InProcessCluster(1, 2) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: Settings));
-        Assert.Contains("would have the permissions of this node at the other brokers", error.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "would have the permissions of this node at the other brokers", error.Message, StringComparison.Ordinal);
     }
 
-    private static async ValueTask<Stream> ConnectFromAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
+    private static async ValueTask<Stream> ConnectFromAsync(
+        SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Parse("127.0.0.2"), 0));

@@ -40,13 +40,17 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     public async Task A_user_logs_in_with_its_exact_name_and_its_password(string user, string password, bool isRight)
     {
         Assert.Equal(isRight, await CreateDirectory().VerifyAsync(user, password));
-        Assert.DoesNotContain(_logs.Messages, message => message.Contains("cannot check passwords", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            _logs.Messages, message => message.Contains("cannot check passwords", StringComparison.Ordinal));
     }
 
     [SkippableTheory]
     [InlineData("ldap.search.mode=GROUPS")]
     [InlineData("ldap.java.naming.security.authentication=none")]
-    [InlineData("ldap.search.mode=USERS", "ldap.user.memberof.attribute=seeAlso", "ldap.user.memberof.attribute.pattern=cn=(.*),ou=groups,.*")]
+    [InlineData(
+        "ldap.search.mode=USERS",
+        "ldap.user.memberof.attribute=seeAlso",
+        "ldap.user.memberof.attribute.pattern=cn=(.*),ou=groups,.*")]
     public async Task Groups_are_read_page_by_page(params string[] settings)
     {
         var directory = CreateDirectory(settings);
@@ -55,7 +59,9 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         Assert.Equal(["ops", "sales"], directory.Groups.Of("alice")!.Order(StringComparer.Ordinal));
         Assert.Equal(["sales"], directory.Groups.Of("smith, j(*)")!);
         Assert.Empty(directory.Groups.Of("carol")!);
-        Assert.Equal((true, false), (await directory.VerifyAsync("bob", "bob-päss"), await directory.VerifyAsync("bob", "wrong")));
+        Assert.Equal(
+            (true, false),
+            (await directory.VerifyAsync("bob", "bob-päss"), await directory.VerifyAsync("bob", "wrong")));
     }
 
     [SkippableTheory]
@@ -75,9 +81,13 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     public async Task A_server_with_tls_gets_a_password_only_if_it_is_trusted()
     {
         var url = $"ldap.java.naming.provider.url={ldap.TlsUrl}";
-        Assert.True(await CreateDirectory(url, $"ldap.ssl.truststore.location={ldap.Certificates.Authority}").VerifyAsync("bob", "bob-päss"));
+        Assert.True(
+            await CreateDirectory(url, $"ldap.ssl.truststore.location={ldap.Certificates.Authority}")
+                .VerifyAsync("bob", "bob-päss"));
         using var others = new TestCertificates("Another CA");
-        Assert.False(await CreateDirectory(url, $"ldap.ssl.truststore.location={others.Authority}").VerifyAsync("bob", "bob-päss"));
+        Assert.False(
+            await CreateDirectory(url, $"ldap.ssl.truststore.location={others.Authority}")
+                .VerifyAsync("bob", "bob-päss"));
         Assert.Contains("the server is not trusted", string.Join('\n', _logs.Messages), StringComparison.Ordinal);
     }
 
@@ -86,7 +96,8 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        var waiting = CreateDirectory($"ldap.java.naming.provider.url=ldap://{silent.LocalEndpoint}", "ldap.com.sun.jndi.ldap.read.timeout=300");
+        var waiting = CreateDirectory(
+            $"ldap.java.naming.provider.url=ldap://{silent.LocalEndpoint}", "ldap.com.sun.jndi.ldap.read.timeout=300");
         Assert.False(await waiting.VerifyAsync("bob", "bob-päss").AsTask().InTime());
         Assert.Contains("does not respond in time", string.Join('\n', _logs.Messages), StringComparison.Ordinal);
         var second = CreateDirectory($"ldap.java.naming.provider.url=ldap://127.0.0.1:{FreePorts.One()} {ldap.Url}");
@@ -144,9 +155,15 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         Assert.False(await SeesAsync(bob));
         await Wait.UntilAsync(() => Status("alice:alice-päss") == HttpStatusCode.OK, () => "the proxy serves alice");
         Assert.Equal(HttpStatusCode.Forbidden, Status("bob:bob-päss"));
-        Assert.Equal((HttpStatusCode.Unauthorized, HttpStatusCode.OK), (Status("admin:admin-päss"), Status("admin:of the cluster")));
-        Assert.Contains("allow Group:sales read", Assert.Single((await ExplainAccessAsync("alice")).Checks).Reason, StringComparison.Ordinal);
-        Assert.Contains("deny Group:guests all", (await ExplainAccessAsync("bob")).Checks[0].Reason, StringComparison.Ordinal);
+        Assert.Equal(
+            (HttpStatusCode.Unauthorized, HttpStatusCode.OK),
+            (Status("admin:admin-päss"), Status("admin:of the cluster")));
+        Assert.Contains(
+            "allow Group:sales read",
+            Assert.Single((await ExplainAccessAsync("alice")).Checks).Reason,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "deny Group:guests all", (await ExplainAccessAsync("bob")).Checks[0].Reason, StringComparison.Ordinal);
 
         own.Stop();
         await UntilAsync(alice, false);
@@ -162,16 +179,22 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
 
         MilenaClient ClientOf(string user) => MilenaClient.Connect(
             cluster.BootstrapServers,
-            new ClientOptions { Security = new() { Sasl = new() { Mechanism = "PLAIN", User = user, Password = $"{user}-päss" } } });
+            new ClientOptions
+            {
+                Security = new() { Sasl = new() { Mechanism = "PLAIN", User = user, Password = $"{user}-päss" } },
+            });
 
-        static async Task<bool> SeesAsync(MilenaClient client) => (await client.Admin.DescribeTopicsAsync(["orders"])).Values.ContainsKey("orders");
+        static async Task<bool> SeesAsync(MilenaClient client) =>
+            (await client.Admin.DescribeTopicsAsync(["orders"])).Values.ContainsKey("orders");
 
         static Task UntilAsync(MilenaClient client, bool sees) =>
             Wait.UntilAsync(async () => await SeesAsync(client) == sees, () => $"seeing the topic is {sees}");
 
-        Task<AccessResult> ExplainAccessAsync(string user) => AccessExplainer.RequestAsync(admin.Admin, new AccessQuery(user, Produces: false, "orders"));
+        Task<AccessResult> ExplainAccessAsync(string user) =>
+            AccessExplainer.RequestAsync(admin.Admin, new AccessQuery(user, Produces: false, "orders"));
 
-        HttpStatusCode Status(string login) => StatusOf(http, new Uri(node.AddressOf(RestModule.Port)!, "/topics/orders/partitions"), login);
+        HttpStatusCode Status(string login) =>
+            StatusOf(http, new Uri(node.AddressOf(RestModule.Port)!, "/topics/orders/partitions"), login);
     }
 
     [SkippableFact]
@@ -194,7 +217,8 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         using var http = new HttpClient { Timeout = Wait.Timeout };
         var topics = new Uri(node.AddressOf(RestModule.Port)!, "/topics");
 
-        await Wait.UntilAsync(() => StatusOf(http, topics, "alice:alice-päss") == HttpStatusCode.OK, () => "the proxy serves alice");
+        await Wait.UntilAsync(
+            () => StatusOf(http, topics, "alice:alice-päss") == HttpStatusCode.OK, () => "the proxy serves alice");
         Assert.Equal(HttpStatusCode.Unauthorized, StatusOf(http, topics, "admin:admin-päss"));
     }
 
@@ -206,23 +230,27 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     public void A_setting_that_cannot_work_ends_the_start(string setting, string reason)
     {
         Skip.IfNot(OpenLdap.IsInstalled, Missing);
-        Assert.Contains(reason, Assert.Throws<StartupException>(() => CreateDirectory(setting)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            reason, Assert.Throws<StartupException>(() => CreateDirectory(setting)).Message, StringComparison.Ordinal);
     }
 
     private static HttpStatusCode StatusOf(HttpClient http, Uri address, string login)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, address);
-        request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
+        request.Headers.Authorization = new AuthenticationHeaderValue(
+            "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
         using var response = http.Send(request);
         return response.StatusCode;
     }
 
-    private static IEnumerable<string> Set(params string[] settings) => settings.SelectMany(setting => new[] { "--set", setting });
+    private static IEnumerable<string> Set(params string[] settings) =>
+        settings.SelectMany(setting => new[] { "--set", setting });
 
     private LdapDirectory CreateDirectory(params string[] settings)
     {
         Skip.IfNot(OpenLdap.IsInstalled, Missing);
-        var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", .. ldap.Arguments, .. Set(settings)]), []);
+        var configuration = NodeConfiguration.Load(
+            CommandLine.Parse(NodeModules.All, ["start", .. ldap.Arguments, .. Set(settings)]), []);
         return new LdapDirectory(LdapSettings.Read(configuration.Kafka, _time)!, _time, _logs);
     }
 }

@@ -6,7 +6,10 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>An OpenLDAP server of a test's own, on two free ports of 127.0.0.1. Each user's password is its name with "-päss" behind it.</summary>
+/// <summary>
+/// An OpenLDAP server of a test's own, on two free ports of 127.0.0.1. Each user's password is its name with "-päss"
+/// behind it.
+/// </summary>
 public sealed class OpenLdap : IDisposable
 {
     private const string Program = "/usr/sbin/slapd";
@@ -75,14 +78,19 @@ public sealed class OpenLdap : IDisposable
                 + $"userPassword:: {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}-päss"))}"
                 + string.Concat(groups.Where(group => group.Members.Contains(user))
                     .Select(group => $"\nseeAlso: cn={group.Name},ou=groups,dc=example"))),
-            .. groups.Select(group => $"dn: cn={group.Name},ou=groups,dc=example\nobjectClass: groupOfNames\ncn: {group.Name}"
-                + string.Concat(group.Members.Select(user => $"\nmember: {NameOf(user)}"))),
+            .. groups.Select(
+                group => $"dn: cn={group.Name},ou=groups,dc=example\nobjectClass: groupOfNames\ncn: {group.Name}"
+                    + string.Concat(group.Members.Select(user => $"\nmember: {NameOf(user)}"))),
         ];
-        PostgreSqlServer.Run(Program, "-T", "add", "-q", "-f", settings, "-l", Certificates.Write("data.ldif", string.Join("\n\n", entries) + "\n"));
-        _server = Process.Start(Program, ["-d", "0", "-f", settings, "-h", $"ldap://127.0.0.1:{_port} ldaps://127.0.0.1:{_port + 1}"]);
+        PostgreSqlServer.Run(
+            Program, "-T", "add", "-q", "-f", settings, "-l",
+            Certificates.Write("data.ldif", string.Join("\n\n", entries) + "\n"));
+        _server = Process.Start(
+            Program, ["-d", "0", "-f", settings, "-h", $"ldap://127.0.0.1:{_port} ldaps://127.0.0.1:{_port + 1}"]);
         Wait.Until(() => Listens(_port) && Listens(_port + 1), () => "slapd listens");
 
-        static string NameOf(string user) => $"uid={user.Replace(",", @"\,", StringComparison.Ordinal)},ou=users,dc=example";
+        static string NameOf(string user) =>
+            $"uid={user.Replace(",", @"\,", StringComparison.Ordinal)},ou=users,dc=example";
     }
 
     public void Stop()

@@ -48,7 +48,8 @@ public sealed class PostgresLoginTests : IDisposable
         await using var admin = await OpenAsync(node, $"Username=admin;Password=secret;{Scram}");
         foreach (var name in new[] { "orders", "wages", "hidden" })
         {
-            await RequestAsync(admin, $"CREATE STREAM {name} (id INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1)");
+            await RequestAsync(
+                admin, $"CREATE STREAM {name} (id INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1)");
         }
 
         await RequestAsync(admin, "INSERT INTO orders VALUES (7)");
@@ -57,8 +58,12 @@ public sealed class PostgresLoginTests : IDisposable
         Assert.Equal("42P01", await RequestAsync(alice, "SELECT * FROM hidden"));
         foreach (var denied in new[]
         {
-            "SELECT (SELECT max(id) FROM wages) FROM orders", "SELECT * FROM topics.wages", "SELECT * FROM wages EMIT CHANGES",
-            "DECLARE c CURSOR WITH HOLD FOR TABLE wages", "INSERT INTO orders VALUES (8)", "DROP STREAM orders",
+            "SELECT (SELECT max(id) FROM wages) FROM orders",
+            "SELECT * FROM topics.wages",
+            "SELECT * FROM wages EMIT CHANGES",
+            "DECLARE c CURSOR WITH HOLD FOR TABLE wages",
+            "INSERT INTO orders VALUES (8)",
+            "DROP STREAM orders",
         })
         {
             Assert.Equal((denied, "42501"), (denied, await RequestAsync(alice, denied)));
@@ -69,8 +74,11 @@ public sealed class PostgresLoginTests : IDisposable
         Assert.Equal("28000", await RequestAsync(alice, "SELECT 1"));
 
         await node.WhenAsync(image => image.FindTopic("audit") is not null);
-        Assert.Null(await RequestAsync(admin, "CREATE STREAM audit (line STRING) WITH (KAFKA_TOPIC='audit', VALUE_FORMAT='KAFKA')"));
-        HashSet<string> missing = ["postgres.Authentication  ", "SQL.postgres User:alice wages", "SQL.postgres User:alice orders"];
+        Assert.Null(
+            await RequestAsync(
+                admin, "CREATE STREAM audit (line STRING) WITH (KAFKA_TOPIC='audit', VALUE_FORMAT='KAFKA')"));
+        HashSet<string> missing =
+            ["postgres.Authentication  ", "SQL.postgres User:alice wages", "SQL.postgres User:alice orders"];
         await Wait.UntilAsync(
             async () =>
             {
@@ -79,7 +87,8 @@ public sealed class PostgresLoginTests : IDisposable
                 while (await events.ReadAsync())
                 {
                     var data = JsonNode.Parse(events.GetString(0))!["data"]!;
-                    missing.Remove($"{data["methodName"]} {data["authenticationInfo"]?["principal"]} {data["authorizationInfo"]?["resourceName"]}");
+                    missing.Remove(
+                        $"{data["methodName"]} {data["authenticationInfo"]?["principal"]} {data["authorizationInfo"]?["resourceName"]}");
                 }
 
                 return missing.Count == 0;
@@ -95,8 +104,10 @@ public sealed class PostgresLoginTests : IDisposable
         var point = key.ExportParameters(false).Q;
         var x = Base64Url.EncodeToString(point.X);
         var y = Base64Url.EncodeToString(point.Y);
-        var keys = _certificates.Write("keys.json", $$"""{"keys":[{"kty":"EC","crv":"P-256","x":"{{x}}","y":"{{y}}"}]}""");
-        var claims = JsonSerializer.SerializeToUtf8Bytes(new { sub = "carol", exp = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds() });
+        var keys = _certificates.Write(
+            "keys.json", $$"""{"keys":[{"kty":"EC","crv":"P-256","x":"{{x}}","y":"{{y}}"}]}""");
+        var claims = JsonSerializer.SerializeToUtf8Bytes(
+            new { sub = "carol", exp = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds() });
         var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256"}"""u8)}.{Base64Url.EncodeToString(claims)}";
         var token = $"{signed}.{Base64Url.EncodeToString(key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
@@ -120,9 +131,12 @@ public sealed class PostgresLoginTests : IDisposable
         await using var carol = await OpenAsync(node, $"Username=bearer:token;Password={token}");
         await using var dave = await OpenAsync(node, $"Username=dave;{certificate}");
         await using var bob = await OpenAsync(node, "Username=bob;Password=secret");
-        Assert.Equal(("carol", "dave"), (await RequestAsync(carol, "SELECT current_user"), await RequestAsync(dave, "SELECT current_user")));
+        Assert.Equal(
+            ("carol", "dave"),
+            (await RequestAsync(carol, "SELECT current_user"), await RequestAsync(dave, "SELECT current_user")));
 
-        await RequestAsync(bob, "CREATE STREAM orders (id INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1)");
+        await RequestAsync(
+            bob, "CREATE STREAM orders (id INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1)");
         await using var changes = await bob.BeginTextExportAsync("COPY (SELECT * FROM orders EMIT CHANGES) TO STDOUT");
         await client.Admin.DeleteScramPasswordAsync("bob", ScramMechanism.Sha512);
         Assert.Equal("28000", (await Assert.ThrowsAsync<PostgresException>(changes.ReadLineAsync)).SqlState);
@@ -142,14 +156,15 @@ public sealed class PostgresLoginTests : IDisposable
         }
     }
 
-    private Task<MilenaNode> StartAsync(InProcessCluster cluster, params string[] settings) => cluster.StartAsync(1, join: "", more:
-    [
-        "--sql-listen", "127.0.0.1:0", "--postgres-listen", "127.0.0.1:0",
-        "--set", "milena.http.tls=true",
-        "--set", $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node")}",
-        "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
-        .. settings.SelectMany(setting => new[] { "--set", setting }),
-    ]);
+    private Task<MilenaNode> StartAsync(InProcessCluster cluster, params string[] settings) =>
+        cluster.StartAsync(1, join: "", more:
+        [
+            "--sql-listen", "127.0.0.1:0", "--postgres-listen", "127.0.0.1:0",
+            "--set", "milena.http.tls=true",
+            "--set", $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node")}",
+            "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
+            .. settings.SelectMany(setting => new[] { "--set", setting }),
+        ]);
 
     private async Task<NpgsqlConnection> OpenAsync(MilenaNode node, string login)
     {

@@ -17,7 +17,8 @@ public sealed class QuotaTests : IDisposable
     private static readonly Principal Bob = Principal.User("bob");
 
     private readonly LoneBroker _broker = new(
-        AllowAllAuthorizer.Instance, [Quota("producer_byte_rate", 1), Quota("request_percentage", 10_000), Quota("controller_mutation_rate", 1)],
+        AllowAllAuthorizer.Instance,
+        [Quota("producer_byte_rate", 1), Quota("request_percentage", 10_000), Quota("controller_mutation_rate", 1)],
         Topic);
 
     public void Dispose() => _broker.Dispose();
@@ -38,12 +39,14 @@ public sealed class QuotaTests : IDisposable
     public async Task A_producer_that_wants_no_response_is_held_back_all_the_same()
     {
         var quotas = ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty
-            .Add(new(new(Alice.Name), null, null), ImmutableSortedDictionary<string, double>.Empty.Add(QuotaKeys.ProducerByteRate, 1));
+            .Add(new(new(Alice.Name), null, null), ImmutableSortedDictionary<string, double>.Empty.Add(
+                QuotaKeys.ProducerByteRate, 1));
         var dispatcher = new RequestDispatcher(
             [new Silent()],
             AllowAllAuthorizer.Instance,
             new(new ClientQuotas(() => quotas, TimeSpan.FromSeconds(10), TimeProvider.System)));
-        var (client, response) = await RequestAsync<ProduceResponse>(dispatcher, Alice, ApiKey.Produce, 12, Produce(acks: 0));
+        var (client, response) = await RequestAsync<ProduceResponse>(
+            dispatcher, Alice, ApiKey.Produce, 12, Produce(acks: 0));
         Assert.Null(response);
         Assert.True(client.Throttle.WasPaused);
     }
@@ -65,12 +68,25 @@ public sealed class QuotaTests : IDisposable
     }
 
     private static ProduceRequest Produce(short acks) =>
-        new() { Acks = acks, TopicData = [new() { Name = Topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }] };
+        new()
+        {
+            Acks = acks,
+            TopicData = [new() { Name = Topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }],
+        };
 
     private static CreateTopicsRequest Create(params string[] names) =>
         new()
         {
-            Topics = [.. names.Select(name => new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = 100, ReplicationFactor = 1 })]
+            Topics =
+            [
+                .. names.Select(
+                    name => new CreateTopicsRequest.CreatableTopic
+                    {
+                        Name = name,
+                        NumPartitions = 100,
+                        ReplicationFactor = 1,
+                    }),
+            ]
         };
 
     private static ClientQuotaRecord Quota(string key, double value) =>
@@ -78,14 +94,17 @@ public sealed class QuotaTests : IDisposable
 
     private Task<(ClientConnection Client, TResponse? Response)> RequestAsync<TResponse>(
         Principal user, ApiKey key, short version, IRequestMessage request)
-        where TResponse : class, IResponseMessage => RequestAsync<TResponse>(_broker.Dispatcher, user, key, version, request);
+        where TResponse : class, IResponseMessage =>
+            RequestAsync<TResponse>(_broker.Dispatcher, user, key, version, request);
 
     private static async Task<(ClientConnection Client, TResponse? Response)> RequestAsync<TResponse>(
         RequestDispatcher dispatcher, Principal user, ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage
     {
         var client = new ClientConnection("test", "PLAINTEXT", "10.0.0.1", default) { Principal = user };
-        var response = await dispatcher.DispatchAsync(new RequestContext(client, (short)key, version, 1, "app"), request).AsTask()
+        var response = await dispatcher.DispatchAsync(
+            new RequestContext(client, (short)key, version, 1, "app"), request)
+            .AsTask()
             .InTime();
         return (client, (TResponse?)response);
     }

@@ -2,8 +2,12 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>Samba as the domain controller of example.test, started when it is first needed. See <see cref="PasswordOf"/>.</summary>
-/// <remarks>Its ports are fixed, so it runs in a network namespace of its own. socat relays two free ports of 127.0.0.1 to it.</remarks>
+/// <summary>
+/// Samba as the domain controller of example.test, started when it is first needed. See <see cref="PasswordOf"/>.
+/// </summary>
+/// <remarks>
+/// Its ports are fixed, so it runs in a network namespace of its own. socat relays two free ports of 127.0.0.1 to it.
+/// </remarks>
 public sealed class SambaDomain : IDisposable
 {
     private const string Program = "/usr/sbin/samba";
@@ -19,13 +23,18 @@ public sealed class SambaDomain : IDisposable
 
     public string ClearTextUrl => $"ldap://127.0.0.1:{_port}";
 
-    /// <summary>What a node needs for this directory: the example of <c>docs/operate/roles.md</c>, with this server's address and authority.</summary>
+    /// <summary>
+    /// What a node needs for this directory: the example of <c>docs/operate/roles.md</c>, with this server's address
+    /// and authority.
+    /// </summary>
     public string[] Settings
     {
         get
         {
             Skip.IfNot(TestProfile.IsNightly, "it starts Samba; PROFILE=nightly has it");
-            Skip.IfNot(File.Exists(Program) && File.Exists("/usr/bin/socat"), "the package samba-ad-dc or socat is not installed");
+            Skip.IfNot(
+                File.Exists(Program) && File.Exists("/usr/bin/socat"),
+                "the package samba-ad-dc or socat is not installed");
             Skip.IfNot(Environment.IsPrivilegedProcess, "Samba and its network namespace need root");
             return _settings.Value;
         }
@@ -97,12 +106,14 @@ public sealed class SambaDomain : IDisposable
         _samba.Start(
             ["unshare", "--net", "sh", script],
             () => File.Exists($"{folder}/samba.pid")
-                && File.ReadAllText($"/proc/{_samba.Id}/net/tcp").Contains(":027C 00000000:0000 0A", StringComparison.Ordinal));
+                && File.ReadAllText($"/proc/{_samba.Id}/net/tcp")
+                    .Contains(":027C 00000000:0000 0A", StringComparison.Ordinal));
         Relay(_relay, _port, 389);
         Relay(_tlsRelay, _port + 1, 636);
         return
         [
-            .. File.ReadLines(Checkout.PathOf("docs/operate/roles.md")).SkipWhile(line => line != "### Active Directory")
+            .. File.ReadLines(Checkout.PathOf("docs/operate/roles.md"))
+                .SkipWhile(line => line != "### Active Directory")
                 .TakeWhile(line => line != "```").Where(line => line.StartsWith("ldap.", StringComparison.Ordinal))
                 .Select(line => line.Replace("example.com", "example.test", StringComparison.Ordinal))
                 .Select(line => line.Replace("dc=com", "dc=test", StringComparison.Ordinal)),
@@ -114,6 +125,10 @@ public sealed class SambaDomain : IDisposable
     }
 
     private void Relay(ServerProcess relay, int port, int target) => relay.Start(
-        ["socat", $"TCP-LISTEN:{port},bind=127.0.0.1,fork,reuseaddr", $@"EXEC:nsenter -t {_samba.Id} -n socat - TCP\:127.0.0.1\:{target}"],
+        [
+            "socat",
+            $"TCP-LISTEN:{port},bind=127.0.0.1,fork,reuseaddr",
+            $@"EXEC:nsenter -t {_samba.Id} -n socat - TCP\:127.0.0.1\:{target}",
+        ],
         () => ServerProcess.Listens(port));
 }

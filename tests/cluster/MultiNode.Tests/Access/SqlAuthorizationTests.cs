@@ -40,8 +40,12 @@ public sealed class SqlAuthorizationTests
         ]);
         using var http = new HttpClient { Timeout = Wait.Timeout };
 
-        await AllowedAsync("alice", "ksql", "CREATE STREAM orders (id INT, pieces INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='AVRO');");
-        var created = await AllowedAsync("alice", "ksql", "CREATE STREAM large AS SELECT * FROM orders WHERE pieces > 10;");
+        await AllowedAsync(
+            "alice",
+            "ksql",
+            "CREATE STREAM orders (id INT, pieces INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='AVRO');");
+        var created =
+            await AllowedAsync("alice", "ksql", "CREATE STREAM large AS SELECT * FROM orders WHERE pieces > 10;");
 
         foreach (var query
             in new[]
@@ -51,20 +55,28 @@ public sealed class SqlAuthorizationTests
                 "SELECT * FROM large WHERE id IN (SELECT id FROM orders);",
             })
         {
-            Assert.Equal("403 40301 Authorization denied to Read on the topic of ORDERS", await RejectedAsync("bob", "query", query));
+            Assert.Equal(
+                "403 40301 Authorization denied to Read on the topic of ORDERS",
+                await RejectedAsync("bob", "query", query));
         }
 
         var id = (string)JsonNode.Parse(created)![0]!["commandStatus"]!["queryId"]!;
         foreach (var change in new[] { $"TERMINATE {id};", $"PAUSE {id};", $"RESUME {id};", "DROP STREAM large;" })
         {
-            Assert.Equal("403 40301 Authorization denied to Write on topic(s): [LARGE]", await RejectedAsync("bob", "ksql", change));
+            Assert.Equal(
+                "403 40301 Authorization denied to Write on topic(s): [LARGE]",
+                await RejectedAsync("bob", "ksql", change));
         }
 
-        Assert.Equal("403 40301 Authorization denied to Read on topic(s): [orders]", await RejectedAsync("bob", "query", "PRINT orders;"));
+        Assert.Equal(
+            "403 40301 Authorization denied to Read on topic(s): [orders]",
+            await RejectedAsync("bob", "query", "PRINT orders;"));
         Assert.Equal(
             "403 40301 Authorization denied to Write on the topic of ORDERS",
             await RejectedAsync("bob", "ksql", "INSERT INTO orders VALUES (1, 1);"));
-        Assert.Equal("403 40301 Authorization denied to Read on topic(s): [LARGE]", await RejectedAsync("alice", "query", "SELECT * FROM large;"));
+        Assert.Equal(
+            "403 40301 Authorization denied to Read on topic(s): [LARGE]",
+            await RejectedAsync("alice", "query", "SELECT * FROM large;"));
         Assert.Equal("400 40001", (await RejectedAsync("bob", "ksql", "DESCRIBE orders;"))[..9]);
         Assert.Equal(["LARGE"], await NamesAsync("bob", "SHOW STREAMS;", "streams"));
         Assert.Equal(["LARGE"], await NamesAsync("bob", "SHOW TOPICS;", "topics"));
@@ -72,17 +84,25 @@ public sealed class SqlAuthorizationTests
 
         // The query has the rights of the service, and bob those on its results.
         await AllowedAsync("alice", "ksql", "INSERT INTO orders VALUES (1, 5); INSERT INTO orders VALUES (2, 50);");
-        Assert.Contains("[2,50]", await AllowedAsync("bob", "query", "SELECT * FROM large EMIT CHANGES LIMIT 1;"), StringComparison.Ordinal);
+        Assert.Contains(
+            "[2,50]",
+            await AllowedAsync("bob", "query", "SELECT * FROM large EMIT CHANGES LIMIT 1;"),
+            StringComparison.Ordinal);
 
         // A reader that goes on loses its rows with its right.
-        using var reading = new HttpRequestMessage(HttpMethod.Post, new Uri(node.AddressOf(SqlModule.Port)!, "query-stream"));
-        reading.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes("bob:secret")));
-        reading.Content = new StringContent("""{"sql":"SELECT * FROM large EMIT CHANGES;"}""", Encoding.UTF8, "application/json");
+        using var reading =
+            new HttpRequestMessage(HttpMethod.Post, new Uri(node.AddressOf(SqlModule.Port)!, "query-stream"));
+        reading.Headers.Authorization = new AuthenticationHeaderValue(
+            "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes("bob:secret")));
+        reading.Content = new StringContent(
+            """{"sql":"SELECT * FROM large EMIT CHANGES;"}""", Encoding.UTF8, "application/json");
         using var rows = await http.SendAsync(reading, HttpCompletionOption.ResponseHeadersRead);
         using var lines = new StreamReader(await rows.Content.ReadAsStreamAsync());
         Assert.Contains("queryId", await lines.ReadLineAsync(), StringComparison.Ordinal);
         await client.Admin.DeleteAclsAsync([new AclFilter(AclResourceType.Topic, "LARGE", Principal: "User:bob")]);
-        Assert.Equal("403 40301 Authorization denied to Read on the topic of LARGE", await RejectedAsync("bob", "query", "SELECT * FROM large;"));
+        Assert.Equal(
+            "403 40301 Authorization denied to Read on the topic of LARGE",
+            await RejectedAsync("bob", "query", "SELECT * FROM large;"));
         await AllowedAsync("alice", "ksql", "INSERT INTO orders VALUES (3, 500);");
         Assert.Contains(
             "Authorization denied to Read on topic(s): [LARGE]",
@@ -92,10 +112,15 @@ public sealed class SqlAuthorizationTests
         async Task<(int Status, string Text)> QueryAsync(string user, string path, string sql)
         {
             using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.AddressOf(SqlModule.Port)!, path));
-            request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
+            request.Headers.Authorization = new AuthenticationHeaderValue(
+                "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
             request.Content = new StringContent(
                 JsonSerializer.Serialize(
-                    new { ksql = sql, streamsProperties = new Dictionary<string, string> { ["auto.offset.reset"] = "earliest" } }),
+                    new
+                    {
+                        ksql = sql,
+                        streamsProperties = new Dictionary<string, string> { ["auto.offset.reset"] = "earliest" },
+                    }),
                 Encoding.UTF8,
                 "application/json");
             using var response = await http.SendAsync(request);
@@ -117,6 +142,7 @@ public sealed class SqlAuthorizationTests
         }
 
         async Task<IEnumerable<string>> NamesAsync(string user, string sql, string list) =>
-            JsonNode.Parse(await AllowedAsync(user, "ksql", sql))![0]![list]!.AsArray().Select(item => (string)item!["name"]!);
+            JsonNode.Parse(await AllowedAsync(user, "ksql", sql))![0]![list]!.AsArray()
+                .Select(item => (string)item!["name"]!);
     }
 }

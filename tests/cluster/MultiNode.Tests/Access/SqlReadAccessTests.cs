@@ -38,7 +38,8 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         _client = _node.CreateClient();
         await _client.Admin.SetScramPasswordAsync("admin", "secret", ScramMechanism.Sha256);
         await _client.Admin.SetScramPasswordAsync("bob", "secret", ScramMechanism.Sha256);
-        await _client.Admin.CreateAclsAsync([new(AclResourceType.Topic, "pay", "User:bob", AclOperation.All, Pattern: AclPattern.Prefixed)]);
+        await _client.Admin.CreateAclsAsync(
+            [new(AclResourceType.Topic, "pay", "User:bob", AclOperation.All, Pattern: AclPattern.Prefixed)]);
         await _node.WhenAsync(image => image.Access is { Users.Count: 2, Rules.Count: 1 });
         _admin = await OpenAsync("admin");
         await CreateStreamAsync("pay", "pay");
@@ -60,8 +61,13 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
     {
         string[] queries =
         [
-            "SELECT * FROM pay", "SELECT * FROM topics.pay", "SELECT * FROM pay ORDER BY t", "SELECT count(*) FROM pay",
-            "SELECT (SELECT max(t) FROM pay)", "WITH p AS (TABLE pay) SELECT * FROM p", "SELECT * FROM pay EMIT CHANGES",
+            "SELECT * FROM pay",
+            "SELECT * FROM topics.pay",
+            "SELECT * FROM pay ORDER BY t",
+            "SELECT count(*) FROM pay",
+            "SELECT (SELECT max(t) FROM pay)",
+            "WITH p AS (TABLE pay) SELECT * FROM p",
+            "SELECT * FROM pay EMIT CHANGES",
         ];
         await using var bob = await OpenAsync("bob");
         await RunAsync(bob, "SET auto.offset.reset = 'earliest'");
@@ -80,13 +86,16 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         using var print = await PostAsync("query", "PRINT pay;");
         using var push = await PostAsync("query", "SELECT * FROM pay EMIT CHANGES;");
 
-        await _client.Admin.CreateAclsAsync([new(AclResourceType.Topic, "pay", "User:bob", denied, Permission: AclPermission.Deny)]);
+        await _client.Admin.CreateAclsAsync(
+            [new(AclResourceType.Topic, "pay", "User:bob", denied, Permission: AclPermission.Deny)]);
         await _node.WhenAsync(image => image.Access.Rules.Count == 2);
         await RunAsync(_admin, "INSERT INTO pay VALUES ('afterwards')");
 
         foreach (var read in reads)
         {
-            Assert.Equal((read, "42501"), (read, (await Record.ExceptionAsync(() => RunAsync(bob, read)) as PostgresException)?.SqlState));
+            Assert.Equal(
+                (read, "42501"),
+                (read, (await Record.ExceptionAsync(() => RunAsync(bob, read)) as PostgresException)?.SqlState));
         }
 
         await Assert.ThrowsAsync<PostgresException>(() => RunAsync(bob, "EXECUTE prepared"));
@@ -112,28 +121,45 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         await _node.WhenAsync(image => image.Access.Rules.Count == 2);
         string[] forms =
         [
-            "SELECT * FROM #", "SELECT * FROM # EMIT CHANGES", "SELECT * FROM pay WHERE t IN (SELECT t FROM #)", "INSERT INTO # VALUES ('a')",
-            "INSERT INTO # SELECT * FROM pay", "CREATE STREAM s AS SELECT * FROM #", "ALTER STREAM # ADD COLUMN u INT", "DROP STREAM #",
-            "DESCRIBE #", "EXPLAIN SELECT * FROM # EMIT CHANGES",
+            "SELECT * FROM #",
+            "SELECT * FROM # EMIT CHANGES",
+            "SELECT * FROM pay WHERE t IN (SELECT t FROM #)",
+            "INSERT INTO # VALUES ('a')",
+            "INSERT INTO # SELECT * FROM pay",
+            "CREATE STREAM s AS SELECT * FROM #",
+            "ALTER STREAM # ADD COLUMN u INT",
+            "DROP STREAM #",
+            "DESCRIBE #",
+            "EXPLAIN SELECT * FROM # EMIT CHANGES",
         ];
         string[] statements =
         [
             .. forms.Select(form => form.Replace("#", "wages", StringComparison.Ordinal)),
             .. forms.Select(form => form.Replace("#", "`merger`", StringComparison.Ordinal)),
-            "PRINT 'merger'", "DROP STREAM pay", "DROP STREAM payouts", "TERMINATE FEED", "PAUSE FEED", "RESUME FEED", "EXPLAIN FEED",
+            "PRINT 'merger'",
+            "DROP STREAM pay",
+            "DROP STREAM payouts",
+            "TERMINATE FEED",
+            "PAUSE FEED",
+            "RESUME FEED",
+            "EXPLAIN FEED",
         ];
         foreach (var statement in statements)
         {
-            using var response = await PostAsync(statement.Split(' ')[0] is "SELECT" or "PRINT" ? "query" : "ksql", $"{statement};");
+            using var response =
+                await PostAsync(statement.Split(' ')[0] is "SELECT" or "PRINT" ? "query" : "ksql", $"{statement};");
             var text = await response.Content.ReadAsStringAsync(Wait.Token());
-            Assert.True((int)response.StatusCode is 400 or 403 && !text.Contains("MERGER", StringComparison.Ordinal), $"{statement}: {text}");
+            Assert.True(
+                (int)response.StatusCode is 400 or 403 && !text.Contains("MERGER", StringComparison.Ordinal),
+                $"{statement}: {text}");
         }
 
         await RunAsync(_admin, "CREATE STREAM pay_copy WITH (KAFKA_TOPIC='pay_copy') AS SELECT * FROM merger");
         await _client.Admin.DeleteTopicAsync("MERGER");
         await _node.WhenAsync(image => image.FindTopic("MERGER") is null);
         await AssertConcealedAsync("SHOW QUERIES EXTENDED;", "The cause is hidden");
-        await AssertConcealedAsync("SHOW QUERIES; DESCRIBE pay_copy; DESCRIBE pay_copy EXTENDED; SHOW STREAMS EXTENDED;", "CSAS_PAY_COPY");
+        await AssertConcealedAsync(
+            "SHOW QUERIES; DESCRIBE pay_copy; DESCRIBE pay_copy EXTENDED; SHOW STREAMS EXTENDED;", "CSAS_PAY_COPY");
         await RunAsync(_admin, "TERMINATE ALL");
         await AssertConcealedAsync("DESCRIBE pay_copy; DESCRIBE pay;", "CREATE STREAM pay ");
 
@@ -141,7 +167,10 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         {
             using var response = await PostAsync("ksql", statement);
             var text = await response.Content.ReadAsStringAsync(Wait.Token());
-            Assert.True(text.Contains(expected, StringComparison.Ordinal) && !text.Contains("merger", StringComparison.OrdinalIgnoreCase), text);
+            Assert.True(
+                text.Contains(expected, StringComparison.Ordinal)
+                    && !text.Contains("merger", StringComparison.OrdinalIgnoreCase),
+                text);
         }
     }
 
@@ -153,9 +182,11 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         await _node.WhenAsync(image => image.Access.Rules.Count == 2);
         await SendAsync("", """{"name": "a", "auto.offset.reset": "earliest"}""");
         await SendAsync("/instances/a/assignments", """{"partitions": [{"topic": "pay", "partition": 0}]}""");
-        await Wait.UntilAsync(() => SendAsync(Records), text => text.Contains("\"offset\":0", StringComparison.Ordinal), text => text);
+        await Wait.UntilAsync(
+            () => SendAsync(Records), text => text.Contains("\"offset\":0", StringComparison.Ordinal), text => text);
 
-        await _client.Admin.CreateAclsAsync([new(AclResourceType.Topic, "pay", "User:bob", AclOperation.Read, Permission: AclPermission.Deny)]);
+        await _client.Admin.CreateAclsAsync(
+            [new(AclResourceType.Topic, "pay", "User:bob", AclOperation.Read, Permission: AclPermission.Deny)]);
         await _node.WhenAsync(image => image.Access.Rules.Count == 3);
         Assert.Contains("\"error_code\":40301", await SendAsync(Records), StringComparison.Ordinal);
 
@@ -164,7 +195,8 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         await _node.WhenAsync(image => image.Access.Rules.Count == 2);
         for (var offset = 1; offset <= 3; offset++)
         {
-            var next = await Wait.UntilAsync(() => SendAsync(Records), text => text.Contains("\"offset\":", StringComparison.Ordinal), text => text);
+            var next = await Wait.UntilAsync(
+                () => SendAsync(Records), text => text.Contains("\"offset\":", StringComparison.Ordinal), text => text);
             Assert.Contains($"\"offset\":{offset}", next, StringComparison.Ordinal);
         }
 
@@ -182,10 +214,12 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
     public async Task An_event_stream_of_the_REST_proxy_ends_at_a_denial_and_resumes_without_a_gap()
     {
         var cluster = await _client.Admin.DescribeClusterAsync();
-        var address = new Uri(_node.AddressOf(RestModule.Port)!, $"v3/clusters/{cluster.Id}/topics/pay/records?from=end&limit=1");
+        var address =
+            new Uri(_node.AddressOf(RestModule.Port)!, $"v3/clusters/{cluster.Id}/topics/pay/records?from=end&limit=1");
         _http.DefaultRequestHeaders.Accept.Add(new("text/event-stream"));
         using var stream = await _http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead);
-        await _client.Admin.CreateAclsAsync([new(AclResourceType.Topic, "pay", "User:bob", AclOperation.Read, Permission: AclPermission.Deny)]);
+        await _client.Admin.CreateAclsAsync(
+            [new(AclResourceType.Topic, "pay", "User:bob", AclOperation.Read, Permission: AclPermission.Deny)]);
         await _node.WhenAsync(image => image.Access.Rules.Count == 2);
         await RunAsync(_admin, "INSERT INTO pay VALUES ('d')");
         var events = await stream.Content.ReadAsStringAsync(Wait.Token());
@@ -205,7 +239,8 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
     }
 
     private Task CreateStreamAsync(string name, string topic) =>
-        RunAsync(_admin, $"CREATE STREAM {name} (t STRING) WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='JSON', PARTITIONS=1)");
+        RunAsync(
+            _admin, $"CREATE STREAM {name} (t STRING) WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='JSON', PARTITIONS=1)");
 
     private async Task<HttpResponseMessage> PostAsync(string path, string ksql)
     {

@@ -24,7 +24,10 @@ public sealed class TokenGroupTests : IDisposable
         File.Delete(_keys);
     }
 
-    /// <remarks>All tokens are of one user, so that a client that the proxy keeps for one of them would show in the responses for the next.</remarks>
+    /// <remarks>
+    /// All tokens are of one user, so that a client that the proxy keeps for one of them would show in the responses
+    /// for the next.
+    /// </remarks>
     [Fact]
     public async Task The_groups_of_a_token_count_at_the_broker_of_another_node_and_for_that_token_only()
     {
@@ -40,7 +43,8 @@ public sealed class TokenGroupTests : IDisposable
             "--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
             "--set", "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER",
             "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
-            "--set", "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"secret\";",
+            "--set",
+            "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"secret\";",
             "--set", $"sasl.oauthbearer.jwks.endpoint.url={new Uri(_keys).AbsoluteUri}",
             "--set", "confluent.oauth.groups.claim.name=groups",
             "--set", "milena.http.authentication=bearer",
@@ -50,7 +54,11 @@ public sealed class TokenGroupTests : IDisposable
         await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenBrokersAreAsync(1, 2)));
         await using var admin = cluster[1].CreateClient();
         await admin.Admin.CreateTopicAsync("orders", partitions: 2, replicationFactor: 1);
-        Assert.Equal(2, (await admin.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader).Distinct().Count());
+        Assert.Equal(
+            2,
+            (await admin.Admin.DescribeTopicAsync("orders")).Partitions.Select(partition => partition.Leader)
+                .Distinct()
+                .Count());
         (await admin.Admin.CreateAclsAsync(
         [
             new(AclResourceType.Topic, "orders", "Group:/eu/sales", AclOperation.Write),
@@ -71,15 +79,23 @@ public sealed class TokenGroupTests : IDisposable
 
         await using var client = MilenaClient.Connect(
             cluster.BootstrapServers,
-            new ClientOptions { Security = new() { Sasl = new() { Mechanism = "OAUTHBEARER", Token = _ => new(CreateToken(["/eu/sales"])) } } });
+            new ClientOptions
+            {
+                Security = new()
+                {
+                    Sasl = new() { Mechanism = "OAUTHBEARER", Token = _ => new(CreateToken(["/eu/sales"])) },
+                },
+            });
         await client.Admin.DescribeTopicAsync("orders");
 
         HttpStatusCode Write(int partition, params string[] groups)
         {
             using var request = new HttpRequestMessage(
-                HttpMethod.Post, new Uri(cluster[1].AddressOf(RestModule.Port)!, $"/topics/orders/partitions/{partition}"));
+                HttpMethod.Post,
+                new Uri(cluster[1].AddressOf(RestModule.Port)!, $"/topics/orders/partitions/{partition}"));
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", CreateToken(groups));
-            request.Content = new StringContent("""{"records":[{"value":"MQ=="}]}""", Encoding.UTF8, "application/vnd.kafka.binary.v2+json");
+            request.Content = new StringContent(
+                """{"records":[{"value":"MQ=="}]}""", Encoding.UTF8, "application/vnd.kafka.binary.v2+json");
             using var response = http.Send(request);
             return response.StatusCode;
         }
@@ -87,7 +103,8 @@ public sealed class TokenGroupTests : IDisposable
 
     private string CreateToken(string[] groups)
     {
-        var claims = JsonSerializer.SerializeToUtf8Bytes(new { sub = "alice", exp = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds(), groups });
+        var claims = JsonSerializer.SerializeToUtf8Bytes(
+            new { sub = "alice", exp = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds(), groups });
         var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256"}"""u8)}.{Base64Url.EncodeToString(claims)}";
         lock (_key)
         {

@@ -22,7 +22,12 @@ public sealed class DeadLetterTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var node = await _cluster.StartAsync(
-            1, _logs, more: ["--set", "offsets.topic.num.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1"]);
+            1,
+            _logs,
+            more:
+            [
+                "--set", "offsets.topic.num.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1",
+            ]);
         _client = node.CreateClient();
         _cluster.CreateTopic(1, Jobs, 1);
         _cluster.CreateTopic(1, Queue, 1);
@@ -103,8 +108,10 @@ public sealed class DeadLetterTests : IAsyncLifetime
     public async Task A_record_that_fits_its_topic_only_when_compressed_fits_a_queue_with_the_same_limit()
     {
         var value = new string('a', 2 << 20);
-        await using var producer = _client.CreateProducer(new ProducerOptions { Compression = CompressionCodec.Zstd, MaxRequestBytes = 4 << 20 });
-        await producer.SendAsync(Jobs, "key", value, Serdes.For<string>(), Serdes.For<string>(), cancellation: Cancellation);
+        await using var producer = _client.CreateProducer(
+            new ProducerOptions { Compression = CompressionCodec.Zstd, MaxRequestBytes = 4 << 20 });
+        await producer.SendAsync(
+            Jobs, "key", value, Serdes.For<string>(), Serdes.For<string>(), cancellation: Cancellation);
         await using var consumer = CreateConsumer();
 
         await RejectAsync(consumer, [await consumer.NextAsync(Cancellation)]);
@@ -122,10 +129,13 @@ public sealed class DeadLetterTests : IAsyncLifetime
         var record = await consumer.NextAsync(Cancellation);
         _cluster[1].Replicas.Find(new TopicPartition(Jobs, 0))!.Log.Close();
         await RejectAsync(consumer, [record]);
-        Assert.Contains(_logs.Messages, message => message.Contains("jobs-0 that it gave up from offset 0 on", StringComparison.Ordinal));
+        Assert.Contains(
+            _logs.Messages,
+            message => message.Contains("jobs-0 that it gave up from offset 0 on", StringComparison.Ordinal));
     }
 
-    private Task SetAsync(ConfigResource resource, string name, string value) => _client.Admin.AlterConfigAsync(resource, name, value, Cancellation);
+    private Task SetAsync(ConfigResource resource, string name, string value) =>
+        _client.Admin.AlterConfigAsync(resource, name, value, Cancellation);
 
     private ShareConsumer<string, string> CreateConsumer() => _client.CreateShareConsumer<string, string>(
         [Jobs], Jobs, new ShareConsumerOptions { AcceptsByItself = false, MaxWait = TimeSpan.FromMilliseconds(100) });

@@ -13,13 +13,15 @@ public sealed class LostShareStateTests
     [Fact]
     public async Task A_group_whose_state_is_gone_begins_where_its_settings_say()
     {
-        string[] settings = ["--set", "offsets.topic.num.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1"];
+        string[] settings =
+            ["--set", "offsets.topic.num.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1"];
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         await using var cluster = await InProcessCluster.StartedAsync(1, settings);
         cluster.CreateTopic(1, Jobs, 1);
         await using (var client = cluster[1].CreateClient())
         {
-            await client.Admin.AlterConfigAsync(ConfigResource.Group(Jobs), "share.auto.offset.reset", "earliest", timeout.Token);
+            await client.Admin.AlterConfigAsync(
+                ConfigResource.Group(Jobs), "share.auto.offset.reset", "earliest", timeout.Token);
             await client.SendAsync(Jobs, "key", "job", cancellation: timeout.Token);
             Assert.Equal("job", await NextAsync(client));
         }

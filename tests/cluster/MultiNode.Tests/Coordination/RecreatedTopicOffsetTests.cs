@@ -36,7 +36,8 @@ public sealed class RecreatedTopicOffsetTests
         {
             Create("the-last-that-node-2-hears-of", broker: 1);
             await heldUp.Task.InTime();
-            cluster.Ask<DeleteTopicsResponse>(1, ApiKey.DeleteTopics, 5, new DeleteTopicsRequest { TopicNames = [Topic], TimeoutMs = 30_000 });
+            cluster.Ask<DeleteTopicsResponse>(
+                1, ApiKey.DeleteTopics, 5, new DeleteTopicsRequest { TopicNames = [Topic], TimeoutMs = 30_000 });
             Create(Topic, broker: 1);
             var fetching = Task.Run(Fetch);
             committed = Commit(7);
@@ -47,25 +48,28 @@ public sealed class RecreatedTopicOffsetTests
             mayApply.Set();
         }
 
-        await Wait.UntilAsync(() => committed == ErrorCode.None || Commit(7) == ErrorCode.None, () => "the commit is confirmed");
+        await Wait.UntilAsync(
+            () => committed == ErrorCode.None || Commit(7) == ErrorCode.None, () => "the commit is confirmed");
         await coordinator.Metadata.WhenAppliedAsync(cluster[1].Metadata.Current.Offset);
         long? offset = null;
         await Wait.UntilAsync(() => (offset = Fetch()) is not null, () => "the offset is told");
         Assert.Equal(7, offset);
 
-        void Create(string name, int broker) => Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, new CreateTopicsRequest.CreatableTopic
-        {
-            Name = name,
-            NumPartitions = -1,
-            ReplicationFactor = -1,
-            Assignments = [new() { BrokerIds = [broker] }],
-        }).ErrorCode);
+        void Create(string name, int broker) =>
+            Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, new CreateTopicsRequest.CreatableTopic
+            {
+                Name = name,
+                NumPartitions = -1,
+                ReplicationFactor = -1,
+                Assignments = [new() { BrokerIds = [broker] }],
+            }).ErrorCode);
 
-        ErrorCode Commit(long committedOffset) => cluster.Ask<OffsetCommitResponse>(2, ApiKey.OffsetCommit, 9, new OffsetCommitRequest
-        {
-            GroupId = "readers",
-            Topics = [new() { Name = Topic, Partitions = [new() { CommittedOffset = committedOffset }] }],
-        }).Topics[0].Partitions[0].ErrorCode;
+        ErrorCode Commit(long committedOffset) =>
+            cluster.Ask<OffsetCommitResponse>(2, ApiKey.OffsetCommit, 9, new OffsetCommitRequest
+            {
+                GroupId = "readers",
+                Topics = [new() { Name = Topic, Partitions = [new() { CommittedOffset = committedOffset }] }],
+            }).Topics[0].Partitions[0].ErrorCode;
 
         long? Fetch() => cluster.Ask<OffsetFetchResponse>(2, ApiKey.OffsetFetch, 9, new OffsetFetchRequest
         {

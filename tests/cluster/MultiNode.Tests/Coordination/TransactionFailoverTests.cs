@@ -4,7 +4,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
 
-/// <summary>Transactions go on, and stay whole, while the nodes of their coordinator and partitions are killed.</summary>
+/// <summary>
+/// Transactions go on, and stay whole, while the nodes of their coordinator and partitions are killed.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class TransactionFailoverTests
 {
@@ -57,14 +59,16 @@ public sealed class TransactionFailoverTests
     }
 
     /// <summary>
-    /// Starts a node until all replicas are in sync again. As under a service manager, one that ends by itself to restart is started once more.
+    /// Starts a node until all replicas are in sync again. As under a service manager, one that ends by itself to
+    /// restart is started once more.
     /// </summary>
     private static async Task StartAgainAsync(InProcessCluster cluster, int id)
     {
         var node = await cluster.StartAsync(id, more: Settings);
         var other = (id % 3) + 1;
         await cluster.WhenAsync(
-            () => node.Ended.IsCompleted || cluster.DescribeAll(other, Topic).All(partition => partition.IsrNodes.Count == 3),
+            () => node.Ended.IsCompleted
+                || cluster.DescribeAll(other, Topic).All(partition => partition.IsrNodes.Count == 3),
             () => $"all replicas are in sync with those of node {id}");
         if (node.Ended.IsCompleted)
         {
@@ -88,7 +92,8 @@ public sealed class TransactionFailoverTests
                     producer.BeginTransaction();
                     for (var partition = 0; partition < Partitions; partition++)
                     {
-                        producer.Produce(new TopicPartition(Topic, partition), new Message<Null, int> { Value = number });
+                        producer.Produce(
+                            new TopicPartition(Topic, partition), new Message<Null, int> { Value = number });
                     }
 
                     RetryWhileRetriable(() => producer.CommitTransaction(Wait.Timeout));
@@ -98,7 +103,8 @@ public sealed class TransactionFailoverTests
                 {
                     // The next transaction is written instead.
                 }
-                catch (KafkaException e) when (e is KafkaTxnRequiresAbortException || e.Error.IsFatal || producer is null)
+                catch (KafkaException e)
+                    when (e is KafkaTxnRequiresAbortException || e.Error.IsFatal || producer is null)
                 {
                     // As applications do: the next one takes over the transactional id.
                     producer?.Dispose();
@@ -128,8 +134,17 @@ public sealed class TransactionFailoverTests
 
     private static IProducer<Null, int> StartProducer(string servers)
     {
-        var config = new ProducerConfig { BootstrapServers = servers, TransactionalId = "payer", LingerMs = 0, ReconnectBackoffMaxMs = 200 };
-        var producer = new ProducerBuilder<Null, int>(config).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
+        var config = new ProducerConfig
+        {
+            BootstrapServers = servers,
+            TransactionalId = "payer",
+            LingerMs = 0,
+            ReconnectBackoffMaxMs = 200,
+        };
+        var producer = new ProducerBuilder<Null, int>(config)
+            .SetLogHandler((_, _) => { })
+            .SetErrorHandler((_, _) => { })
+            .Build();
         try
         {
             RetryWhileRetriable(() => producer.InitTransactions(Wait.Timeout));
@@ -182,10 +197,12 @@ public sealed class TransactionFailoverTests
             RetryWhileRetriable(() => last.CommitTransaction(Wait.Timeout));
         }
 
-        consumer.Assign(Enumerable.Range(0, Partitions).Select(partition => new TopicPartitionOffset(Topic, partition, 0)));
+        consumer.Assign(
+            Enumerable.Range(0, Partitions).Select(partition => new TopicPartitionOffset(Topic, partition, 0)));
         while (!read.TrueForAll(values => values is [.., -1]))
         {
-            var result = consumer.Consume(Wait.Timeout) ?? throw new TimeoutException("The last transaction is not read.");
+            var result = consumer.Consume(Wait.Timeout)
+                ?? throw new TimeoutException("The last transaction is not read.");
             if (!result.IsPartitionEOF)
             {
                 read[result.Partition].Add(result.Message.Value);

@@ -6,7 +6,8 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Coordination;
 
 /// <summary>
-/// What clients of both versions of the protocol are served, and what administrators see. The client of the other tests speaks the first one.
+/// What clients of both versions of the protocol are served, and what administrators see. The client of the other tests
+/// speaks the first one.
 /// </summary>
 public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : IClassFixture<TransactionTests.Nodes>
 {
@@ -22,10 +23,14 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
         var described = Describe(producer);
         Assert.Equal(("Ongoing", topic), (described.TransactionState, Assert.Single(described.Topics).Topic));
         var committed = EndTransaction(producer, commit: true);
-        Assert.Equal((ErrorCode.None, producer.Id, producer.Epoch + 1), (committed.ErrorCode, committed.ProducerId, committed.ProducerEpoch));
+        Assert.Equal(
+            (ErrorCode.None, producer.Id, producer.Epoch + 1),
+            (committed.ErrorCode, committed.ProducerId, committed.ProducerEpoch));
         await nodes.Cluster.WhenAsync(() => Describe(producer).TransactionState == "CompleteCommit");
         // The response was lost, and the client asks again; a record of its last transaction comes late.
-        Assert.Equal((ErrorCode.None, committed.ProducerEpoch), (EndTransaction(producer, commit: true).ErrorCode, EndTransaction(producer, commit: true).ProducerEpoch));
+        Assert.Equal(
+            (ErrorCode.None, committed.ProducerEpoch),
+            (EndTransaction(producer, commit: true).ErrorCode, EndTransaction(producer, commit: true).ProducerEpoch));
         Assert.Equal(ErrorCode.InvalidProducerEpoch, Produce(producer, topic, version: 12, sequence: 1));
         var next = producer with { Epoch = committed.ProducerEpoch };
         Assert.Equal(ErrorCode.None, Produce(next, topic, version: 12, sequence: 0));
@@ -52,28 +57,40 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
         Assert.Equal(ErrorCode.None, Produce(producer, topic, version: 12, sequence: 0));
         var leader = LeaderOf(topic);
         Assert.Equal(0, DescribeActiveProducer().CurrentTxnStartOffset);
-        var listed = nodes.Cluster.Ask<ListTransactionsResponse>(producer.Coordinator, ApiKey.ListTransactions, 2, new ListTransactionsRequest
-        {
-            StateFilters = ["Ongoing", "Lost"],
-            ProducerIdFilters = [producer.Id],
-            TransactionalIdPattern = "pay.*",
-        });
+        var listed = nodes.Cluster.Ask<ListTransactionsResponse>(
+            producer.Coordinator, ApiKey.ListTransactions, 2, new ListTransactionsRequest
+            {
+                StateFilters = ["Ongoing", "Lost"],
+                ProducerIdFilters = [producer.Id],
+                TransactionalIdPattern = "pay.*",
+            });
         Assert.Equal(
             (ErrorCode.None, "Lost", producer.TransactionalId),
-            (listed.ErrorCode, Assert.Single(listed.UnknownStateFilters), Assert.Single(listed.TransactionStates).TransactionalId));
-        var written = nodes.Cluster.Ask<WriteTxnMarkersResponse>(leader, ApiKey.WriteTxnMarkers, 1, new WriteTxnMarkersRequest
-        {
-            Markers = [new() { ProducerId = producer.Id, ProducerEpoch = producer.Epoch, Topics = [new() { Name = topic, PartitionIndexes = [0] }] }],
-        });
+            (listed.ErrorCode, Assert.Single(listed.UnknownStateFilters),
+                Assert.Single(listed.TransactionStates).TransactionalId));
+        var written = nodes.Cluster.Ask<WriteTxnMarkersResponse>(
+            leader, ApiKey.WriteTxnMarkers, 1, new WriteTxnMarkersRequest
+            {
+                Markers =
+                [
+                    new()
+                    {
+                        ProducerId = producer.Id,
+                        ProducerEpoch = producer.Epoch,
+                        Topics = [new() { Name = topic, PartitionIndexes = [0] }],
+                    },
+                ],
+            });
         Assert.Equal(ErrorCode.None, written.Markers[0].Topics[0].Partitions[0].ErrorCode);
         Assert.Equal(-1, DescribeActiveProducer().CurrentTxnStartOffset);
 
-        DescribeProducersResponse.ProducerState DescribeActiveProducer() => nodes.Cluster.Ask<DescribeProducersResponse>(
-            leader, ApiKey.DescribeProducers, 0,
-            new DescribeProducersRequest
-            {
-                Topics = [new() { Name = topic, PartitionIndexes = [0] }]
-            }).Topics[0].Partitions[0].ActiveProducers.Single();
+        DescribeProducersResponse.ProducerState DescribeActiveProducer() =>
+            nodes.Cluster.Ask<DescribeProducersResponse>(
+                leader, ApiKey.DescribeProducers, 0,
+                new DescribeProducersRequest
+                {
+                    Topics = [new() { Name = topic, PartitionIndexes = [0] }]
+                }).Topics[0].Partitions[0].ActiveProducers.Single();
     }
 
     private async Task<Producer> InitiateAsync()
@@ -85,9 +102,15 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
             () =>
             {
                 coordinator = nodes.Cluster.Ask<FindCoordinatorResponse>(
-                    1, ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] }).Coordinators[0].NodeId;
+                    1,
+                    ApiKey.FindCoordinator,
+                    4,
+                    new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] }).Coordinators[0].NodeId;
                 initiated = coordinator < 0 ? null : nodes.Cluster.Ask<InitProducerIdResponse>(
-                    coordinator, ApiKey.InitProducerId, 5, new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 600_000 });
+                    coordinator,
+                    ApiKey.InitProducerId,
+                    5,
+                    new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 600_000 });
                 return initiated?.ErrorCode == ErrorCode.None;
             },
             () => "the coordinator gives out a producer id");
@@ -111,27 +134,34 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
             TransactionalId = producer.TransactionalId,
             Acks = -1,
             TimeoutMs = 30_000,
-            TopicData = [new() { Name = topic, PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }] }],
+            TopicData =
+            [
+                new() { Name = topic, PartitionData = [new() { Index = 0, Records = new Records(builder.Build()) }] },
+            ],
         }).Responses[0].PartitionResponses[0].ErrorCode;
     }
 
-    private ErrorCode AddPartition(Producer producer, string topic) => nodes.Cluster.Ask<AddPartitionsToTxnResponse>(producer.Coordinator, ApiKey.AddPartitionsToTxn, 3, new AddPartitionsToTxnRequest
-    {
-        V3AndBelowTransactionalId = producer.TransactionalId,
-        V3AndBelowProducerId = producer.Id,
-        V3AndBelowProducerEpoch = producer.Epoch,
-        V3AndBelowTopics = [new() { Name = topic, Partitions = [0] }],
-    }).ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode;
+    private ErrorCode AddPartition(Producer producer, string topic) =>
+        nodes.Cluster.Ask<AddPartitionsToTxnResponse>(
+            producer.Coordinator, ApiKey.AddPartitionsToTxn, 3, new AddPartitionsToTxnRequest
+            {
+                V3AndBelowTransactionalId = producer.TransactionalId,
+                V3AndBelowProducerId = producer.Id,
+                V3AndBelowProducerEpoch = producer.Epoch,
+                V3AndBelowTopics = [new() { Name = topic, Partitions = [0] }],
+            }).ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode;
 
-    private EndTxnResponse EndTransaction(Producer producer, bool commit) => nodes.Cluster.Ask<EndTxnResponse>(producer.Coordinator, ApiKey.EndTxn, 5, new EndTxnRequest
-    {
-        TransactionalId = producer.TransactionalId,
-        ProducerId = producer.Id,
-        ProducerEpoch = producer.Epoch,
-        Committed = commit,
-    });
+    private EndTxnResponse EndTransaction(Producer producer, bool commit) =>
+        nodes.Cluster.Ask<EndTxnResponse>(producer.Coordinator, ApiKey.EndTxn, 5, new EndTxnRequest
+        {
+            TransactionalId = producer.TransactionalId,
+            ProducerId = producer.Id,
+            ProducerEpoch = producer.Epoch,
+            Committed = commit,
+        });
 
-    private DescribeTransactionsResponse.TransactionStateStruct Describe(Producer producer) => nodes.Cluster.Ask<DescribeTransactionsResponse>(
-        producer.Coordinator, ApiKey.DescribeTransactions, 0,
-        new DescribeTransactionsRequest { TransactionalIds = [producer.TransactionalId] }).TransactionStates[0];
+    private DescribeTransactionsResponse.TransactionStateStruct Describe(Producer producer) =>
+        nodes.Cluster.Ask<DescribeTransactionsResponse>(
+            producer.Coordinator, ApiKey.DescribeTransactions, 0,
+            new DescribeTransactionsRequest { TransactionalIds = [producer.TransactionalId] }).TransactionStates[0];
 }

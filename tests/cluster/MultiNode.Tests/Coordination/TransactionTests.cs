@@ -4,7 +4,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
 
-/// <summary>Transactions as producers on librdkafka use them, on a cluster of three whose partitions lead on different nodes.</summary>
+/// <summary>
+/// Transactions as producers on librdkafka use them, on a cluster of three whose partitions lead on different nodes.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixture<TransactionTests.Nodes>
 {
@@ -19,17 +21,19 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         public string Topic(int partitions = 3)
         {
             var topic = $"orders-{Guid.NewGuid():N}";
-            Assert.Equal(Model.ErrorCode.None, Cluster.CreateTopic(1, topic, replicationFactor: 3, partitions).ErrorCode);
+            Assert.Equal(
+                Model.ErrorCode.None, Cluster.CreateTopic(1, topic, replicationFactor: 3, partitions).ErrorCode);
             return topic;
         }
 
-        public IProducer<Null, string> Producer(string transactionalId) => new ProducerBuilder<Null, string>(new ProducerConfig
-        {
-            BootstrapServers = Cluster.BootstrapServers,
-            TransactionalId = transactionalId,
-            LingerMs = 0,
-            TransactionTimeoutMs = 600_000,
-        }).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
+        public IProducer<Null, string> Producer(string transactionalId) =>
+            new ProducerBuilder<Null, string>(new ProducerConfig
+            {
+                BootstrapServers = Cluster.BootstrapServers,
+                TransactionalId = transactionalId,
+                LingerMs = 0,
+                TransactionTimeoutMs = 600_000,
+            }).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
 
         public ConsumerConfig Consumer(string group, IsolationLevel isolation = IsolationLevel.ReadCommitted) => new()
         {
@@ -46,11 +50,13 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         {
             using var consumer = new ConsumerBuilder<Ignore, string>(Consumer("readers", isolation)).Build();
             var partitions = Cluster.DescribeAll(1, topic).Count;
-            consumer.Assign(Enumerable.Range(0, partitions).Select(partition => new TopicPartitionOffset(topic, partition, 0)));
+            consumer.Assign(
+                Enumerable.Range(0, partitions).Select(partition => new TopicPartitionOffset(topic, partition, 0)));
             var values = new List<string>();
             while (partitions > 0)
             {
-                var result = consumer.Consume(Wait.Timeout) ?? throw new TimeoutException($"{topic} is not read to its end.");
+                var result = consumer.Consume(Wait.Timeout)
+                    ?? throw new TimeoutException($"{topic} is not read to its end.");
                 if (result.IsPartitionEOF)
                 {
                     partitions--;
@@ -66,10 +72,14 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         }
 
         /// <summary>Completes when each partition has the marker of the last transaction of that id.</summary>
-        public Task WhenCommitIsCompleteAsync(string transactionalId) => Cluster.WhenAsync(() => Enumerable.Range(1, 3).Any(id =>
-            Cluster.Ask<Protocol.DescribeTransactionsResponse>(
-                id, Protocol.ApiKey.DescribeTransactions, 0, new Protocol.DescribeTransactionsRequest { TransactionalIds = [transactionalId] })
-                .TransactionStates[0].TransactionState == "CompleteCommit"));
+        public Task WhenCommitIsCompleteAsync(string transactionalId) =>
+            Cluster.WhenAsync(() => Enumerable.Range(1, 3).Any(id =>
+                Cluster.Ask<Protocol.DescribeTransactionsResponse>(
+                    id,
+                    Protocol.ApiKey.DescribeTransactions,
+                    0,
+                    new Protocol.DescribeTransactionsRequest { TransactionalIds = [transactionalId] })
+                    .TransactionStates[0].TransactionState == "CompleteCommit"));
 
         public async Task DisposeAsync() => await Cluster.DisposeAsync();
     }
@@ -151,13 +161,15 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
                 if (!record.IsPartitionEOF)
                 {
                     producer.Produce(
-                        new TopicPartition(target, record.Partition), new Message<Null, string> { Value = prefix + record.Message.Value });
+                        new TopicPartition(target, record.Partition),
+                        new Message<Null, string> { Value = prefix + record.Message.Value });
                     copied++;
                 }
             }
 
             producer.SendOffsetsToTransaction(
-                consumer.Assignment.Select(partition => new TopicPartitionOffset(partition, consumer.Position(partition))),
+                consumer.Assignment.Select(
+                    partition => new TopicPartitionOffset(partition, consumer.Position(partition))),
                 consumer.ConsumerGroupMetadata, Wait.Timeout);
         }
     }
@@ -168,7 +180,8 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
         producer.BeginTransaction();
         for (var partition = 0; partition < 3; partition++)
         {
-            producer.Produce(new TopicPartition(topic, partition), new Message<Null, string> { Value = $"{prefix}{partition}" });
+            producer.Produce(
+                new TopicPartition(topic, partition), new Message<Null, string> { Value = $"{prefix}{partition}" });
         }
     }
 }

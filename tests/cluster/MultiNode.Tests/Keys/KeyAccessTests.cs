@@ -28,13 +28,15 @@ public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<
 
         await AllowOnlyAsync(AclOperation.Read);
         await AssertDeniedAsync(() => client.Keys.AppendAsync(model.Topic, "key-0", KeyVersion.Any, "denied"));
-        await AssertDeniedAsync(() => client.Keys.AppendAsync(model.Topic, "key-0", KeyVersion.None, "denied, and no conflict"));
+        await AssertDeniedAsync(
+            () => client.Keys.AppendAsync(model.Topic, "key-0", KeyVersion.None, "denied, and no conflict"));
         await model.CheckReadsAsync(client);
 
         async Task AllowOnlyAsync(AclOperation operation)
         {
             (await client.Admin.DeleteAclsAsync([new AclFilter()])).ThrowIfFailed();
-            (await client.Admin.CreateAclsAsync([new AclRule(AclResourceType.Topic, model.Topic, "User:ANONYMOUS", operation)])).ThrowIfFailed();
+            (await client.Admin.CreateAclsAsync(
+                [new AclRule(AclResourceType.Topic, model.Topic, "User:ANONYMOUS", operation)])).ThrowIfFailed();
             await Cluster.WhenMetadataIsAppliedAsync();
         }
 
@@ -46,13 +48,16 @@ public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<
     [InlineData(ErrorCode.TopicAuthorizationFailed, AclOperation.Write)]
     [InlineData(ErrorCode.TopicAuthorizationFailed, AclOperation.AlterConfigs)]
     [InlineData(ErrorCode.None, AclOperation.Write, AclOperation.AlterConfigs)]
-    public async Task Restoring_records_needs_the_rights_to_write_and_to_change_settings(ErrorCode expected, params AclOperation[] rights)
+    public async Task Restoring_records_needs_the_rights_to_write_and_to_change_settings(
+        ErrorCode expected, params AclOperation[] rights)
     {
         await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
         var name = $"restored-{string.Join('-', rights)}";
-        var topic = await client.Admin.CreateTopicAsync(name, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        var topic = await client.Admin.CreateTopicAsync(
+            name, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
         await Cluster.WhenLeadersServeAsync(1, name);
-        (await client.Admin.CreateAclsAsync([.. rights.Select(right => new AclRule(AclResourceType.Topic, name, "User:ANONYMOUS", right))]))
+        (await client.Admin.CreateAclsAsync(
+            [.. rights.Select(right => new AclRule(AclResourceType.Topic, name, "User:ANONYMOUS", right))]))
             .ThrowIfFailed();
         await Cluster.WhenMetadataIsAppliedAsync();
         using var batch = new RecordBatchBuilder();
@@ -66,16 +71,20 @@ public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<
         });
 
         Assert.Equal(expected, response.ErrorCode);
-        Assert.Equal(expected == ErrorCode.None ? 6 : 0, Cluster[1].Replicas.Find(new TopicPartition(name, 0))!.Log.LogEndOffset);
+        Assert.Equal(
+            expected == ErrorCode.None ? 6 : 0,
+            Cluster[1].Replicas.Find(new TopicPartition(name, 0))!.Log.LogEndOffset);
     }
 
     [Theory]
     [InlineData(QuotaKeys.ProducerByteRate, true, false)]
     [InlineData(QuotaKeys.ConsumerByteRate, false, true)]
-    public async Task Appends_count_as_produced_bytes_and_reads_as_consumed_bytes(string quota, bool isAppendThrottled, bool isReadThrottled)
+    public async Task Appends_count_as_produced_bytes_and_reads_as_consumed_bytes(
+        string quota, bool isAppendThrottled, bool isReadThrottled)
     {
         await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
-        var topic = await client.Admin.CreateTopicAsync(quota, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        var topic = await client.Admin.CreateTopicAsync(
+            quota, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
         await Cluster.WhenLeadersServeAsync(1, topic.Name);
         await SetQuotaAsync(1);
         try
@@ -88,14 +97,23 @@ public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<
             var append = new AppendToKeysRequest
             {
                 TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
-                Appends = [new() { TopicId = topic.Id, ExpectedVersion = KeyVersion.Any, Records = new Records(batch.Build()) }],
+                Appends =
+                [
+                    new()
+                    {
+                        TopicId = topic.Id,
+                        ExpectedVersion = KeyVersion.Any,
+                        Records = new Records(batch.Build()),
+                    },
+                ],
             };
             var appended = await Wait.UntilAsync(
                 () => Task.FromResult(Cluster.Ask<AppendToKeysResponse>(1, ApiKey.AppendToKeys, 0, append)),
                 response => response.Results.Single().ErrorCode == ErrorCode.None);
             var request = new ReadKeyRequest { TopicId = topic.Id, Key = key, MaxRecords = 1, MaxBytes = 1 << 20 };
             var read = await Wait.UntilAsync(
-                () => Task.FromResult(Cluster.Ask<ReadKeyResponse>(1, ApiKey.ReadKey, 0, request)), response => response.ErrorCode == ErrorCode.None);
+                () => Task.FromResult(Cluster.Ask<ReadKeyResponse>(1, ApiKey.ReadKey, 0, request)),
+                response => response.ErrorCode == ErrorCode.None);
 
             Assert.Equal(value.Length, Assert.Single(read.Records).Value.Length);
             Assert.Equal((isAppendThrottled, isReadThrottled), (appended.ThrottleTimeMs > 0, read.ThrottleTimeMs > 0));
@@ -107,7 +125,8 @@ public sealed class KeyAccessTests(KeyAccessTests.OneNode node) : IClassFixture<
 
         async Task SetQuotaAsync(double? bytesPerSecond)
         {
-            await client.Admin.AlterQuotasAsync(new QuotaEntity("ANONYMOUS"), new Dictionary<string, double?> { [quota] = bytesPerSecond });
+            await client.Admin.AlterQuotasAsync(
+                new QuotaEntity("ANONYMOUS"), new Dictionary<string, double?> { [quota] = bytesPerSecond });
             await Cluster.WhenMetadataIsAppliedAsync();
         }
     }

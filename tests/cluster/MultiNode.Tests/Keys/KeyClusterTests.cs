@@ -71,7 +71,10 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
     [Fact]
     public async Task Tiered_records_are_read_by_key_also_from_a_leader_that_never_had_their_segments_seed_4()
     {
-        var model = new KeyModel("tiered", seed: 4) { Settings = { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "1" } };
+        var model = new KeyModel("tiered", seed: 4)
+        {
+            Settings = { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "1" },
+        };
         await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
         await CreateAsync(client, model, [1]);
         await model.WriteAsync(client);
@@ -102,7 +105,8 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
             var version = await client.Keys.AppendAsync(model.Topic, "key", KeyVersion.None, "event");
             // As retention does, and unlike DeleteRecords, it does not wait for the followers.
             var moved = new TaskCompletionSource<(ErrorCode, long)>(TaskCreationOptions.RunContinuationsAsynchronously);
-            Cluster[1].Replicas.Find(partition)!.Actor.Tell(new ReplicaActor.MoveLogStart(version + 1, moved), ActorRefs.NoSender);
+            Cluster[1].Replicas.Find(partition)!.Actor.Tell(
+                new ReplicaActor.MoveLogStart(version + 1, moved), ActorRefs.NoSender);
             Assert.Equal((ErrorCode.None, version + 1), await moved.Task.WaitAsync(Wait.Timeout));
 
             Assert.Empty((await client.Keys.ReadLatestAsync<string, string>(model.Topic, "key")).Records);
@@ -130,7 +134,14 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
         // A client may send to any broker, and the held one would not respond. So these requests name their node.
         using var hold = new MetadataHold(Cluster[old]);
         Cluster.CreateTopic(
-            next, new() { Name = $"held-{writer}", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [next] }] });
+            next,
+            new()
+            {
+                Name = $"held-{writer}",
+                NumPartitions = -1,
+                ReplicationFactor = -1,
+                Assignments = [new() { BrokerIds = [next] }],
+            });
         await hold.Began.InTime();
         Assert.Equal(ErrorCode.None, Cluster.Reassign(next, model.Topic, next));
         var key = "key"u8.ToArray();
@@ -147,14 +158,18 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
                 : Cluster.Ask<AppendToKeysResponse>(next, ApiKey.AppendToKeys, 0, append).Results[0].ErrorCode),
             () => "the new leader acknowledges an append");
 
-        var read = Cluster.Ask<ReadKeyResponse>(old, ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = topicId, Key = key });
-        Assert.True(read.ErrorCode != ErrorCode.None, $"The old leader returns version {read.Version} after a newer one was acknowledged.");
+        var read = Cluster.Ask<ReadKeyResponse>(
+            old, ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = topicId, Key = key });
+        Assert.True(
+            read.ErrorCode != ErrorCode.None,
+            $"The old leader returns version {read.Version} after a newer one was acknowledged.");
     }
 
     /// <param name="replicas">Of each partition, with its leader first.</param>
     private async Task CreateAsync(MilenaClient client, KeyModel model, params int[][] replicas)
     {
-        (await client.Admin.CreateTopicsAsync([new NewTopic(model.Topic) { Replicas = replicas, Configs = model.Settings }])).ThrowIfFailed();
+        (await client.Admin.CreateTopicsAsync(
+            [new NewTopic(model.Topic) { Replicas = replicas, Configs = model.Settings }])).ThrowIfFailed();
         await Cluster.WhenMetadataIsAppliedAsync();
     }
 
@@ -163,7 +178,8 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
     {
         await client.Admin.ReassignPartitionAsync(new TopicPartition(model.Topic, 0), [broker]);
         await Cluster[broker].WhenAsync(
-            image => image.FindTopic(model.Topic)?.Partitions[0] is { Replicas.Length: 1 } partition && partition.Leader == broker);
+            image => image.FindTopic(model.Topic)?.Partitions[0] is { Replicas.Length: 1 } partition
+                && partition.Leader == broker);
         await Cluster.WhenLeadersServeAsync(broker, model.Topic);
     }
 
@@ -172,11 +188,14 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
     {
         var replica = Cluster[leader].Replicas.Find(new TopicPartition(model.Topic, 0))!;
         var end = replica.HighWatermark;
-        await Wait.UntilAsync(() => replica.Log.LogStartOffset == end, () => $"the records below {end} have left the disk");
+        await Wait.UntilAsync(
+            () => replica.Log.LogStartOffset == end, () => $"the records below {end} have left the disk");
         return end;
     }
 
-    /// <summary>Keeps a node from applying metadata after the next change, as a busy machine may for a moment.</summary>
+    /// <summary>
+    /// Keeps a node from applying metadata after the next change, as a busy machine may for a moment.
+    /// </summary>
     private sealed class MetadataHold : IDisposable
     {
         private readonly TaskCompletionSource _began = new(TaskCreationOptions.RunContinuationsAsynchronously);

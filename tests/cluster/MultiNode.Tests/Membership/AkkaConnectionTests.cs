@@ -19,8 +19,8 @@ public sealed class AkkaConnectionTests
     private static readonly TimeSpan BusyTime = TimeSpan.FromSeconds(2);
 
     /// <remarks>
-    /// With Akka's own setting for passive connections a pair is left that never hears of each other again, in 5 of 12 runs. Chance decides which
-    /// attempts come to nothing, so a single run that passes says little.
+    /// With Akka's own setting for passive connections a pair is left that never hears of each other again, in 5 of 12
+    /// runs. Chance decides which attempts come to nothing, so a single run that passes says little.
     /// </remarks>
     [Fact]
     public async Task Two_nodes_whose_first_attempts_to_connect_come_to_nothing_find_each_other_when_the_machine_has_time()
@@ -34,7 +34,8 @@ public sealed class AkkaConnectionTests
             var spinning = Enumerable.Range(0, 2 * Environment.ProcessorCount)
                 .Select(_ => Task.Factory.StartNew(() => Spin(busy.Token), TaskCreationOptions.LongRunning)).ToList();
             // Both systems of each pair connect to each other at the same time.
-            var heard = await Task.WhenAll(systems.Select((system, index) => Task.Run(() => CanReachAsync(system, addresses[index ^ 1]))));
+            var heard = await Task.WhenAll(
+                systems.Select((system, index) => Task.Run(() => CanReachAsync(system, addresses[index ^ 1]))));
             await Task.WhenAll(spinning);
             Assert.DoesNotContain(false, heard);
         }

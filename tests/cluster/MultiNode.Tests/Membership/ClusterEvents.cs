@@ -8,7 +8,8 @@ namespace Milena.MultiNode.Tests.Membership;
 /// <summary>Waits for what one node sees of its Akka cluster.</summary>
 internal static class ClusterEvents
 {
-    public static Task WhenUpAsync(this Cluster cluster, Cluster other) => cluster.WhenAsync(state => state.HasUp(other));
+    public static Task WhenUpAsync(this Cluster cluster, Cluster other) =>
+        cluster.WhenAsync(state => state.HasUp(other));
 
     public static bool HasUp(this ClusterEvent.CurrentClusterState state, Cluster other) =>
         state.Members.Any(member => member.Address == other.SelfAddress && member.Status == MemberStatus.Up);
@@ -18,17 +19,22 @@ internal static class ClusterEvents
         this Cluster cluster, Func<ClusterEvent.CurrentClusterState, bool> isExpected,
         [CallerArgumentExpression(nameof(isExpected))] string? expected = null)
     {
-        var seen = new TaskCompletionSource<ClusterEvent.CurrentClusterState>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var seen = new TaskCompletionSource<ClusterEvent.CurrentClusterState>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
         var watcher = cluster.System.ActorOf(Props.Create(() => new Watcher(cluster, isExpected, seen)));
         cluster.Subscribe(watcher, typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
         return seen.Task.InTime(expected);
     }
 
-    /// <summary>Asks for the state after each event, because <see cref="Cluster.State"/> may lag behind the event.</summary>
+    /// <summary>
+    /// Asks for the state after each event, because <see cref="Cluster.State"/> may lag behind the event.
+    /// </summary>
     private sealed class Watcher : ReceiveActor
     {
         public Watcher(
-            Cluster cluster, Func<ClusterEvent.CurrentClusterState, bool> isExpected, TaskCompletionSource<ClusterEvent.CurrentClusterState> seen)
+            Cluster cluster,
+            Func<ClusterEvent.CurrentClusterState, bool> isExpected,
+            TaskCompletionSource<ClusterEvent.CurrentClusterState> seen)
         {
             Receive<ClusterEvent.CurrentClusterState>(state =>
             {

@@ -27,7 +27,8 @@ public sealed class ClusterFormationTests
     public async Task A_node_that_was_downed_while_it_lives_asks_to_be_started_again_and_is_let_in()
     {
         // Akka admits the node again only when the old member has become unreachable.
-        await using var cluster = await InProcessCluster.StartedAsync(3, "--set", "akka.cluster.failure-detector.acceptable-heartbeat-pause=3s");
+        await using var cluster = await InProcessCluster.StartedAsync(
+            3, "--set", "akka.cluster.failure-detector.acceptable-heartbeat-pause=3s");
         var downed = cluster[3];
         await Cluster.Get(cluster[1].System).WhenUpAsync(Cluster.Get(downed.System));
         Cluster.Get(cluster[1].System).Down(Cluster.Get(downed.System).SelfAddress);
@@ -78,7 +79,9 @@ public sealed class ClusterFormationTests
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         await Task.WhenAll(cluster.StartAsync(3), cluster.StartAsync(2), cluster.StartAsync(1));
         Assert.Equal([clusterId, clusterId, clusterId], new[] { 1, 2, 3 }.Select(id => cluster[id].ClusterId));
-        await cluster.WhenAsync(() => cluster.Describe(2, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync again");
+        await cluster.WhenAsync(
+            () => cluster.Describe(2, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 },
+            () => "all copies are in sync again");
         await cluster.UntilProducedAsync(2, "kept");
     }
 
@@ -90,10 +93,12 @@ public sealed class ClusterFormationTests
         var second = cluster.ClusterPortOf(2);
         await Task.WhenAll(
             cluster.StartAsync(1, join: $"[::1]:{first},[::1]:{second}", more: ["--cluster-listen", $"[::1]:{first}"]),
-            cluster.StartAsync(2, join: $"[0:0:0:0:0:0:0:1]:{first},[::1]:{second}", more: ["--cluster-listen", $"[::1]:{second}"]));
+            cluster.StartAsync(
+                2, join: $"[0:0:0:0:0:0:0:1]:{first},[::1]:{second}", more: ["--cluster-listen", $"[::1]:{second}"]));
         await cluster[1].WhenBrokersAreAsync(1, 2);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 2, "kept", replicationFactor: 2).ErrorCode);
-        await cluster.WhenAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 2 }, () => "both copies are in sync");
+        await cluster.WhenAsync(
+            () => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 2 }, () => "both copies are in sync");
     }
 
     [Fact]
@@ -103,7 +108,13 @@ public sealed class ClusterFormationTests
         // With a minimum of 1, the third may be the last in sync when they stop, and then rightly nobody else leads.
         var created = cluster.CreateTopic(
             askedAt: 1,
-            new() { Name = "kept", NumPartitions = 1, ReplicationFactor = 3, Configs = [new() { Name = "min.insync.replicas", Value = "2" }] });
+            new()
+            {
+                Name = "kept",
+                NumPartitions = 1,
+                ReplicationFactor = 3,
+                Configs = [new() { Name = "min.insync.replicas", Value = "2" }],
+            });
         Assert.Equal(ErrorCode.None, created.ErrorCode);
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         // Nobody responds at the address of the third, however often it is asked who it is.
@@ -112,7 +123,8 @@ public sealed class ClusterFormationTests
         await cluster.UntilProducedAsync(2, "kept");
 
         await cluster.StartAsync(3);
-        await cluster.WhenAsync(() => cluster.Describe(3, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all three are in sync");
+        await cluster.WhenAsync(
+            () => cluster.Describe(3, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all three are in sync");
     }
 
     [Fact]
@@ -120,19 +132,24 @@ public sealed class ClusterFormationTests
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "kept", replicationFactor: 3).ErrorCode);
-        await cluster.WhenAsync(() => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync");
+        await cluster.WhenAsync(
+            () => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync");
         // The oldest member runs the coordinator of the shards, which asks the others to keep what it decides.
-        var allUp = await Cluster.Get(cluster[1].System).WhenAsync(state => state.Members.Count(member => member.Status == MemberStatus.Up) == 3);
+        var allUp = await Cluster.Get(cluster[1].System)
+            .WhenAsync(state => state.Members.Count(member => member.Status == MemberStatus.Up) == 3);
         var oldest = allUp.Members.Order(Member.AgeOrdering).First();
         var others = new[] { 1, 2, 3 }.Where(id => cluster.ClusterPortOf(id) != oldest.Address.Port).ToList();
         var mute = others[0];
         var restarted = others[1];
         // The replicator does not respond to members that it does not know.
-        var forgets = new ClusterEvent.MemberRemoved(oldest.Copy(MemberStatus.Down).Copy(MemberStatus.Removed), MemberStatus.Down);
+        var forgets = new ClusterEvent.MemberRemoved(
+            oldest.Copy(MemberStatus.Down).Copy(MemberStatus.Removed), MemberStatus.Down);
         cluster[mute].System.ActorSelection("/system/sharding/replicator").Tell(forgets);
         await cluster.StopAsync(restarted);
-        await cluster.WhenAsync(() => cluster.Describe(mute, "kept").IsrNodes.Count == 2, () => "the stopped one is out of sync");
+        await cluster.WhenAsync(
+            () => cluster.Describe(mute, "kept").IsrNodes.Count == 2, () => "the stopped one is out of sync");
         await cluster.StartAsync(restarted);
-        await cluster.WhenAsync(() => cluster.Describe(restarted, "kept").IsrNodes.Count == 3, () => "it has its replica again");
+        await cluster.WhenAsync(
+            () => cluster.Describe(restarted, "kept").IsrNodes.Count == 3, () => "it has its replica again");
     }
 }

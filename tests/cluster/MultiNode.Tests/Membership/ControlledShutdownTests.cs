@@ -24,7 +24,8 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.LongTimeouts
     public async Task InitializeAsync()
     {
         _controller.Controller = Sys.ActorOf(Props.Create(() => new Registry(this)));
-        _lifecycle = new BrokerLifecycle(1, _controller, _metadata, () => [], _ => [], Timeout, _time, NullLogger.Instance, _ => { });
+        _lifecycle = new BrokerLifecycle(
+            1, _controller, _metadata, () => [], _ => [], Timeout, _time, NullLogger.Instance, _ => { });
         await _lifecycle.RegisterAsync(new BrokerRegistrationRequest { BrokerId = 1 }, default);
     }
 
@@ -63,11 +64,13 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.LongTimeouts
         Assert.False(await leaving.InTime());
     }
 
-    private void Register(int id) => Apply(new RegisterBrokerRecord { BrokerId = id, BrokerEpoch = id, Fenced = false });
+    private void Register(int id) =>
+        Apply(new RegisterBrokerRecord { BrokerId = id, BrokerEpoch = id, Fenced = false });
 
     private long EpochOf(int id) => _metadata.Current.Brokers[id].Epoch;
 
-    private void Apply(IMessage record) => _metadata.Apply([record], _metadata.Current.Offset + 1, epoch: 1, isSnapshot: false);
+    private void Apply(IMessage record) =>
+        _metadata.Apply([record], _metadata.Current.Offset + 1, epoch: 1, isSnapshot: false);
 
     /// <summary>Registers brokers, and fails all other requests as if there were no quorum.</summary>
     private sealed class Registry : ReceiveActor

@@ -23,7 +23,8 @@ public sealed class EmptiedNodeTests
         await cluster.StartAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1).ErrorCode);
         Assert.Equal(ErrorCode.None, cluster.Reassign(1, Topic, 3));
-        await cluster.WhenAsync(() => cluster.Describe(1, Topic) is { LeaderId: 3, ReplicaNodes: [3] }, () => "3 alone has the partition");
+        await cluster.WhenAsync(
+            () => cluster.Describe(1, Topic) is { LeaderId: 3, ReplicaNodes: [3] }, () => "3 alone has the partition");
         await cluster.WhenMetadataIsAppliedAsync();
         await cluster.UntilProducedAsync(3, Topic);
 
@@ -32,7 +33,9 @@ public sealed class EmptiedNodeTests
         using var logs = new CapturedLogs();
         await cluster.StartAsync(3, logs);
         Assert.Contains($"{Topic}-0", await logs.WhenLoggedAsync("accept the loss"), StringComparison.Ordinal);
-        await cluster.WhenAsync(() => cluster.Describe(1, Topic).LeaderId == PartitionRegistration.NoLeader, () => "the partition has no leader");
+        await cluster.WhenAsync(
+            () => cluster.Describe(1, Topic).LeaderId == PartitionRegistration.NoLeader,
+            () => "the partition has no leader");
 
         Assert.Equal(ErrorCode.None, ElectUncleanLeader(cluster));
         await cluster.WhenAsync(() => cluster.Describe(3, Topic).LeaderId == 3, () => "3 leads the partition");
@@ -50,7 +53,8 @@ public sealed class EmptiedNodeTests
         await using var cluster = new InProcessCluster(1);
         await StartThreeVotersAsync(cluster);
         await Wait.UntilAsync(
-            () => cluster[1].Health.SafeToRestart().IsSafe && cluster[3].Health.SafeToRestart().IsSafe, () => "each of the others can be spared");
+            () => cluster[1].Health.SafeToRestart().IsSafe && cluster[3].Health.SafeToRestart().IsSafe,
+            () => "each of the others can be spared");
         var old = cluster.VotersSeenBy(1)[2];
 
         await cluster.StopAsync(2);
@@ -60,7 +64,8 @@ public sealed class EmptiedNodeTests
         foreach (var id in new[] { 1, 3 })
         {
             await Wait.UntilAsync(
-                () => cluster[id].Health.SafeToRestart().Reasons.Any(reason => reason.Contains(Uuid.ToText(old), StringComparison.Ordinal)),
+                () => cluster[id].Health.SafeToRestart().Reasons.Any(
+                    reason => reason.Contains(Uuid.ToText(old), StringComparison.Ordinal)),
                 () => $"node {id} is needed, and says why");
         }
 
@@ -78,7 +83,9 @@ public sealed class EmptiedNodeTests
         await cluster.StopAsync(2);
         Directory.Delete(cluster.FolderOf(2), recursive: true);
         await cluster.StartAsync(2);
-        await Wait.UntilAsync(() => cluster.VotersSeenBy(1) is { Count: 3 } voters && voters[2] != old, () => "node 2 votes with its new directory");
+        await Wait.UntilAsync(
+            () => cluster.VotersSeenBy(1) is { Count: 3 } voters && voters[2] != old,
+            () => "node 2 votes with its new directory");
         await logs.WhenLoggedAsync($"its old one, {Uuid.ToText(old)}, no longer votes");
         await Wait.UntilAsync(() => cluster[3].Health.SafeToRestart().IsSafe, () => "node 3 can be spared");
         await cluster.StopAsync(3);
@@ -93,10 +100,11 @@ public sealed class EmptiedNodeTests
         await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, () => "all three vote");
     }
 
-    private static ErrorCode ElectUncleanLeader(InProcessCluster cluster) => cluster.Ask<ElectLeadersResponse>(1, ApiKey.ElectLeaders, 2, new ElectLeadersRequest
-    {
-        ElectionType = Unclean,
-        TopicPartitions = [new() { Topic = Topic, Partitions = [0] }],
-        TimeoutMs = 20_000,
-    }).ReplicaElectionResults[0].PartitionResult[0].ErrorCode;
+    private static ErrorCode ElectUncleanLeader(InProcessCluster cluster) =>
+        cluster.Ask<ElectLeadersResponse>(1, ApiKey.ElectLeaders, 2, new ElectLeadersRequest
+        {
+            ElectionType = Unclean,
+            TopicPartitions = [new() { Topic = Topic, Partitions = [0] }],
+            TimeoutMs = 20_000,
+        }).ReplicaElectionResults[0].PartitionResult[0].ErrorCode;
 }

@@ -20,8 +20,12 @@ public sealed class FailureDetectorTests
         "--set", "replica.lag.time.max.ms=120000", "--set", "auto.leader.rebalance.enable=false",
     ];
 
-    /// <summary>Longer than the built-in timeouts for elections, fencing and silent followers; at night also than those for restarts.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 15 : 4.5);
+    /// <summary>
+    /// Longer than the built-in timeouts for elections, fencing and silent followers; at night also than those for
+    /// restarts.
+    /// </summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(
+        Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 15 : 4.5);
 
     [SkippableFact]
     [Trait("Set", "Full")]
@@ -32,10 +36,21 @@ public sealed class FailureDetectorTests
         NodeProcess[] nodes = [first, second, third];
         var addresses = Array.ConvertAll(nodes, _ => $"127.0.0.1:{FreePorts.InARow(2)}");
         await Task.WhenAll(nodes.Select((node, index) => Task.Run(() => node.Start(
-            ["--node-id", $"{index}", "--cluster-listen", addresses[index], "--join", string.Join(',', addresses), .. Lengthened]))));
-        var topic = new CreateTopicsRequest { Topics = [new() { Name = Topic, NumPartitions = 6, ReplicationFactor = 3 }] };
-        Until(() => Ask<CreateTopicsResponse>(first, ApiKey.CreateTopics, 7, topic).Topics[0].ErrorCode == ErrorCode.TopicAlreadyExists, "a topic");
-        Until(() => nodes.All(node => PartitionsAt(node).Count(partition => partition.IsrNodes.Count == 3) == 6), "all replicas are in sync");
+            [
+                "--node-id", $"{index}", "--cluster-listen", addresses[index], "--join", string.Join(',', addresses),
+                .. Lengthened,
+            ]))));
+        var topic = new CreateTopicsRequest
+        {
+            Topics = [new() { Name = Topic, NumPartitions = 6, ReplicationFactor = 3 }],
+        };
+        Until(
+            () => Ask<CreateTopicsResponse>(first, ApiKey.CreateTopics, 7, topic).Topics[0].ErrorCode
+                == ErrorCode.TopicAlreadyExists,
+            "a topic");
+        Until(
+            () => nodes.All(node => PartitionsAt(node).Count(partition => partition.IsrNodes.Count == 3) == 6),
+            "all replicas are in sync");
         ProduceToAll(nodes);
         var controller = DescribeController(first);
         var before = DescribePartitionStates(first);
@@ -50,7 +65,9 @@ public sealed class FailureDetectorTests
             ProduceToAll(nodes);
         }
 
-        Assert.All(nodes, node => Assert.Equal((controller, before), (DescribeController(node), DescribePartitionStates(node))));
+        Assert.All(
+            nodes,
+            node => Assert.Equal((controller, before), (DescribeController(node), DescribePartitionStates(node))));
     }
 
     [Fact]
@@ -62,7 +79,9 @@ public sealed class FailureDetectorTests
         Assert.Equal(TimeSpan.FromSeconds(2), akka.GetTimeSpan("akka.cluster.failure-detector.heartbeat-interval"));
         Assert.Equal(TimeSpan.FromSeconds(90.5), akka.GetTimeSpan("akka.remote.dot-netty.tcp.connection-timeout"));
         Assert.Equal(TimeSpan.FromSeconds(1.5), AkkaSettings.Of(Configure([])).GetTimeSpan(pause));
-        Assert.Equal(TimeSpan.FromSeconds(7), AkkaSettings.Of(Configure([.. Lengthened, "--set", $"{pause}=7s"])).GetTimeSpan(pause));
+        Assert.Equal(
+            TimeSpan.FromSeconds(7),
+            AkkaSettings.Of(Configure([.. Lengthened, "--set", $"{pause}=7s"])).GetTimeSpan(pause));
     }
 
     [Fact]
@@ -90,29 +109,45 @@ public sealed class FailureDetectorTests
             {
                 Acks = -1,
                 TimeoutMs = 30_000,
-                TopicData = [new() { Name = Topic, PartitionData = [new() { Index = index, Records = new Records(Batches.Plain()) }] }],
+                TopicData =
+                [
+                    new()
+                    {
+                        Name = Topic,
+                        PartitionData = [new() { Index = index, Records = new Records(Batches.Plain()) }],
+                    },
+                ],
             };
             Until(
-                () => nodes.Any(node => Ask<ProduceResponse>(node, ApiKey.Produce, 9, request).Responses[0].PartitionResponses[0].ErrorCode == 0),
+                () => nodes.Any(
+                    node => Ask<ProduceResponse>(node, ApiKey.Produce, 9, request).Responses[0].PartitionResponses[0].ErrorCode
+                        == 0),
                 $"partition {index} takes a record");
         }
     }
 
     private static (int Id, int Epoch) DescribeController(NodeProcess node)
     {
-        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }] };
+        var request = new DescribeQuorumRequest
+        {
+            Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }],
+        };
         DescribeQuorumResponse response = null!;
         Until(
-            () => (response = Ask<DescribeQuorumResponse>(node, ApiKey.DescribeQuorum, 2, request)).Topics is [{ Partitions: [{ ErrorCode: 0 }] }],
+            () => (response = Ask<DescribeQuorumResponse>(node, ApiKey.DescribeQuorum, 2, request)).Topics
+                is [{ Partitions: [{ ErrorCode: 0 }] }],
             "the quorum's leader responds");
         return (response.Topics[0].Partitions[0].LeaderId, response.Topics[0].Partitions[0].LeaderEpoch);
     }
 
-    private static string DescribePartitionStates(NodeProcess node) => string.Join("; ", PartitionsAt(node).OrderBy(partition => partition.PartitionIndex)
-        .Select(partition => $"leader {partition.LeaderId} in epoch {partition.LeaderEpoch}, {partition.IsrNodes.Count} in sync"));
+    private static string DescribePartitionStates(NodeProcess node) =>
+        string.Join("; ", PartitionsAt(node).OrderBy(partition => partition.PartitionIndex)
+            .Select(
+                partition => $"leader {partition.LeaderId} in epoch {partition.LeaderEpoch}, {partition.IsrNodes.Count} in sync"));
 
     private static List<MetadataResponse.MetadataResponsePartition> PartitionsAt(NodeProcess node) =>
-        Ask<MetadataResponse>(node, ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = Topic }] }).Topics[0].Partitions;
+        Ask<MetadataResponse>(node, ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = Topic }] })
+            .Topics[0].Partitions;
 
     private static TResponse Ask<TResponse>(NodeProcess node, ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage

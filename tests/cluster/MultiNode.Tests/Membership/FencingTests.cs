@@ -20,14 +20,20 @@ public sealed class FencingTests
         var node = await cluster.StartAsync(1);
         var askedAgain = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var metadata = new MetadataStore();
-        metadata.Apply([new RegisterBrokerRecord { BrokerId = 2, Fenced = false }], lastOffset: 0, epoch: 1, isSnapshot: false);
-        var leading = new QuorumStatus(QuorumRole.Leader, 1, LeaderId: 1, null, HasLeaderContact: true, true, true, VoterSet.Empty, 0, 0, 0, 0, []);
+        metadata.Apply(
+            [new RegisterBrokerRecord { BrokerId = 2, Fenced = false }], lastOffset: 0, epoch: 1, isSnapshot: false);
+        var leading = new QuorumStatus(
+            QuorumRole.Leader, 1, LeaderId: 1, null, HasLeaderContact: true, true, true, VoterSet.Empty, 0, 0, 0, 0,
+            []);
         node.System.ActorOf(MembershipActor.Props(new MembershipActor.Dependencies(
             NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start"]), []),
             node.ClusterId,
             () => leading,
             metadata,
-            new ControllerClient { Controller = node.System.ActorOf(Props.Create(() => new ThrowingController(askedAgain))) },
+            new ControllerClient
+            {
+                Controller = node.System.ActorOf(Props.Create(() => new ThrowingController(askedAgain))),
+            },
             ActorRefs.Nobody,
             node.Replicas.Contact,
             TimeProvider.System,

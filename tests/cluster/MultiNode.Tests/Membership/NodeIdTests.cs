@@ -21,8 +21,10 @@ public sealed class NodeIdTests
     {
         // The test's numbers name the folders and ports, not the nodes.
         await using var cluster = new InProcessCluster(1, 2);
-        string[] initialVoter = [.. Auto, "--release-version", "4.1", "--feature", "share.version=1", "--feature", "transaction.version=1"];
-        var initialVoters = await Task.WhenAll(cluster.StartAsync(1, more: initialVoter), cluster.StartAsync(2, more: initialVoter));
+        string[] initialVoter =
+            [.. Auto, "--release-version", "4.1", "--feature", "share.version=1", "--feature", "transaction.version=1"];
+        var initialVoters =
+            await Task.WhenAll(cluster.StartAsync(1, more: initialVoter), cluster.StartAsync(2, more: initialVoter));
         Assert.Equal([1, 2], initialVoters.Select(node => node.NodeId).Order());
         var levels = initialVoters[0].Metadata.Current.Features;
         Assert.Equal((27, 1, 1), (levels["metadata.version"], levels["share.version"], levels["transaction.version"]));
@@ -33,11 +35,14 @@ public sealed class NodeIdTests
         await cluster.StopAsync(3);
         Assert.Equal(1001, (await cluster.StartAsync(3, more: joiner)).NodeId);
 
-        // With the initial voters gone first, the former broker stays unfenced, and heartbeats come from its address again.
+        // With the initial voters gone first, the former broker stays unfenced, and heartbeats come from its address
+        // again.
         await Task.WhenAll(cluster[1].KillAsync(), cluster[2].KillAsync());
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         var again = await Task.WhenAll(
-            cluster.StartAsync(1, more: Auto), cluster.StartAsync(2, more: Auto), cluster.StartAsync(3, folder: "emptied", more: joiner));
+            cluster.StartAsync(1, more: Auto),
+            cluster.StartAsync(2, more: Auto),
+            cluster.StartAsync(3, folder: "emptied", more: joiner));
         Assert.Equal([initialVoters[0].NodeId, initialVoters[1].NodeId, 1002], again.Select(node => node.NodeId));
         await cluster[1].WhenBrokersAreAsync(1, 2, 1002);
     }
@@ -53,7 +58,8 @@ public sealed class NodeIdTests
 
         Assert.Contains("metadata.version=27", (await Assert.ThrowsAsync<StartupException>(() => first)).Message);
 
-        Task<MilenaNode> Start(int id, string release) => cluster.StartAsync(id, more: [.. Auto, "--release-version", release]);
+        Task<MilenaNode> Start(int id, string release) =>
+            cluster.StartAsync(id, more: [.. Auto, "--release-version", release]);
     }
 
     [Fact]
@@ -61,10 +67,16 @@ public sealed class NodeIdTests
     {
         var random = new Random(1);
         HandshakeResponse[] initialVoters =
-            [InitialVoter(NodeIdDecision.NoId, "c", random), InitialVoter(2, "a", random), InitialVoter(NodeIdDecision.NoId, "b", random)];
+            [
+                InitialVoter(NodeIdDecision.NoId, "c", random),
+                InitialVoter(2, "a", random),
+                InitialVoter(NodeIdDecision.NoId, "b", random),
+            ];
         foreach (var order in new[] { initialVoters, [.. Enumerable.Reverse(initialVoters)] })
         {
-            Assert.Equal([(1, "b"), (2, "a"), (3, "c")], InitialVoters.ComputeVoterSet(order).All.Select(voter => (voter.Key.Id, voter.Peer.Host)));
+            Assert.Equal(
+                [(1, "b"), (2, "a"), (3, "c")],
+                InitialVoters.ComputeVoterSet(order).All.Select(voter => (voter.Key.Id, voter.Peer.Host)));
         }
     }
 

@@ -22,16 +22,22 @@ public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeo
         AssertBytes(
             "na",
             BeforeJoin + "0001" + "6A",
-            new HandshakeResponse(7, Directory, "c", Quorum, IsMember: true, KnowsAsker: true, LeaderId: -1, alone, Join: "j"));
+            new HandshakeResponse(
+                7, Directory, "c", Quorum, IsMember: true, KnowsAsker: true, LeaderId: -1, alone, Join: "j"));
         AssertBytes(
             "na",
             "000000070102030405060708090A0B0C0D0E0F10000000016800000FD604FFFFFFFF0000000400000100" + "0000",
-            new HandshakeResponse(7, Directory, "", Quorum, IsMember: false, KnowsAsker: false, LeaderId: -1, VoterSet.Empty, WouldVote: true));
+            new HandshakeResponse(
+                7, Directory, "", Quorum, IsMember: false, KnowsAsker: false, LeaderId: -1, VoterSet.Empty,
+                WouldVote: true));
         // Without a node id, the directory id is zero where earlier versions read it.
         AssertBytes(
             "na",
-            "FFFFFFFF00000000000000000000000000000000000000016800000FD608FFFFFFFF0000000400000100" + "0000" + "0102030405060708090A0B0C0D0E0F10",
-            new HandshakeResponse(-1, Directory, "", Quorum, IsMember: false, KnowsAsker: false, LeaderId: -1, VoterSet.Empty, GivesIds: true));
+            "FFFFFFFF00000000000000000000000000000000000000016800000FD608FFFFFFFF0000000400000100" + "0000"
+                + "0102030405060708090A0B0C0D0E0F10",
+            new HandshakeResponse(
+                -1, Directory, "", Quorum, IsMember: false, KnowsAsker: false, LeaderId: -1, VoterSet.Empty,
+                GivesIds: true));
         AssertBytes("iq", "0102030405060708090A0B0C0D0E0F10", new NodeIdRequest(Directory));
         AssertBytes("ia", "000003E9", new NodeIdResponse(1001));
     }
@@ -39,7 +45,8 @@ public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeo
     [Fact]
     public void A_response_of_a_version_that_does_not_tell_whom_it_is_to_meet_is_read()
     {
-        var response = (HandshakeResponse)new NodeMessageSerializer((ExtendedActorSystem)Sys).FromBinary(Convert.FromHexString(BeforeJoin), "na");
+        var response = (HandshakeResponse)new NodeMessageSerializer((ExtendedActorSystem)Sys)
+            .FromBinary(Convert.FromHexString(BeforeJoin), "na");
         Assert.Equal((7, "c", ""), (response.NodeId, response.ClusterId, response.Join));
     }
 
@@ -51,6 +58,7 @@ public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeo
         Assert.True(hex == Convert.ToHexString(bytes), $"{manifest} is {Convert.ToHexString(bytes)} now");
         // What a later version adds at the end is passed over.
         Assert.Equal(hex, Convert.ToHexString(serializer.ToBinary(serializer.FromBinary([.. bytes, 1, 2], manifest))));
-        Assert.Throws<System.Runtime.Serialization.SerializationException>(() => serializer.FromBinary(bytes[..^1], manifest));
+        Assert.Throws<System.Runtime.Serialization.SerializationException>(
+            () => serializer.FromBinary(bytes[..^1], manifest));
     }
 }

@@ -19,9 +19,11 @@ public sealed class QuorumGrowthTests
         await cluster.StartAsync(2);
         Assert.Equal([1], cluster.VotersSeenBy(1).Keys);
         await cluster.StartAsync(3);
-        await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Keys.Order().SequenceEqual([1, 2, 3]), () => "all three vote");
+        await Wait.UntilAsync(
+            () => cluster.VotersSeenBy(1).Keys.Order().SequenceEqual([1, 2, 3]), () => "all three vote");
         Assert.Equal(ErrorCode.None, cluster.Reassign(1, "early", 1, 2, 3));
-        await cluster.WhenAsync(() => cluster.Describe(2, "early").IsrNodes.Count == 3, () => "the record is on all three");
+        await cluster.WhenAsync(
+            () => cluster.Describe(2, "early").IsrNodes.Count == 3, () => "the record is on all three");
 
         await cluster.StopAsync(1);
         await cluster.WhenAsync(() => cluster.Describe(2, "early") is { LeaderId: 2 or 3 }, () => "another node leads");
@@ -47,7 +49,9 @@ public sealed class QuorumGrowthTests
         var status = CreateStatus(QuorumRole.Leader, voters, observers: 3);
         var observers = QuorumGrowth.FindEligibleObservers(status);
         // The first observer does not want to, and the others are asked in their turn.
-        var responses = Enumerable.Range(10, willing + 1).Select(id => CreateHandshakeResponse(id, wouldVote: id > 10)).Reverse();
+        var responses = Enumerable.Range(10, willing + 1)
+            .Select(id => CreateHandshakeResponse(id, wouldVote: id > 10))
+            .Reverse();
         Assert.Equal(expected, QuorumGrowth.ChooseNextVoter(status, observers, "cluster", responses)?.NodeId);
         Assert.Null(QuorumGrowth.ChooseNextVoter(status, observers, "another", responses));
     }
@@ -59,12 +63,20 @@ public sealed class QuorumGrowthTests
         Assert.Equal([10, 11, 12], QuorumGrowth.FindEligibleObservers(status).Select(key => key.Id));
         var oneIsBehind = status with
         {
-            Replicas = [.. status.Replicas.Select(replica => replica.Key.Id == 10 ? replica with { LastCaughtUpTimestampMs = 8_000 } : replica)]
+            Replicas =
+            [
+                .. status.Replicas.Select(
+                    replica => replica.Key.Id == 10 ? replica with { LastCaughtUpTimestampMs = 8_000 } : replica),
+            ]
         };
         Assert.Equal([11, 12], QuorumGrowth.FindEligibleObservers(oneIsBehind).Select(key => key.Id));
         var twoAreBehind = status with
         {
-            Replicas = [.. status.Replicas.Select(replica => replica.Key.Id is 10 or 11 ? replica with { LastCaughtUpTimestampMs = -1 } : replica)]
+            Replicas =
+            [
+                .. status.Replicas.Select(
+                    replica => replica.Key.Id is 10 or 11 ? replica with { LastCaughtUpTimestampMs = -1 } : replica),
+            ]
         };
         Assert.Empty(QuorumGrowth.FindEligibleObservers(twoAreBehind));
         Assert.Empty(QuorumGrowth.FindEligibleObservers(status with { Role = QuorumRole.Follower }));
@@ -75,7 +87,8 @@ public sealed class QuorumGrowthTests
     [InlineData(3, 1, false)]
     [InlineData(5, 1, true)]
     [InlineData(5, 2, false)]
-    public void A_voter_with_a_new_directory_is_replaced_while_a_majority_is_there_without_it(int voters, int away, bool expected)
+    public void A_voter_with_a_new_directory_is_replaced_while_a_majority_is_there_without_it(
+        int voters, int away, bool expected)
     {
         var old = KeyOf(2);
         var renewed = new ReplicaKey(2, Guid.NewGuid());
@@ -89,12 +102,21 @@ public sealed class QuorumGrowthTests
         ]);
         var response = CreateHandshakeResponse(2, wouldVote: true) with { DirectoryId = renewed.DirectoryId };
         Assert.Equal([old], status.Replaced);
-        Assert.Equal(expected ? response : null, QuorumGrowth.ChooseNextReplacement(status, "cluster", [CreateHandshakeResponse(10, wouldVote: true), response]));
+        Assert.Equal(
+            expected ? response : null,
+            QuorumGrowth.ChooseNextReplacement(
+                status, "cluster", [CreateHandshakeResponse(10, wouldVote: true), response]));
         Assert.Null(QuorumGrowth.ChooseNextReplacement(status, "cluster", [response with { WouldVote = false }]));
-        Assert.Null(QuorumGrowth.ChooseNextReplacement(status with { Role = QuorumRole.Follower }, "cluster", [response]));
+        Assert.Null(
+            QuorumGrowth.ChooseNextReplacement(status with { Role = QuorumRole.Follower }, "cluster", [response]));
 
         // Two nodes that were given the same id: both fetch.
-        var both = WithReplicas(status, [.. status.Replicas.Select(replica => replica.Key == old ? replica with { LastFetchTimestampMs = 9_500 } : replica)]);
+        var both = WithReplicas(
+            status,
+            [
+                .. status.Replicas.Select(
+                    replica => replica.Key == old ? replica with { LastFetchTimestampMs = 9_500 } : replica),
+            ]);
         Assert.Null(QuorumGrowth.ChooseNextReplacement(both, "cluster", [response]));
     }
 
@@ -104,14 +126,16 @@ public sealed class QuorumGrowthTests
     private static ReplicaKey KeyOf(int id) => new(id, new Guid(id, 0, 0, new byte[8]));
 
     private static HandshakeResponse CreateHandshakeResponse(int id, bool wouldVote) => new(
-        id, KeyOf(id).DirectoryId, "cluster", new QuorumEndpoint("CONTROLLER", "h", 1), IsMember: true, KnowsAsker: true, LeaderId: 1, VoterSet.Empty,
+        id, KeyOf(id).DirectoryId, "cluster", new QuorumEndpoint("CONTROLLER", "h", 1), IsMember: true,
+        KnowsAsker: true, LeaderId: 1, VoterSet.Empty,
         WouldVote: wouldVote);
 
     private static QuorumStatus CreateStatus(QuorumRole role, int voters, int observers)
     {
         var ids = Enumerable.Range(1, voters).Select(id => (Id: id, IsVoter: true))
             .Concat(Enumerable.Range(10, observers).Select(id => (Id: id, IsVoter: false)));
-        var set = VoterSet.Of(Enumerable.Range(1, voters).Select(id => new Voter(KeyOf(id), [new QuorumEndpoint("CONTROLLER", "h", 1)])));
+        var set = VoterSet.Of(
+            Enumerable.Range(1, voters).Select(id => new Voter(KeyOf(id), [new QuorumEndpoint("CONTROLLER", "h", 1)])));
         return new QuorumStatus(
             role, 1, 1, null, HasLeaderContact: true, IsVoter: true, HasVoted: true, set, 5, 0, 5, AtMs: 10_000,
             [.. ids.Select(id => new ReplicaStatus(KeyOf(id.Id), id.IsVoter, 5, 10_000, 10_000))]);
@@ -125,7 +149,8 @@ public sealed class QuorumGrowthTests
         await Task.WhenAll(cluster.StartAsync(2), cluster.StartAsync(3));
         await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, () => "all three vote");
         await Wait.UntilAsync(
-            () => !cluster.VotersSeenBy(1).ContainsKey(3) || cluster.RemoveVoter(askedAt: 1, 3) == ErrorCode.None, () => "3 does not vote any more");
+            () => !cluster.VotersSeenBy(1).ContainsKey(3) || cluster.RemoveVoter(askedAt: 1, 3) == ErrorCode.None,
+            () => "3 does not vote any more");
         await cluster.StopAsync(3);
         await cluster.StartAsync(3);
         // There are two voters. If node 3 rejoined the quorum by itself, it would do so before node 4.

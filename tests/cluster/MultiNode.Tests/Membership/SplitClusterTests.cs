@@ -29,7 +29,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync() => await Task.WhenAll(_leader.Terminate(), _follower.Terminate(), _third.Terminate());
+    public async Task DisposeAsync() =>
+        await Task.WhenAll(_leader.Terminate(), _follower.Terminate(), _third.Terminate());
 
     /// <remarks>
     /// The node asks to join another cluster, and forms its own before it is admitted. This happens when the quorum's
@@ -55,7 +56,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
     }
 
     /// <remarks>
-    /// Its actor system is quarantined, as where a node that the others have downed leads the quorum before it hears of that, and downs them in turn.
+    /// Its actor system is quarantined, as where a node that the others have downed leads the quorum before it hears of
+    /// that, and downs them in turn.
     /// </remarks>
     [Fact]
     public async Task A_node_restarts_if_the_leader_responds_only_to_quorum_traffic()
@@ -74,7 +76,10 @@ public sealed class SplitClusterTests : IAsyncLifetime
         follower.Join(follower.SelfAddress);
         Quarantine(_leader);
         Quarantine(_third);
-        StartMembershipActor(Following with { Role = QuorumRole.Unattached, LeaderId = null, HasLeaderContact = false }, (Leader, _leader), (Third, _third));
+        StartMembershipActor(
+            Following with { Role = QuorumRole.Unattached, LeaderId = null, HasLeaderContact = false },
+            (Leader, _leader),
+            (Third, _third));
         Assert.Contains("have downed this node", await _rejoins.Task.InTime());
     }
 
@@ -82,7 +87,9 @@ public sealed class SplitClusterTests : IAsyncLifetime
     [Fact]
     public void A_node_that_is_shut_out_starts_again_when_one_other_has_quarantined_it()
     {
-        _leader.ActorOf(HandshakeActor.Props(new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))), HandshakeActor.Name);
+        _leader.ActorOf(
+            HandshakeActor.Props(new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))),
+            HandshakeActor.Name);
         Quarantine(_third);
         StartMembershipActor(Following, (Leader, _leader), (Third, _third), (Follower, _follower));
         Wait.Until(
@@ -93,7 +100,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
                 return _rejoins.Task.IsCompleted;
             },
             () => "the node starts again");
-        Assert.True(_rejoins.Task is { IsCompletedSuccessfully: true, Result: "a node of the cluster has downed this node" });
+        Assert.True(
+            _rejoins.Task is { IsCompletedSuccessfully: true, Result: "a node of the cluster has downed this node" });
     }
 
     /// <remarks>The follower's node leads the quorum here. Akka reaches neither of the others.</remarks>
@@ -110,8 +118,12 @@ public sealed class SplitClusterTests : IAsyncLifetime
         ShutDownTransport(_leader);
         ShutDownTransport(_third);
         await self.WhenAsync(state => state.Unreachable.Count == 2);
-        var fetching = new ReplicaStatus(new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, Following.AtMs, Following.AtMs);
-        StartMembershipActor(Following with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] }, (Leader, _leader), (Third, _third));
+        var fetching =
+            new ReplicaStatus(new ReplicaKey(Leader, Guid.Empty), IsVoter: true, 5, Following.AtMs, Following.AtMs);
+        StartMembershipActor(
+            Following with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] },
+            (Leader, _leader),
+            (Third, _third));
         Assert.True((await self.WhenAsync(state => !state.HasUp(away))).HasUp(heard));
     }
 
@@ -124,7 +136,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
         self.Join(self.SelfAddress);
         dead.Join(self.SelfAddress);
         await self.WhenUpAsync(dead);
-        var handshakes = _leader.ActorOf(HandshakeActor.Props(new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))));
+        var handshakes = _leader.ActorOf(
+            HandshakeActor.Props(new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))));
         _leader.ActorOf(Props.Create(() => new DropsEveryFourth(handshakes)), HandshakeActor.Name);
         StartMembershipActor(Following, (Leader, _leader), (Third, _third));
         ShutDownTransport(_third);
@@ -147,7 +160,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
         Assert.False(quarantinedBy.IsMajority(others));
     }
 
-    private static void ShutDownTransport(ActorSystem system) => ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport.Shutdown();
+    private static void ShutDownTransport(ActorSystem system) =>
+        ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport.Shutdown();
 
     private void Quarantine(ActorSystem by) =>
         ((IRemoteActorRefProvider)((ExtendedActorSystem)by).Provider)
@@ -168,7 +182,13 @@ public sealed class SplitClusterTests : IAsyncLifetime
                 Host = address.Host!,
                 Port = (ushort)address.Port!
             };
-            var registration = new RegisterBrokerRecord { BrokerId = id, BrokerEpoch = id, Fenced = id == Follower, EndPoints = [endPoint] };
+            var registration = new RegisterBrokerRecord
+            {
+                BrokerId = id,
+                BrokerEpoch = id,
+                Fenced = id == Follower,
+                EndPoints = [endPoint],
+            };
             metadata.Apply([registration], metadata.Current.Offset + 1, epoch: 1, isSnapshot: false);
         }
 
@@ -189,7 +209,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
 
     /// <summary>As a follower sees the quorum.</summary>
     private static QuorumStatus Following { get; } = new(
-        QuorumRole.Follower, 1, Leader, null, HasLeaderContact: true, IsVoter: true, HasVoted: true, VoterSet.Empty, 5, 0, 5, AtMs: 10_000, []);
+        QuorumRole.Follower, 1, Leader, null, HasLeaderContact: true, IsVoter: true, HasVoted: true, VoterSet.Empty, 5,
+        0, 5, AtMs: 10_000, []);
 
     private sealed class DropsEveryFourth : ReceiveActor
     {

@@ -36,7 +36,8 @@ public sealed class AlertWebhookTests
         {
             var node = await cluster.StartAsync(1, join: "", more:
             [
-                "--set", $"milena.alerts.webhook.url={address}", "--set", "milena.alerts.interval-ms=100", "--set", "milena.alerts.hold-ms=0",
+                "--set", $"milena.alerts.webhook.url={address}", "--set", "milena.alerts.interval-ms=100", "--set",
+                "milena.alerts.hold-ms=0",
                 "--set", "milena.alerts.lag=1",
                 "--set", "milena.disk.reserve.bytes=0", "--set", "offsets.topic.num.partitions=1",
             ]);
@@ -45,14 +46,19 @@ public sealed class AlertWebhookTests
             await client.SendAsync<string, string>("orders", null, "one");
             await client.SendAsync<string, string>("orders", null, "two");
             var partition = new TopicPartition("orders", 0);
-            (await client.Admin.AlterGroupOffsetsAsync("<shop>", new Dictionary<TopicPartition, long> { [partition] = 0 })).ThrowIfFailed();
+            (await client.Admin.AlterGroupOffsetsAsync(
+                "<shop>", new Dictionary<TopicPartition, long> { [partition] = 0 })).ThrowIfFailed();
             var began = await NextAsync(heard.Reader);
-            Assert.StartsWith("warning: The group &lt;shop&gt; has no members, and a lag of more than 1 records. Start its", (string?)began["text"]);
+            Assert.StartsWith(
+                "warning: The group &lt;shop&gt; has no members, and a lag of more than 1 records. Start its",
+                (string?)began["text"]);
             Assert.EndsWith("milena group delete '<shop>'", (string?)began["remedy"]);
             Assert.Equal(
-                ("firing", "LateGroups <shop>", node.ClusterId), ((string?)began["status"], (string?)began["id"], (string?)began["cluster"]));
+                ("firing", "LateGroups <shop>", node.ClusterId),
+                ((string?)began["status"], (string?)began["id"], (string?)began["cluster"]));
 
-            (await client.Admin.AlterGroupOffsetsAsync("<shop>", new Dictionary<TopicPartition, long> { [partition] = 2 })).ThrowIfFailed();
+            (await client.Admin.AlterGroupOffsetsAsync(
+                "<shop>", new Dictionary<TopicPartition, long> { [partition] = 2 })).ThrowIfFailed();
             var passed = await NextAsync(heard.Reader);
             Assert.Equal(
                 ("resolved", "LateGroups <shop>", (string?)began["since"]),
@@ -77,7 +83,8 @@ public sealed class AlertWebhookTests
         });
         using var webhook = new AlertWebhook(receiver.Address, "cluster", nodeId: 1, Wait.Timeout);
         await webhook.SendAsync(
-            new Alert("one", new Finding(Danger.Warning, "It is late.", "Wait."), DateTimeOffset.UnixEpoch), CancellationToken.None);
+            new Alert("one", new Finding(Danger.Warning, "It is late.", "Wait."), DateTimeOffset.UnixEpoch),
+            CancellationToken.None);
         Assert.True(length > 0);
     }
 
@@ -85,7 +92,8 @@ public sealed class AlertWebhookTests
     public async Task The_text_of_an_alert_is_one_line_whatever_names_it_has()
     {
         JsonNode? alert = null;
-        await using var receiver = await MockHttpServer.StartAsync(async context => alert = await JsonNode.ParseAsync(context.Request.Body));
+        await using var receiver =
+            await MockHttpServer.StartAsync(async context => alert = await JsonNode.ParseAsync(context.Request.Body));
         using var webhook = new AlertWebhook(receiver.Address, "cluster", nodeId: 1, Wait.Timeout);
         var finding = new Finding(Danger.Warning, "The group a\r\nserious: b\u2028 is late.", "Wait.");
         await webhook.SendAsync(new Alert("one", finding, DateTimeOffset.UnixEpoch), CancellationToken.None);
@@ -98,7 +106,9 @@ public sealed class AlertWebhookTests
         var error = Assert.Throws<StartupException>(
             () =>
                 NodeConfiguration.Load(
-                    CommandLine.Parse(NodeModules.All, ["start", "--set", "milena.alerts.webhook.url=hooks.example.com/secret"]), []));
+                    CommandLine.Parse(
+                        NodeModules.All, ["start", "--set", "milena.alerts.webhook.url=hooks.example.com/secret"]),
+                    []));
         Assert.StartsWith("milena.alerts.webhook.url must be a URL", error.Message);
         Assert.DoesNotContain("secret", error.Message);
     }
@@ -117,5 +127,6 @@ public sealed class AlertWebhookTests
         }
     }
 
-    private static bool IsOfGroup(JsonNode alert) => ((string?)alert["id"])!.StartsWith("LateGroups", StringComparison.Ordinal);
+    private static bool IsOfGroup(JsonNode alert) =>
+        ((string?)alert["id"])!.StartsWith("LateGroups", StringComparison.Ordinal);
 }

@@ -27,10 +27,21 @@ public sealed class ClientMetricsTests
         await using var cluster = await InProcessCluster.StartedAsync(
             NodeModules.All, 1, "--metrics-listen", "127.0.0.1:0", "--set", "telemetry.max.bytes=10000");
         Assert.False(IsAdvertised());
-        Alter("native", ("metrics", "org.apache.kafka.producer."), ("interval.ms", "100"), ("match", "client_id=shop-.*"));
-        Alter("wire", ("metrics", "app."), ("interval.ms", "3600000"), ("match", @"client_software_name=unknown,client_source_port=\d+"));
+        Alter(
+            "native",
+            ("metrics", "org.apache.kafka.producer."),
+            ("interval.ms", "100"),
+            ("match", "client_id=shop-.*"));
+        Alter(
+            "wire",
+            ("metrics", "app."),
+            ("interval.ms", "3600000"),
+            ("match", @"client_software_name=unknown,client_source_port=\d+"));
         Assert.True(IsAdvertised());
-        var describe = new DescribeConfigsRequest { Resources = [new() { ResourceType = ClientMetricsType, ResourceName = "native" }] };
+        var describe = new DescribeConfigsRequest
+        {
+            Resources = [new() { ResourceType = ClientMetricsType, ResourceName = "native" }],
+        };
         var described = cluster.Ask<DescribeConfigsResponse>(1, ApiKey.DescribeConfigs, 4, describe).Results[0].Configs;
         Assert.Equal(("interval.ms", "100", 7), (described[0].Name, described[0].Value, described[0].ConfigSource));
 
@@ -39,13 +50,19 @@ public sealed class ClientMetricsTests
         {
             await producer.ProduceAsync("orders", new() { Value = "one" });
             await Wait.UntilAsync(
-                () => Page().Contains("kafka_client_producer_connection_creation_total{client_id=\"shop-1\"", StringComparison.Ordinal),
+                () => Page()
+                    .Contains(
+                        "kafka_client_producer_connection_creation_total{client_id=\"shop-1\"",
+                        StringComparison.Ordinal),
                 () => "librdkafka has pushed its metrics");
         }
 
         using var wire = new WireClient("127.0.0.1", cluster[1].Bound[0].Port);
-        var reported = (GetTelemetrySubscriptionsResponse)wire.Ask(ApiKey.GetTelemetrySubscriptions, 0, new GetTelemetrySubscriptionsRequest())!;
-        Assert.Equal(("app.", 3_600_000, 10_000), (Assert.Single(reported.RequestedMetrics), reported.PushIntervalMs, reported.TelemetryMaxBytes));
+        var reported = (GetTelemetrySubscriptionsResponse)wire.Ask(
+            ApiKey.GetTelemetrySubscriptions, 0, new GetTelemetrySubscriptionsRequest())!;
+        Assert.Equal(
+            ("app.", 3_600_000, 10_000),
+            (Assert.Single(reported.RequestedMetrics), reported.PushIntervalMs, reported.TelemetryMaxBytes));
         Assert.Equal(ErrorCode.None, Push(wire, EncodeMetrics(Gauge("app.size", 7), Gauge("other", 1))));
         Assert.Equal(ErrorCode.ThrottlingQuotaExceeded, Push(wire, EncodeMetrics(Gauge("app.size", 8))));
         Assert.Matches("\nkafka_client_app_size{.*} 7\n", Page());
@@ -67,7 +84,9 @@ public sealed class ClientMetricsTests
         Assert.False(IsAdvertised());
         Assert.Equal(ErrorCode.UnknownSubscriptionId, PushAgain([]));
 
-        string Page() => Encoding.UTF8.GetString(cluster[1].Metrics!.WriteAsync(CancellationToken.None).GetAwaiter().GetResult().Span);
+        string Page() =>
+            Encoding.UTF8.GetString(
+                cluster[1].Metrics!.WriteAsync(CancellationToken.None).GetAwaiter().GetResult().Span);
 
         bool IsAdvertised() => cluster.Ask<ApiVersionsResponse>(1, ApiKey.ApiVersions, 0, new ApiVersionsRequest())
             .ApiKeys.Exists(api => (ApiKey)api.ApiKey is ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry);
@@ -90,7 +109,11 @@ public sealed class ClientMetricsTests
 
         void Alter(string name, params (string Name, string? Value)[] changes)
         {
-            var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource { ResourceType = ClientMetricsType, ResourceName = name };
+            var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource
+            {
+                ResourceType = ClientMetricsType,
+                ResourceName = name,
+            };
             resource.Configs.AddRange(changes.Select(change => new IncrementalAlterConfigsRequest.AlterableConfig
             {
                 Name = change.Name,
@@ -109,7 +132,9 @@ public sealed class ClientMetricsTests
         var time = new FakeTimeProvider();
         var metrics = new ClientMetrics(time);
         Assert.Empty(RenderMetrics(metrics));
-        var data = EncodeMetrics(Gauge("org.apache.kafka.A b\n", 1.5, ("1st", "\"\n"), ("client-id", "forged")), Gauge("long", 1, ("x", new('x', 1024))));
+        var data = EncodeMetrics(
+            Gauge("org.apache.kafka.A b\n", 1.5, ("1st", "\"\n"), ("client-id", "forged")),
+            Gauge("long", 1, ("x", new('x', 1024))));
         Assert.True(metrics.TryReceive(Client("i"), Everything, data));
         Assert.Contains(
             """kafka_client_a_b_{client_id="c",client_instance_id="i",client_software_name="s",client_software_version="v",key_1st="\"\n"} 1.5""",
@@ -125,9 +150,13 @@ public sealed class ClientMetricsTests
     public void Clients_cannot_fill_the_node_with_names_or_series()
     {
         var metrics = new ClientMetrics(new FakeTimeProvider());
-        metrics.TryReceive(Client("names"), Everything, EncodeMetrics([.. Enumerable.Range(0, ClientMetrics.MaxNames + 1).Select(i => Gauge($"m{i}", 1))]));
+        metrics.TryReceive(
+            Client("names"),
+            Everything,
+            EncodeMetrics([.. Enumerable.Range(0, ClientMetrics.MaxNames + 1).Select(i => Gauge($"m{i}", 1))]));
         Assert.Equal(ClientMetrics.MaxNames, Series());
-        var many = EncodeMetrics([.. Enumerable.Range(0, ClientMetrics.MaxSeriesOfClient + 1).Select(i => Gauge("m0", 1, ("n", $"{i}")))]);
+        var many = EncodeMetrics(
+            [.. Enumerable.Range(0, ClientMetrics.MaxSeriesOfClient + 1).Select(i => Gauge("m0", 1, ("n", $"{i}")))]);
         metrics.TryReceive(Client("0"), Everything, many);
         Assert.Equal(ClientMetrics.MaxNames + ClientMetrics.MaxSeriesOfClient, Series());
         for (var i = 1; i < ClientMetrics.MaxSeries / ClientMetrics.MaxSeriesOfClient; i++)
@@ -137,7 +166,10 @@ public sealed class ClientMetricsTests
 
         Assert.Equal(ClientMetrics.MaxSeries, Series());
 
-        int Series() => RenderMetrics(metrics).Split('\n').Count(line => line.StartsWith("kafka_client_", StringComparison.Ordinal));
+        int Series() =>
+            RenderMetrics(metrics)
+                .Split('\n')
+                .Count(line => line.StartsWith("kafka_client_", StringComparison.Ordinal));
     }
 
     private static MetricsClient Client(string instanceId) => new(instanceId, "c", "s", "v", "127.0.0.1", null);
@@ -149,12 +181,14 @@ public sealed class ClientMetricsTests
         return Encoding.UTF8.GetString(text.Written.Span);
     }
 
-    private static byte[] EncodeMetrics(params byte[][] metrics) => Field(1, Field(2, [.. metrics.SelectMany(metric => Field(2, metric))]));
+    private static byte[] EncodeMetrics(params byte[][] metrics) =>
+        Field(1, Field(2, [.. metrics.SelectMany(metric => Field(2, metric))]));
 
     private static byte[] Gauge(string name, double value, params (string Name, string Value)[] attributes)
     {
         const byte AsDouble = (4 << 3) | 1;
-        var pairs = attributes.SelectMany(attribute => Field(7, [.. Field(1, attribute.Name), .. Field(2, Field(1, attribute.Value))]));
+        var pairs = attributes.SelectMany(
+            attribute => Field(7, [.. Field(1, attribute.Name), .. Field(2, Field(1, attribute.Value))]));
         return [.. Field(1, name), .. Field(5, Field(1, [AsDouble, .. BitConverter.GetBytes(value), .. pairs]))];
     }
 

@@ -11,7 +11,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Monitoring;
 
-/// <summary>The metrics that boards for Kafka, Kafka Streams and ksqlDB ask for, on the page of a node that has worked.</summary>
+/// <summary>
+/// The metrics that boards for Kafka, Kafka Streams and ksqlDB ask for, on the page of a node that has worked.
+/// </summary>
 public sealed class DashboardMetricsTests
 {
     private const int WaitMs = 200;
@@ -24,7 +26,8 @@ public sealed class DashboardMetricsTests
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
-            "--metrics-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0",
+            "--metrics-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--set",
+            "group.initial.rebalance.delay.ms=0",
             "--set", "offsets.topic.num.partitions=1", "--set", "transaction.state.log.num.partitions=1",
             "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ]);
@@ -38,12 +41,14 @@ public sealed class DashboardMetricsTests
         {
             await UntilAsync("a fetch and an answer have waited", () =>
             {
-                wire.RequestPipelined((ApiKey.Fetch, 11, CreateFetchRequest(WaitMs)), (ApiKey.Fetch, 11, CreateFetchRequest(0)));
+                wire.RequestPipelined(
+                    (ApiKey.Fetch, 11, CreateFetchRequest(WaitMs)), (ApiKey.Fetch, 11, CreateFetchRequest(0)));
                 return Sum("FetchConsumer", "remote") >= WaitMs / 2 && Sum("FetchConsumer", "responsequeue") > 0;
             });
         }
 
-        await client.Admin.AlterQuotasAsync(new QuotaEntity(ClientId: "wire-client"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1 });
+        await client.Admin.AlterQuotasAsync(
+            new QuotaEntity(ClientId: "wire-client"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1 });
         cluster.CreateTopic(1, "throttled", replicationFactor: 1);
         Assert.Equal(ErrorCode.None, cluster.Produce(1, "throttled"));
         await UntilAsync("the producer is throttled", () => Sum("Produce", "throttle") > 0);
@@ -56,7 +61,10 @@ public sealed class DashboardMetricsTests
 
         Assert.InRange(page["kafka_network_socketserver_networkprocessoravgidle_percent"], 0, 0.9999);
         Assert.InRange(page["kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent"], 0, 0.9999);
-        Assert.InRange(page["kafka_server_raftmetrics_commit_latency_avg"], 0.001, page["kafka_server_raftmetrics_commit_latency_max"]);
+        Assert.InRange(
+            page["kafka_server_raftmetrics_commit_latency_avg"],
+            0.001,
+            page["kafka_server_raftmetrics_commit_latency_max"]);
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
         await SqlAsync("CREATE STREAM boards (pieces INT) WITH (KAFKA_TOPIC='boards', VALUE_FORMAT='JSON');"
@@ -65,18 +73,26 @@ public sealed class DashboardMetricsTests
         const string Sql = "ksql_ksql_engine_query_stats_messages_";
         await UntilAsync(
             "the query has read three records and written one",
-            () => (OfQuery($"{Sql}consumed_total"), OfQuery("kafka_streams_stream_thread_metrics_process_total")) == (3, 3)
-                && (OfQuery($"{Sql}produced_total"), OfQuery("kafka_streams_stream_topic_metrics_records_produced_total")) == (1, 1));
+            () => (OfQuery($"{Sql}consumed_total"), OfQuery("kafka_streams_stream_thread_metrics_process_total"))
+                == (3, 3)
+                && (OfQuery($"{Sql}produced_total"),
+                    OfQuery("kafka_streams_stream_topic_metrics_records_produced_total"))
+                    == (1, 1));
         await ReadAsync();
-        Assert.True(OfQuery($"{Sql}consumed_per_sec") > 0 && OfQuery("kafka_streams_stream_thread_metrics_process_rate") > 0);
+        Assert.True(
+            OfQuery($"{Sql}consumed_per_sec") > 0 && OfQuery("kafka_streams_stream_thread_metrics_process_rate") > 0);
 
         await SqlAsync("TERMINATE ALL;");
         await UntilAsync("the series of the query end", () => !page.Keys.Any(IsOfQueryThroughput));
 
-        double Sum(string request, string part) => page.GetValueOrDefault($"kafka_network_requestmetrics_{part}timems_sum{{request=\"{request}\"}}");
+        double Sum(string request, string part) =>
+            page.GetValueOrDefault($"kafka_network_requestmetrics_{part}timems_sum{{request=\"{request}\"}}");
 
         double OfQuery(string name) =>
-            page.Where(pair => pair.Key.StartsWith($"{name}{{", StringComparison.Ordinal) && IsOfQueryThroughput(pair.Key)).Sum(pair => pair.Value);
+            page.Where(
+                pair => pair.Key.StartsWith($"{name}{{", StringComparison.Ordinal)
+                    && IsOfQueryThroughput(pair.Key)).Sum(
+                    pair => pair.Value);
 
         Task UntilAsync(string what, Func<bool> holds) =>
             Wait.UntilAsync(async () => await ReadAsync() && holds(), () => what);
@@ -86,20 +102,25 @@ public sealed class DashboardMetricsTests
             page = Encoding.UTF8.GetString((await node.Metrics!.WriteAsync(CancellationToken.None)).Span)
                 .Split('\n', StringSplitOptions.RemoveEmptyEntries)
                 .Where(line => line[0] != '#')
-                .ToDictionary(line => line[..line.LastIndexOf(' ')], line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
+                .ToDictionary(
+                    line => line[..line.LastIndexOf(' ')],
+                    line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
             return true;
         }
 
         async Task SqlAsync(string ksql)
         {
-            using var response = await http.PostAsJsonAsync(new Uri(node.AddressOf(SqlModule.Port)!, "ksql"), new { ksql });
+            using var response =
+                await http.PostAsJsonAsync(new Uri(node.AddressOf(SqlModule.Port)!, "ksql"), new { ksql });
             Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
         }
     }
 
     /// <summary>The meters are of the whole process, in which other tests run queries too.</summary>
-    private static bool IsOfQueryThroughput(string series) => series.Contains("_LARGE_BOARDS_", StringComparison.Ordinal)
-        && (series.StartsWith("ksql_", StringComparison.Ordinal) || series.StartsWith("kafka_streams_", StringComparison.Ordinal));
+    private static bool IsOfQueryThroughput(string series) =>
+        series.Contains("_LARGE_BOARDS_", StringComparison.Ordinal)
+            && (series.StartsWith("ksql_", StringComparison.Ordinal)
+                || series.StartsWith("kafka_streams_", StringComparison.Ordinal));
 
     private static FetchRequest CreateFetchRequest(int maxWaitMs) => new()
     {

@@ -29,7 +29,8 @@ public sealed class HealthEndpointTests
     [InlineData("2,3,4", "2,3", 2, true, 0)]
     [InlineData("1", "1", 1, true, 1)]
     [InlineData("1,2", "1,2", 2, true, 1)]
-    public void A_node_may_be_restarted_when_every_partition_can_spare_it(string replicas, string isr, int minInSync, bool expected, int interrupted)
+    public void A_node_may_be_restarted_when_every_partition_can_spare_it(
+        string replicas, string isr, int minInSync, bool expected, int interrupted)
     {
         // Broker 4 is shut out.
         var image = CreateImage(ParseIds(replicas), ParseIds(isr));
@@ -58,7 +59,9 @@ public sealed class HealthEndpointTests
         {
             Assert.Contains(
                 safety.Reasons,
-                reason => reason.EndsWith($"--controller-id 2 --controller-directory-id={Uuid.ToText(old.DirectoryId)}", StringComparison.Ordinal));
+                reason => reason.EndsWith(
+                    $"--controller-id 2 --controller-directory-id={Uuid.ToText(old.DirectoryId)}",
+                    StringComparison.Ordinal));
         }
     }
 
@@ -67,11 +70,18 @@ public sealed class HealthEndpointTests
     [InlineData("3,1,2", "3", 2, "1 partitions are on their way")]
     [InlineData("1,2", "", -1, "1 partitions have no leader")]
     [InlineData("1,2,3", "", 2, "1 partitions have a replica on each of the 2 brokers that can take one")]
-    public void A_broker_that_is_to_be_emptied_tells_why_replicas_are_still_there(string replicas, string adding, int leader, string reason)
+    public void A_broker_that_is_to_be_emptied_tells_why_replicas_are_still_there(
+        string replicas, string adding, int leader, string reason)
     {
         // Brokers 2 and 3 can take replicas; 4 is shut out.
         var image = CreateImage(
-            ParseIds(replicas), [2], new PartitionChangeRecord { Leader = leader, AddingReplicas = adding.Length == 0 ? null : [.. ParseIds(adding)] });
+            ParseIds(replicas),
+            [2],
+            new PartitionChangeRecord
+            {
+                Leader = leader,
+                AddingReplicas = adding.Length == 0 ? null : [.. ParseIds(adding)],
+            });
         var progress = Assert.Single(DecommissionProgress.Of(image));
         Assert.StartsWith(reason, Assert.Single(progress.Reasons));
     }
@@ -79,40 +89,52 @@ public sealed class HealthEndpointTests
     [Fact]
     public async Task A_process_whose_node_has_yet_to_start_lives_and_is_not_ready()
     {
-        await using var endpoints = await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
+        await using var endpoints =
+            await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
         Assert.Equal(HttpStatusCode.OK, (await RequestAsync(endpoints, "health/live")).Status);
         foreach (var path in new[] { "health/startup", "health/ready", "health/safe-to-restart", "decommission" })
         {
             var (status, body) = await RequestAsync(endpoints, path);
-            Assert.Equal((HttpStatusCode.ServiceUnavailable, "It starts"), (status, body!.RootElement.GetProperty("reasons")[0].GetString()));
+            Assert.Equal(
+                (HttpStatusCode.ServiceUnavailable, "It starts"),
+                (status, body!.RootElement.GetProperty("reasons")[0].GetString()));
         }
 
-        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await RequestAsync(endpoints, "drain", HttpMethod.Post)).Status);
+        Assert.Equal(
+            HttpStatusCode.ServiceUnavailable, (await RequestAsync(endpoints, "drain", HttpMethod.Post)).Status);
         Assert.Equal((HttpStatusCode.NotFound, null), await RequestAsync(endpoints, "health/other"));
-        Assert.Equal((HttpStatusCode.MethodNotAllowed, null), await RequestAsync(endpoints, "health/live", HttpMethod.Post));
+        Assert.Equal(
+            (HttpStatusCode.MethodNotAllowed, null), await RequestAsync(endpoints, "health/live", HttpMethod.Post));
         var taken = await Assert.ThrowsAsync<StartupException>(
-            () => HealthEndpoints.StartAsync(new HostPort("127.0.0.1", endpoints.Address.Port), NullLoggerFactory.Instance));
+            () => HealthEndpoints.StartAsync(
+                new HostPort("127.0.0.1", endpoints.Address.Port), NullLoggerFactory.Instance));
         Assert.Contains("--metrics-listen", taken.Message);
     }
 
     [Fact]
     public async Task A_probe_may_send_and_accept_any_media_type()
     {
-        await using var endpoints = await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
+        await using var endpoints =
+            await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
         using var client = new HttpClient { DefaultRequestHeaders = { { "Accept", "text/plain" } } };
-        Assert.Equal("""{"status":"UP","reasons":[]}""", await client.GetStringAsync(new Uri(endpoints.Address, "health/live/")));
+        Assert.Equal(
+            """{"status":"UP","reasons":[]}""",
+            await client.GetStringAsync(new Uri(endpoints.Address, "health/live/")));
         // As curl -d sends it.
         using var form = new FormUrlEncodedContent([]);
         using var drained = await client.PostAsync(new Uri(endpoints.Address, "drain"), form);
         Assert.Equal("""{"drained":false}""", await drained.Content.ReadAsStringAsync());
-        Assert.Equal((HttpStatusCode.ServiceUnavailable, "application/json"), (drained.StatusCode, drained.Content.Headers.ContentType?.ToString()));
+        Assert.Equal(
+            (HttpStatusCode.ServiceUnavailable, "application/json"),
+            (drained.StatusCode, drained.Content.Headers.ContentType?.ToString()));
     }
 
     [Fact]
     public async Task A_node_is_drained_and_takes_part_again_and_tells_when_it_must_not_be_stopped()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
-        await using var endpoints = await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
+        await using var endpoints =
+            await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
         endpoints.Node = cluster[1].Health;
         Assert.Equal(HttpStatusCode.OK, (await RequestAsync(endpoints, "health/startup")).Status);
         await UntilReadyAsync();
@@ -125,7 +147,8 @@ public sealed class HealthEndpointTests
         Assert.NotEqual(1, cluster.Describe(1, Topic).LeaderId);
         Assert.DoesNotContain(1, cluster.Describe(1, Topic).IsrNodes);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await RequestAsync(endpoints, "health/ready")).Status);
-        await Wait.UntilAsync(() => IsDone(endpoints, HttpMethod.Delete, isDrained: false), () => "it takes part again");
+        await Wait.UntilAsync(
+            () => IsDone(endpoints, HttpMethod.Delete, isDrained: false), () => "it takes part again");
         await UntilReadyAsync();
         await cluster.WhenAsync(() => cluster.Describe(1, Topic).IsrNodes.Contains(1), () => "it is in sync again");
 
@@ -134,7 +157,9 @@ public sealed class HealthEndpointTests
         await UntilReadyAsync();
 
         Task UntilReadyAsync() =>
-            Wait.UntilAsync(() => RequestAsync(endpoints, "health/ready").GetAwaiter().GetResult().Status == HttpStatusCode.OK, () => "it is ready");
+            Wait.UntilAsync(
+                () => RequestAsync(endpoints, "health/ready").GetAwaiter().GetResult().Status == HttpStatusCode.OK,
+                () => "it is ready");
     }
 
     private static bool IsDone(HealthEndpoints endpoints, HttpMethod method, bool isDrained)
@@ -146,7 +171,8 @@ public sealed class HealthEndpointTests
     private static bool IsSafe(HealthEndpoints endpoints) =>
         RequestAsync(endpoints, "health/safe-to-restart").GetAwaiter().GetResult().Status == HttpStatusCode.OK;
 
-    private static async Task<(HttpStatusCode Status, JsonDocument? Body)> RequestAsync(HealthEndpoints endpoints, string path,
+    private static async Task<(HttpStatusCode Status, JsonDocument? Body)> RequestAsync(
+        HealthEndpoints endpoints, string path,
         HttpMethod? method = null)
     {
         using var client = new HttpClient();
@@ -169,7 +195,14 @@ public sealed class HealthEndpointTests
         }
 
         delta.Replay(new TopicRecord { Name = Topic, TopicId = id });
-        delta.Replay(new PartitionRecord { TopicId = id, PartitionId = 0, Replicas = [.. replicas], Isr = [.. isr], Leader = isr[0] });
+        delta.Replay(new PartitionRecord
+        {
+            TopicId = id,
+            PartitionId = 0,
+            Replicas = [.. replicas],
+            Isr = [.. isr],
+            Leader = isr[0],
+        });
         if (change is not null)
         {
             change.TopicId = id;

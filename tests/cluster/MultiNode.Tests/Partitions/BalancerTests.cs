@@ -29,18 +29,21 @@ public sealed class BalancerTests
 
         await cluster.StartAsync(4);
         await cluster.WhenAsync(
-            () => Enumerable.Range(1, 4).All(id => CountReplicas(cluster, id) == 6) && cluster.Reassignments(1).Topics.Count == 0,
+            () => Enumerable.Range(1, 4).All(id => CountReplicas(cluster, id) == 6)
+                && cluster.Reassignments(1).Topics.Count == 0,
             () => "each node holds a fourth of 24 replicas");
         await load.WhenMoreAreAcknowledgedAsync(20);
 
         Set(cluster, 3, "milena.broker.decommission", "true");
-        await using var endpoints = await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
+        await using var endpoints =
+            await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
         endpoints.Node = cluster[2].Health;
         await cluster.WhenAsync(() => IsEmpty(endpoints, 3), () => "node 3 is empty");
         // Node 2 has said so, and node 1 may hear of it a moment later.
         await cluster.WhenAsync(() => CountReplicas(cluster, 3) == 0, () => "node 1 knows it too");
         await Wait.UntilAsync(
-            () => Enumerable.Range(0, Partitions).All(index => !cluster.HasFolder(3, $"{Topic}-{index}")), () => "its replicas are deleted");
+            () => Enumerable.Range(0, Partitions).All(index => !cluster.HasFolder(3, $"{Topic}-{index}")),
+            () => "its replicas are deleted");
         await load.WhenMoreAreAcknowledgedAsync(20);
         await cluster.StopAsync(3);
         await load.WhenMoreAreAcknowledgedAsync(20);
@@ -61,6 +64,8 @@ public sealed class BalancerTests
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         var brokers = JsonDocument.Parse(response.Content.ReadAsStream()).RootElement.GetProperty("brokers");
         // The node that is asked may not have heard of the setting yet.
-        return brokers.GetArrayLength() == 1 && brokers[0].GetProperty("id").GetInt32() == id && brokers[0].GetProperty("empty").GetBoolean();
+        return brokers.GetArrayLength() == 1
+            && brokers[0].GetProperty("id").GetInt32() == id
+            && brokers[0].GetProperty("empty").GetBoolean();
     }
 }

@@ -18,23 +18,29 @@ public sealed class CordonTests
         await Task.WhenAll(
             cluster.StartAsync(1, more: settings), cluster.StartAsync(2, more: settings),
             cluster.StartAsync(3, more: [.. settings, "--set", $"{Setting}=*"]));
-        await Task.WhenAll(new[] { 1, 2, 3 }.Select(id => cluster[id].WhenAsync(image => image.Brokers.GetValueOrDefault(3) is
-        {
-            Fenced: false, CordonedDirectories.Length: > 0,
-        })));
-        Assert.Equal(ErrorCode.InvalidReplicationFactor, cluster.CreateTopic(1, "three", replicationFactor: 3).ErrorCode);
+        await Task.WhenAll(
+            new[] { 1, 2, 3 }.Select(id => cluster[id].WhenAsync(image => image.Brokers.GetValueOrDefault(3) is
+            {
+                Fenced: false, CordonedDirectories.Length: > 0,
+            })));
+        Assert.Equal(
+            ErrorCode.InvalidReplicationFactor, cluster.CreateTopic(1, "three", replicationFactor: 3).ErrorCode);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(3, "two", replicationFactor: 2).ErrorCode);
         Assert.Equal([1, 2], cluster.Describe(1, "two").ReplicaNodes.Order());
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, cluster.Reassign(2, "two", 1, 3));
         // Offsets are kept on the nodes that there are for them.
-        await Wait.UntilAsync(() => cluster.FindCoordinator(3, "group").NodeId is 1 or 2, () => "a group has a coordinator");
+        await Wait.UntilAsync(
+            () => cluster.FindCoordinator(3, "group").NodeId is 1 or 2, () => "a group has a coordinator");
         Assert.Equal([1, 2], cluster.Describe(1, TopicNames.ConsumerOffsets).ReplicaNodes.Order());
         Assert.Equal(ErrorCode.InvalidRequest, cluster.ConfigureBroker(1, 3, Setting, "*"));
         Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(1, 3, Setting, ""));
         await cluster.WhenAsync(
-            () => cluster.CreateTopic(1, "three", replicationFactor: 3).ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists,
+            () => cluster.CreateTopic(1, "three", replicationFactor: 3).ErrorCode is ErrorCode.None
+                or ErrorCode.TopicAlreadyExists,
             () => "the third node takes replicas");
         Assert.Equal(ErrorCode.None, cluster.Reassign(2, "two", 1, 3));
-        await cluster.WhenAsync(() => cluster.Describe(1, TopicNames.ConsumerOffsets).IsrNodes.Count == 3, () => "offsets are kept on all three");
+        await cluster.WhenAsync(
+            () => cluster.Describe(1, TopicNames.ConsumerOffsets).IsrNodes.Count == 3,
+            () => "offsets are kept on all three");
     }
 }

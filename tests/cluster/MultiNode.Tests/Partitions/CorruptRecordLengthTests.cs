@@ -20,7 +20,8 @@ public sealed class CorruptRecordLengthTests
         cluster.CreateTopic(1, Topic, 1);
         await client.SendAsync(Topic, "bad", new byte[] { 0x7F, 0xFF, 0xFF, 0xFF }, cancellation: timeout.Token);
         await client.SendAsync(Topic, "good", new byte[] { 0, 0, 0, 1, 7 }, cancellation: timeout.Token);
-        await using var consumer = client.CreateConsumer<string, byte[]>([Topic], group: null, values: new LengthFirst());
+        await using var consumer = client.CreateConsumer<string, byte[]>(
+            [Topic], group: null, values: new LengthFirst());
 
         var first = await Record.ExceptionAsync(async () => await consumer.NextAsync(timeout.Token));
 

@@ -20,7 +20,8 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
 {
     private const string ClusterId = "cluster";
 
-    private static readonly string[] Paths = [Path.GetFullPath("/data1"), Path.GetFullPath("/data2"), Path.GetFullPath("/data3")];
+    private static readonly string[] Paths =
+        [Path.GetFullPath("/data1"), Path.GetFullPath("/data2"), Path.GetFullPath("/data3")];
     private static readonly TimeSpan ReportWithin = TimeSpan.FromMinutes(5);
 
     private readonly PausingClock _time = new();
@@ -35,7 +36,8 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
         var environment = new LogEnvironment(new FaultyDisk(), new FakeTimeProvider(), new Random(1), _directories);
         foreach (var path in Paths)
         {
-            Assert.True(LogDirectory.TryOpen(path, ClusterId, 1, environment, out var directory, out var problem), problem);
+            Assert.True(
+                LogDirectory.TryOpen(path, ClusterId, 1, environment, out var directory, out var problem), problem);
             _directories.Add(directory!);
         }
 
@@ -49,7 +51,13 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
             reason => _failed.TrySetResult(reason));
         _directories.Failed += (_, _) => _lifecycle.DirectoryFailed();
         await _lifecycle.RegisterAsync(
-            new BrokerRegistrationRequest { BrokerId = 1, ClusterId = ClusterId, LogDirs = [.. _directories.OnlineIds] }, default);
+            new BrokerRegistrationRequest
+            {
+                BrokerId = 1,
+                ClusterId = ClusterId,
+                LogDirs = [.. _directories.OnlineIds],
+            },
+            default);
         await _lifecycle.WhenUnfencedAsync(default).InTime();
     }
 
@@ -105,7 +113,8 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
         Assert.False(_failed.Task.IsCompleted);
     }
 
-    private void Fail(int directory) => _directories.DiskFailed(Paths[directory], new IOException("Input/output error."));
+    private void Fail(int directory) =>
+        _directories.DiskFailed(Paths[directory], new IOException("Input/output error."));
 
     private async Task ReportLateAsync(int directory)
     {
@@ -118,7 +127,8 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
     }
 
     private Task WhenControllerKnowsAsync(int directory) => Wait.WhenAsync(
-        _metadata.NextChange, () => !_metadata.Current.Brokers[1].LogDirectories.Contains(_directories.All[directory].Identity.DirectoryId));
+        _metadata.NextChange,
+        () => !_metadata.Current.Brokers[1].LogDirectories.Contains(_directories.All[directory].Identity.DirectoryId));
 
     private sealed class Reach
     {
@@ -157,11 +167,13 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
                     BrokerRegistrationRequest registration =>
                         RegisterBrokerDecision.Decide(image, registration, context, image.Offset + 1, ClusterId),
                     BrokerHeartbeatRequest beat => BrokerHeartbeatDecision.Decide(image, beat, context),
-                    var other => throw new InvalidOperationException($"A broker's lifecycle asks for {other.GetType().Name}."),
+                    var other =>
+                        throw new InvalidOperationException($"A broker's lifecycle asks for {other.GetType().Name}."),
                 };
                 if (decision.Records.Count > 0)
                 {
-                    metadata.Apply(decision.Records, image.Offset + decision.Records.Count, epoch: 1, isSnapshot: false);
+                    metadata.Apply(
+                        decision.Records, image.Offset + decision.Records.Count, epoch: 1, isSnapshot: false);
                     reach.Heard();
                 }
 

@@ -22,20 +22,26 @@ public sealed class DirectoryFailureTests
         var leader = cluster.Describe(1, Topic).LeaderId;
         var other = leader == 1 ? 2 : 1;
         var replica = cluster[leader].Replicas.Find(new TopicPartition(Topic, 0))!;
-        cluster[leader].Replicas.LogDirectories.DiskFailed(Path.GetDirectoryName(replica.Log.Folder)!, new IOException("Input/output error."));
-        await cluster.WhenAsync(() => cluster.Describe(other, Topic).LeaderId is var led && led > 0 && led != leader, () => "another node leads");
+        cluster[leader].Replicas.LogDirectories.DiskFailed(
+            Path.GetDirectoryName(replica.Log.Folder)!, new IOException("Input/output error."));
+        await cluster.WhenAsync(
+            () => cluster.Describe(other, Topic).LeaderId is var led && led > 0 && led != leader,
+            () => "another node leads");
         await cluster.UntilProducedAsync(other, Topic);
         var described = cluster.Describe(other, Topic);
         Assert.DoesNotContain(leader, described.IsrNodes);
         Assert.Equal([leader], described.OfflineReplicas);
         // The record from before, and one that was acknowledged since.
-        Assert.InRange(cluster[described.LeaderId].Replicas.Find(new TopicPartition(Topic, 0))!.HighWatermark, 2, long.MaxValue);
+        Assert.InRange(
+            cluster[described.LeaderId].Replicas.Find(new TopicPartition(Topic, 0))!.HighWatermark, 2, long.MaxValue);
         // Had the controller not been notified, it would have ended, and another node led only then.
         Assert.False(cluster[leader].Ended.IsCompleted);
         Assert.Equal([1, 2, 3], cluster.BrokersSeenBy(leader));
         await cluster.StopAsync(leader);
         await Start(cluster, leader, 2);
-        await cluster.WhenAsync(() => cluster.Describe(other, Topic).IsrNodes.Count == 3, () => "the disk is well again, and the replica in sync");
+        await cluster.WhenAsync(
+            () => cluster.Describe(other, Topic).IsrNodes.Count == 3,
+            () => "the disk is well again, and the replica in sync");
     }
 
     [Fact]
@@ -48,12 +54,17 @@ public sealed class DirectoryFailureTests
         var leader = cluster.Describe(1, Topic).LeaderId;
         var other = leader == 1 ? 2 : 1;
         await cluster[leader].WhenBrokersAreAsync(1, 2, 3);
-        Assert.All([1, 2, 3], id => Assert.NotEqual(DirectoryIds.Unassigned, cluster[leader].Replicas.BrokerOf(id)!.OnlyDirectory));
-        cluster[leader].Replicas.LogDirectories.DiskFailed(Path.Combine(cluster.FolderOf(leader), "1"), new IOException("Input/output error."));
+        Assert.All(
+            [1, 2, 3],
+            id => Assert.NotEqual(DirectoryIds.Unassigned, cluster[leader].Replicas.BrokerOf(id)!.OnlyDirectory));
+        cluster[leader].Replicas.LogDirectories.DiskFailed(
+            Path.Combine(cluster.FolderOf(leader), "1"), new IOException("Input/output error."));
         var end = await cluster[leader].Ended.InTime();
         Assert.False(end.StartAgain);
         Assert.Contains("the last log directory that worked, failed: Input/output error.", end.Reason);
-        await cluster.WhenAsync(() => !cluster.Describe(other, Topic).IsrNodes.Contains(leader), () => "the others know that it is out of sync");
+        await cluster.WhenAsync(
+            () => !cluster.Describe(other, Topic).IsrNodes.Contains(leader),
+            () => "the others know that it is out of sync");
         await cluster.UntilProducedAsync(other, Topic);
         await cluster.StopAsync(leader);
     }
@@ -62,7 +73,10 @@ public sealed class DirectoryFailureTests
     public async Task A_node_that_cannot_tell_of_a_failed_log_directory_ends_in_the_end()
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
-        await Task.WhenAll(Start(cluster, 1, 2), Start(cluster, 2, 2), Start(cluster, 3, 2, "--set", "log.dir.failure.timeout.ms=500"));
+        await Task.WhenAll(
+            Start(cluster, 1, 2),
+            Start(cluster, 2, 2),
+            Start(cluster, 3, 2, "--set", "log.dir.failure.timeout.ms=500"));
         await cluster.StopAsync(1);
         await cluster.StopAsync(2);
         var failed = Path.Combine(cluster.FolderOf(3), "1");
@@ -70,7 +84,8 @@ public sealed class DirectoryFailureTests
         var end = await cluster[3].Ended.InTime();
         Assert.False(end.StartAgain);
         Assert.StartsWith(
-            $"The disk under {failed} failed, and the controller could not be notified within 500 ms (log.dir.failure.timeout.ms)", end.Reason);
+            $"The disk under {failed} failed, and the controller could not be notified within 500 ms (log.dir.failure.timeout.ms)",
+            end.Reason);
     }
 
     [Fact]
@@ -102,7 +117,8 @@ public sealed class DirectoryFailureTests
         var target = directories.Holding(partition)!;
         var source = directories.All.Single(directory => directory != target);
         var metadata = cluster[1].Metadata;
-        await Wait.UntilAsync(() => metadata.Current.FindTopic(Topic)!.Partitions[0].DirectoryOf(1) == target.Identity.DirectoryId);
+        await Wait.UntilAsync(
+            () => metadata.Current.FindTopic(Topic)!.Partitions[0].DirectoryOf(1) == target.Identity.DirectoryId);
         await cluster.StopAsync(1);
         var leftBehind = Directory.CreateDirectory(Path.Combine(source.FullPath, $"{partition}"));
         foreach (var file in Directory.GetFiles(Path.Combine(target.FullPath, $"{partition}")))
@@ -147,25 +163,31 @@ public sealed class DirectoryFailureTests
         var partition = new TopicPartition(Topic, 0);
         var disk = cluster[1].Replicas.LogDirectories.Holding(partition)!;
         var metadata = cluster[1].Metadata;
-        await cluster.WhenAsync(() => metadata.Current.FindTopic(Topic)!.Partitions[0].DirectoryOf(1) == disk.Identity.DirectoryId);
+        await cluster.WhenAsync(
+            () => metadata.Current.FindTopic(Topic)!.Partitions[0].DirectoryOf(1) == disk.Identity.DirectoryId);
         await cluster.StopAsync(1);
 
         Directory.Move(disk.FullPath, disk.FullPath + "-failed");
         await Start(cluster, 1, 2);
         await cluster.StopAsync(1);
-        Directory.Move(Path.Combine(disk.FullPath + "-failed", $"{partition}"), Path.Combine(disk.FullPath, $"{partition}"));
+        Directory.Move(
+            Path.Combine(disk.FullPath + "-failed", $"{partition}"), Path.Combine(disk.FullPath, $"{partition}"));
         await Start(cluster, 1, 2);
 
         Assert.True(cluster[1].Replicas.LogDirectories.Holding(partition)!.Logs[partition].LogEndOffset > 0);
         await cluster.UntilProducedAsync(1, Topic);
     }
 
-    private static Task Start(InProcessCluster cluster, int id, int directories, params string[] more) => cluster.StartAsync(
-        id,
-        more:
-        [
-            .. more,
-            "--data", string.Join(',', Enumerable.Range(1, directories).Select(number => Path.Combine(cluster.FolderOf(id), $"{number}"))),
-            "--set", $"metadata.log.dir={Path.Combine(cluster.FolderOf(id), "metadata")}",
-        ]);
+    private static Task Start(InProcessCluster cluster, int id, int directories, params string[] more) =>
+        cluster.StartAsync(
+            id,
+            more:
+            [
+                .. more,
+                "--data",
+                string.Join(
+                    ',',
+                    Enumerable.Range(1, directories).Select(number => Path.Combine(cluster.FolderOf(id), $"{number}"))),
+                "--set", $"metadata.log.dir={Path.Combine(cluster.FolderOf(id), "metadata")}",
+            ]);
 }

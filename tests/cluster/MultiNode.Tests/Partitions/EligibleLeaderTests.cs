@@ -15,7 +15,8 @@ public sealed class EligibleLeaderTests
     {
         await using var cluster = await StartWithBothReplicasStoppedAsync();
         await cluster.StartAsync(4, more: MinIsrOfTwo);
-        await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
+        await cluster.WhenAsync(
+            () => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
         Assert.Equal([3], cluster.DescribeFully(1, Topic).EligibleLeaderReplicas!);
         await cluster.WhenLeadersServeAsync(1, Topic);
         Assert.Equal(ErrorCode.NotEnoughReplicas, cluster.Produce(4, Topic));
@@ -24,7 +25,8 @@ public sealed class EligibleLeaderTests
 
         await cluster.StartAsync(3, more: MinIsrOfTwo);
         await cluster.WhenAsync(
-            () => cluster.DescribeFully(1, Topic) is { IsrNodes.Count: 2, EligibleLeaderReplicas.Count: 0 }, () => "both are in sync again");
+            () => cluster.DescribeFully(1, Topic) is { IsrNodes.Count: 2, EligibleLeaderReplicas.Count: 0 },
+            () => "both are in sync again");
         Assert.False(cluster.Fetch(4, Topic).Records.IsEmpty);
         await cluster.UntilProducedAsync(1, Topic);
     }
@@ -35,8 +37,12 @@ public sealed class EligibleLeaderTests
         await using var cluster = await StartWithBothReplicasStoppedAsync();
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2));
         await cluster.StartInVainAsync(4, more: MinIsrOfTwo);
-        await Task.WhenAll(cluster.StartAsync(1, more: MinIsrOfTwo), cluster.StartAsync(2, more: MinIsrOfTwo), cluster.StartAsync(4, more: MinIsrOfTwo));
-        await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
+        await Task.WhenAll(
+            cluster.StartAsync(1, more: MinIsrOfTwo),
+            cluster.StartAsync(2, more: MinIsrOfTwo),
+            cluster.StartAsync(4, more: MinIsrOfTwo));
+        await cluster.WhenAsync(
+            () => cluster.DescribeFully(1, Topic) is { LeaderId: 4, IsrNodes: [4] }, () => "4 leads, alone in sync");
     }
 
     [Fact]
@@ -51,7 +57,9 @@ public sealed class EligibleLeaderTests
         Assert.Equal([3], described.EligibleLeaderReplicas!);
 
         await Task.WhenAll(fourth, cluster.StartAsync(3, more: MinIsrOfTwo));
-        await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, () => "3 leads, and 4 follows it");
+        await cluster.WhenAsync(
+            () => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 },
+            () => "3 leads, and 4 follows it");
         await cluster.WhenReadableAsync(3, Topic);
     }
 
@@ -62,7 +70,9 @@ public sealed class EligibleLeaderTests
         cluster.ForgetCleanStop(3);
         cluster.ForgetCleanStop(4);
         await Task.WhenAll(cluster.StartAsync(3, more: MinIsrOfTwo), cluster.StartAsync(4, more: MinIsrOfTwo));
-        await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 }, () => "3 leads, and 4 follows it");
+        await cluster.WhenAsync(
+            () => cluster.DescribeFully(1, Topic) is { LeaderId: 3, IsrNodes.Count: 2 },
+            () => "3 leads, and 4 follows it");
         await cluster.WhenReadableAsync(3, Topic);
     }
 
@@ -75,7 +85,9 @@ public sealed class EligibleLeaderTests
         await cluster.StartAsync(4, more: MinIsrOfTwo);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, Topic, replicationFactor: 2).ErrorCode);
         Assert.Equal(ErrorCode.None, cluster.Reassign(1, Topic, 3, 4));
-        await cluster.WhenAsync(() => cluster.DescribeFully(1, Topic).ReplicaNodes.Order().SequenceEqual([3, 4]), () => "the move has ended");
+        await cluster.WhenAsync(
+            () => cluster.DescribeFully(1, Topic).ReplicaNodes.Order().SequenceEqual([3, 4]),
+            () => "the move has ended");
         await cluster.UntilProducedAsync(1, Topic);
 
         // Node 4 serves the record when it has heard that it is committed.
@@ -83,7 +95,8 @@ public sealed class EligibleLeaderTests
 
         await cluster.StopAsync(4);
         await cluster.WhenAsync(
-            () => cluster.DescribeFully(1, Topic) is { IsrNodes: [3], EligibleLeaderReplicas: [4] }, () => "4 is eligible, and 3 in sync");
+            () => cluster.DescribeFully(1, Topic) is { IsrNodes: [3], EligibleLeaderReplicas: [4] },
+            () => "4 is eligible, and 3 in sync");
         await cluster.StopAsync(3);
         await cluster.WhenAsync(
             () => cluster.DescribeFully(1, Topic) is { IsrNodes.Count: 0, EligibleLeaderReplicas.Count: 2, LastKnownElr: [3] },

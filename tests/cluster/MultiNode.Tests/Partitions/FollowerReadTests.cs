@@ -20,13 +20,16 @@ public sealed class FollowerReadTests
         var other = (leader % 3) + 1;
 
         var sentAway = cluster.Fetch(leader, Topic, $"rack-{other}", maxWaitMs: 30_000);
-        Assert.Equal((ErrorCode.None, other, true), (sentAway.ErrorCode, sentAway.PreferredReadReplica, sentAway.Records.IsEmpty));
+        Assert.Equal(
+            (ErrorCode.None, other, true),
+            (sentAway.ErrorCode, sentAway.PreferredReadReplica, sentAway.Records.IsEmpty));
         await cluster.WhenReadableAsync(other, Topic);
 
         foreach (var rack in new[] { "", "rack-elsewhere", $"rack-{leader}" })
         {
             var served = cluster.Fetch(leader, Topic, rack);
-            Assert.Equal((ErrorCode.None, -1, false), (served.ErrorCode, served.PreferredReadReplica, served.Records.IsEmpty));
+            Assert.Equal(
+                (ErrorCode.None, -1, false), (served.ErrorCode, served.PreferredReadReplica, served.Records.IsEmpty));
         }
 
         Assert.Equal(ErrorCode.NotLeaderOrFollower, cluster.Fetch(other, Topic, version: 10).ErrorCode);
@@ -42,5 +45,10 @@ public sealed class FollowerReadTests
     }
 
     private static Task StartAsync(InProcessCluster cluster, int id) => cluster.StartAsync(
-        id, more: ["--set", $"broker.rack=rack-{id}", "--set", "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector"]);
+        id,
+        more:
+        [
+            "--set", $"broker.rack=rack-{id}", "--set",
+            "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
+        ]);
 }

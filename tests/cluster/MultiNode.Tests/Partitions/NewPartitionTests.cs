@@ -11,7 +11,10 @@ public sealed class NewPartitionTests
     /// fetch would be too late for the first record.
     /// </summary>
     private static readonly string[] LongFollowerWaits =
-        ["--set", "replica.fetch.wait.max.ms=60000", "--set", "replica.socket.timeout.ms=90000", "--set", "replica.lag.time.max.ms=100000"];
+        [
+            "--set", "replica.fetch.wait.max.ms=60000", "--set", "replica.socket.timeout.ms=90000", "--set",
+            "replica.lag.time.max.ms=100000",
+        ];
 
     [Fact]
     public async Task The_first_record_of_a_new_topic_is_acknowledged_by_all_however_long_followers_wait_for_others()

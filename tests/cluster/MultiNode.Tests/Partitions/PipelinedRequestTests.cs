@@ -19,29 +19,42 @@ public sealed class PipelinedRequestTests
         for (var round = 0; round < Rounds; round++)
         {
             var topic = $"topic-{round}";
-            var describe = (ApiKey.Metadata, (short)12, new MetadataRequest { AllowAutoTopicCreation = false, Topics = [new() { Name = topic }] });
+            var describe = (ApiKey.Metadata, (short)12,
+                new MetadataRequest { AllowAutoTopicCreation = false, Topics = [new() { Name = topic }] });
             var earliest = (ApiKey.ListOffsets, (short)7, Earliest(topic));
             var created = client.RequestPipelined(
                 (ApiKey.CreateTopics, 7,
-                    new CreateTopicsRequest { TimeoutMs = 20_000, Topics = [new() { Name = topic, NumPartitions = 1, ReplicationFactor = 1 }] }),
+                    new CreateTopicsRequest
+                    {
+                        TimeoutMs = 20_000,
+                        Topics = [new() { Name = topic, NumPartitions = 1, ReplicationFactor = 1 }],
+                    }),
                 describe);
             Assert.Equal(ErrorCode.None, ((MetadataResponse)created[1]!).Topics[0].ErrorCode);
 
-            // Batches wait for a leader that is about to take over, but not for long: its replica may need longer where the machine has too much to
-            // do.
+            // Batches wait for a leader that is about to take over, but not for long: its replica may need longer where
+            // the machine has too much to do.
             cluster.AwaitLeaders(1, topic);
             var trimmed = client.RequestPipelined(
-                (ApiKey.Produce, 9, Produce(topic)), (ApiKey.Produce, 9, Produce(topic)), (ApiKey.DeleteRecords, 2, Trim(topic)), earliest);
+                (ApiKey.Produce, 9, Produce(topic)),
+                (ApiKey.Produce, 9, Produce(topic)),
+                (ApiKey.DeleteRecords, 2, Trim(topic)),
+                earliest);
             Assert.Equal(2, ((ListOffsetsResponse)trimmed[3]!).Topics[0].Partitions[0].Offset);
 
             var deleted = client.RequestPipelined(
-                (ApiKey.DeleteTopics, 5, new DeleteTopicsRequest { TopicNames = [topic], TimeoutMs = 20_000 }), describe);
+                (ApiKey.DeleteTopics, 5, new DeleteTopicsRequest { TopicNames = [topic], TimeoutMs = 20_000 }),
+                describe);
             Assert.Equal(ErrorCode.UnknownTopicOrPartition, ((MetadataResponse)deleted[1]!).Topics[0].ErrorCode);
         }
     }
 
     private static ListOffsetsRequest Earliest(string topic) =>
-        new() { ReplicaId = -1, Topics = [new() { Name = topic, Partitions = [new() { Timestamp = -2, CurrentLeaderEpoch = -1 }] }] };
+        new()
+        {
+            ReplicaId = -1,
+            Topics = [new() { Name = topic, Partitions = [new() { Timestamp = -2, CurrentLeaderEpoch = -1 }] }],
+        };
 
     private static ProduceRequest Produce(string topic) =>
         new()

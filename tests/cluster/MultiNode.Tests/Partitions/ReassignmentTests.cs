@@ -19,12 +19,15 @@ public sealed class ReassignmentTests
         await cluster.StartAsync(4);
         Assert.Equal(ErrorCode.None, cluster.Reassign(2, Topic, 4, 2));
         await cluster.WhenAsync(
-            () => cluster.Reassignments(3).Topics.Count == 0 && cluster.Describe(3, Topic).ReplicaNodes.SequenceEqual([4, 2]),
+            () => cluster.Reassignments(3).Topics.Count == 0
+                && cluster.Describe(3, Topic).ReplicaNodes.SequenceEqual([4, 2]),
             () => "the move has ended");
         Assert.Equal([2, 4], cluster.Describe(3, Topic).IsrNodes.Order());
         Assert.Contains(cluster.Describe(3, Topic).LeaderId, new[] { 2, 4 });
         await cluster.UntilProducedAsync(2, Topic);
-        await Wait.UntilAsync(() => !cluster.HasFolder(1, $"{Topic}-0") && !cluster.HasFolder(3, $"{Topic}-0"), () => "the old replicas are deleted");
+        await Wait.UntilAsync(
+            () => !cluster.HasFolder(1, $"{Topic}-0") && !cluster.HasFolder(3, $"{Topic}-0"),
+            () => "the old replicas are deleted");
         await cluster.StopAsync(2);
         await cluster.WhenAsync(() => cluster.Describe(4, Topic).LeaderId == 4, () => "the new node leads alone");
         await cluster.UntilProducedAsync(4, Topic);
@@ -42,7 +45,9 @@ public sealed class ReassignmentTests
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 2).ErrorCode);
         var before = cluster.Describe(1, Topic).ReplicaNodes;
         Assert.Equal(ErrorCode.None, cluster.Reassign(2, Topic, before[0], 4));
-        await cluster.WhenAsync(() => cluster.Reassignments(1).Topics is [{ Partitions: [{ AddingReplicas: [4] }] }], () => "the move is listed");
+        await cluster.WhenAsync(
+            () => cluster.Reassignments(1).Topics is [{ Partitions: [{ AddingReplicas: [4] }] }],
+            () => "the move is listed");
         await cluster.UntilProducedAsync(2, Topic);
         Assert.Equal(ErrorCode.None, cluster.Reassign(2, Topic, null));
         await cluster.WhenMetadataIsAppliedAsync();
@@ -56,12 +61,16 @@ public sealed class ReassignmentTests
     {
         string[] settings = ["--set", "offsets.topic.num.partitions=5"];
         await using var cluster = await InProcessCluster.StartedAsync(1, settings);
-        await Wait.UntilAsync(() => cluster.FindCoordinator(1, "group").ErrorCode == ErrorCode.None, () => "the group has a coordinator");
+        await Wait.UntilAsync(
+            () => cluster.FindCoordinator(1, "group").ErrorCode == ErrorCode.None, () => "the group has a coordinator");
         Assert.Single(cluster.Describe(1, TopicNames.ConsumerOffsets).ReplicaNodes);
         await Task.WhenAll(cluster.StartAsync(2, more: settings), cluster.StartAsync(3, more: settings));
         await cluster.WhenAsync(
-            () => cluster.SettingOf(1, TopicNames.ConsumerOffsets, "min.insync.replicas") == "2", () => "two of three have to be in sync");
+            () => cluster.SettingOf(1, TopicNames.ConsumerOffsets, "min.insync.replicas") == "2",
+            () => "two of three have to be in sync");
         Assert.Equal([1, 2, 3], cluster.Describe(1, TopicNames.ConsumerOffsets).IsrNodes.Order());
-        await cluster.WhenAsync(() => cluster.FindCoordinator(3, "group").ErrorCode == ErrorCode.None, () => "the group has a coordinator still");
+        await cluster.WhenAsync(
+            () => cluster.FindCoordinator(3, "group").ErrorCode == ErrorCode.None,
+            () => "the group has a coordinator still");
     }
 }

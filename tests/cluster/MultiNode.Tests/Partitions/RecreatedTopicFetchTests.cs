@@ -5,7 +5,10 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
-/// <summary>A topic is deleted and made again between two fetches, and at once has more records than the consumer had read of the old one.</summary>
+/// <summary>
+/// A topic is deleted and made again between two fetches, and at once has more records than the consumer had read of
+/// the old one.
+/// </summary>
 public sealed class RecreatedTopicFetchTests
 {
     private static readonly TopicPartition Orders = new("orders", 0);

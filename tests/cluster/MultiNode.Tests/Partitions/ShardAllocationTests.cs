@@ -32,7 +32,8 @@ public sealed class ShardAllocationTests() : TestKit(ConfigurationFactory.ParseS
                 _ => Props.Create(() => new Echo(TestActor)),
                 ClusterShardingSettings.Create(Sys),
                 HashCodeMessageExtractor.Create(maxNumberOfShards: 1, _ => "2", message => message),
-                new BrokerPinnedAllocation(cluster, _ => Interlocked.Increment(ref asked) == 1 ? null : cluster.SelfAddress),
+                new BrokerPinnedAllocation(
+                    cluster, _ => Interlocked.Increment(ref asked) == 1 ? null : cluster.SelfAddress),
                 PoisonPill.Instance);
             region.Tell("begin");
             await ExpectMsgAsync("begin", Wait.Timeout);

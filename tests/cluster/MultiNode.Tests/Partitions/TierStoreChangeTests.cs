@@ -34,7 +34,12 @@ public sealed class TierStoreChangeTests : IDisposable
         await using (var client = node.CreateClient())
         {
             await client.Admin.CreateTopicAsync(
-                Topic, configs: new Dictionary<string, string> { ["remote.storage.enable"] = "true", ["local.retention.ms"] = "1" });
+                Topic,
+                configs: new Dictionary<string, string>
+                {
+                    ["remote.storage.enable"] = "true",
+                    ["local.retention.ms"] = "1",
+                });
             await SendAsync(cluster, client, 0);
             await SendAsync(cluster, client, 1);
         }
@@ -49,7 +54,9 @@ public sealed class TierStoreChangeTests : IDisposable
         {
             var broker = ConfigResource.Broker(1);
             Assert.Equal(
-                old, (await client.Admin.DescribeConfigsAsync([broker], [LeftTierStore.Setting])).Values[broker][LeftTierStore.Setting].Value);
+                old,
+                (await client.Admin.DescribeConfigsAsync([broker], [LeftTierStore.Setting]))
+                    .Values[broker][LeftTierStore.Setting].Value);
             await SendAsync(cluster, client, 2);
         }
 
@@ -68,7 +75,8 @@ public sealed class TierStoreChangeTests : IDisposable
         {
             using var timeout = new CancellationTokenSource(Wait.Timeout);
             var read = new List<int>();
-            await foreach (var record in client.ConsumeAsync<string, int>(Topic, group: "all", cancellation: timeout.Token))
+            await foreach (var record in client.ConsumeAsync<string, int>(
+                Topic, group: "all", cancellation: timeout.Token))
             {
                 read.Add(record.Value);
                 if (record.Value == 2)
@@ -88,14 +96,16 @@ public sealed class TierStoreChangeTests : IDisposable
         var node = await StartAsync(cluster, _old);
         await using (var client = node.CreateClient())
         {
-            await client.Admin.CreateTopicAsync(Topic, configs: new Dictionary<string, string> { ["remote.storage.enable"] = "true" });
+            await client.Admin.CreateTopicAsync(
+                Topic, configs: new Dictionary<string, string> { ["remote.storage.enable"] = "true" });
         }
 
         await cluster.StopAsync(1);
         await StartAsync(cluster, _new);
         await cluster.StopAsync(1);
         node = await StartAsync(cluster, _old);
-        Assert.Contains(new Uri(_new.FullName).AbsoluteUri, Assert.Single(await ProblemsAsync(node)), StringComparison.Ordinal);
+        Assert.Contains(
+            new Uri(_new.FullName).AbsoluteUri, Assert.Single(await ProblemsAsync(node)), StringComparison.Ordinal);
         await cluster.StopAsync(1);
 
         // Nothing can be read from a folder, nor put in its place.
@@ -105,7 +115,9 @@ public sealed class TierStoreChangeTests : IDisposable
         using var logs = new CapturedLogs();
         await StartAsync(cluster, _old, logs);
         Assert.Single(
-            logs.Messages, line => line.Contains(note, StringComparison.Ordinal) && line.Contains("does not warn", StringComparison.Ordinal));
+            logs.Messages,
+            line => line.Contains(note, StringComparison.Ordinal)
+                && line.Contains("does not warn", StringComparison.Ordinal));
     }
 
     private static Task<MilenaNode> StartAsync(InProcessCluster cluster, DirectoryInfo store, CapturedLogs? logs = null)
@@ -120,7 +132,9 @@ public sealed class TierStoreChangeTests : IDisposable
             "--set", "group.initial.rebalance.delay.ms=0",
             "--set", "offsets.topic.num.partitions=1",
         ];
-        return logs is null ? cluster.StartAsync(1, join: "", more: settings) : cluster.StartAsync(1, logs, join: "", more: settings);
+        return logs is null
+            ? cluster.StartAsync(1, join: "", more: settings)
+            : cluster.StartAsync(1, logs, join: "", more: settings);
     }
 
     /// <summary>Completes when only the store has the record.</summary>

@@ -14,7 +14,10 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Services;
 
-/// <summary>Packages that are installed once, through one node. Their plug-in is the syslog source, which spares these tests a compiler.</summary>
+/// <summary>
+/// Packages that are installed once, through one node. Their plug-in is the syslog source, which spares these tests a
+/// compiler.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class ClusterPluginTests : IAsyncLifetime
 {
@@ -44,14 +47,19 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         await using var client = _cluster[1].CreateClient();
 
         // Sam is a super user and no installer. Ivy is an installer without Alter on the cluster.
-        Assert.Equal(HttpStatusCode.Forbidden, (await RequestAsync(1, "PUT", "connector-packages/Acme.Kept", "sam")).Status);
-        Assert.Equal(HttpStatusCode.Forbidden, (await RequestAsync(1, "PUT", "connector-packages/Acme.Kept", "ivy")).Status);
+        Assert.Equal(
+            HttpStatusCode.Forbidden, (await RequestAsync(1, "PUT", "connector-packages/Acme.Kept", "sam")).Status);
+        Assert.Equal(
+            HttpStatusCode.Forbidden, (await RequestAsync(1, "PUT", "connector-packages/Acme.Kept", "ivy")).Status);
         await AssertSucceedsAsync(1, "PUT", "connector-packages/acme.kept");
         await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Removed?version=1.0.0");
-        Assert.Equal(HttpStatusCode.Forbidden, (await RequestAsync(1, "DELETE", "connector-packages/Acme.Removed", "sam")).Status);
+        Assert.Equal(
+            HttpStatusCode.Forbidden,
+            (await RequestAsync(1, "DELETE", "connector-packages/Acme.Removed", "sam")).Status);
         await AssertSucceedsAsync(1, "DELETE", "connector-packages/Acme.Removed");
 
-        // A client with all rights on the topic writes the old list again: as it was, and changed for the offset that it gets.
+        // A client with all rights on the topic writes the old list again: as it was, and changed for the offset that
+        // it gets.
         var old = await FindListAsync(client, "Acme.Removed");
         var copy = await client.SendAsync(HubOptions.ListTopic, "list", old);
         var signature = old[..old.IndexOf('{', StringComparison.Ordinal)];
@@ -62,7 +70,8 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         await StartAsync(2);
         foreach (var node in new[] { 2, 1 })
         {
-            var all = await WaitForPackagesAsync(node, all => all.Problems.Count > 0 && GetSharedPackages(all).Any(info => info.Nodes.Count == 2));
+            var all = await WaitForPackagesAsync(
+                node, all => all.Problems.Count > 0 && GetSharedPackages(all).Any(info => info.Nodes.Count == 2));
             var package = Assert.Single(GetSharedPackages(all));
             Assert.Equal(("Acme.Kept", "User:ada"), (package.Id, package.InstalledBy));
             Assert.Equal([(1, null), (2, null)], package.Nodes);
@@ -79,7 +88,8 @@ public sealed class ClusterPluginTests : IAsyncLifetime
     [InlineData("milena.connect.hub.feeds=ftp://ada:wonderland@127.0.0.1", "takes folders, and addresses")]
     public void A_node_does_not_start_with_a_wrong_setting(string setting, string expected) => Assert.Contains(
         expected,
-        Assert.Throws<StartupException>(() => NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--set", setting]), [])).Message,
+        Assert.Throws<StartupException>(
+            () => NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--set", setting]), [])).Message,
         StringComparison.Ordinal);
 
     [SkippableFact]
@@ -96,7 +106,11 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         Assert.False(Directory.Exists(FolderOf(2)));
 
         await StartAsync(3, key: Key + "!");
-        Assert.Empty(GetSharedPackages(await WaitForPackagesAsync(3, all => all.Problems.Any(problem => problem.Contains("different keys", StringComparison.Ordinal)))));
+        Assert.Empty(
+            GetSharedPackages(
+                await WaitForPackagesAsync(
+                    3,
+                    all => all.Problems.Any(problem => problem.Contains("different keys", StringComparison.Ordinal)))));
     }
 
     [SkippableFact]
@@ -116,13 +130,16 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             async () => (await RequestAsync(1, "PUT", "connector-packages/Acme.Next")).Status == HttpStatusCode.OK,
             () => "a package is installed");
         await StartAsync(2);
-        var kept = GetSharedPackages(await WaitForPackagesAsync(2, all => GetSharedPackages(all).Count(package => package.Nodes.Count == 2) == 2))
+        var kept = GetSharedPackages(
+            await WaitForPackagesAsync(
+                2, all => GetSharedPackages(all).Count(package => package.Nodes.Count == 2) == 2))
             .Single(package => package.Id == "Acme.Kept");
         Assert.Null(kept.Nodes[0].Problem);
         Assert.Contains("missing or changed", kept.Nodes[1].Problem, StringComparison.Ordinal);
 
         await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Kept");
-        await WaitForPackagesAsync(2, all => GetSharedPackages(all).Count(package => package.Nodes is [(1, null), (2, null)]) == 2);
+        await WaitForPackagesAsync(
+            2, all => GetSharedPackages(all).Count(package => package.Nodes is [(1, null), (2, null)]) == 2);
     }
 
     [SkippableFact]
@@ -137,11 +154,15 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         await WaitForPackagesAsync(3, all => GetSharedPackages(all).Any(package => package.Classes.Count > 0));
         await _cluster.StopAsync(3);
 
-        await Task.WhenAll(ids.Select((id, number) => AssertSucceedsAsync(1 + (number % 2), "PUT", $"connector-packages/{id}"))
-            .Append(AssertSucceedsAsync(2, "DELETE", "connector-packages/Acme.Removed")));
+        await Task.WhenAll(
+            ids.Select((id, number) => AssertSucceedsAsync(1 + (number % 2), "PUT", $"connector-packages/{id}"))
+                .Append(AssertSucceedsAsync(2, "DELETE", "connector-packages/Acme.Removed")));
 
         await StartAsync(3);
-        var all = await WaitForPackagesAsync(3, all => GetSharedPackages(all).Count(package => package.Nodes is [(1, null), (2, null), (3, null)]) == ids.Length);
+        var all = await WaitForPackagesAsync(
+            3,
+            all => GetSharedPackages(all).Count(package => package.Nodes is [(1, null), (2, null), (3, null)])
+                == ids.Length);
         Assert.Equal(ids, GetSharedPackages(all).Select(package => package.Id).Order(StringComparer.Ordinal));
         Assert.Empty(Directory.GetDirectories(FolderOf(3), "Acme.Removed*"));
     }
@@ -169,16 +190,20 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         }
 
         Assert.Empty(GetSharedPackages(await WaitForPackagesAsync(1, _ => true)));
-        Assert.Equal(["list.json"], Directory.GetFiles(FolderOf(1), "*", SearchOption.AllDirectories).Select(Path.GetFileName));
+        Assert.Equal(
+            ["list.json"], Directory.GetFiles(FolderOf(1), "*", SearchOption.AllDirectories).Select(Path.GetFileName));
 
         // Only loading shows that an assembly has no plug-in.
         Pack("Acme.Hollow", Path.Combine(AppContext.BaseDirectory, "Milena.Connectors.Changes.dll"));
         await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Hollow");
-        var hollow = GetSharedPackages(await WaitForPackagesAsync(1, all => GetSharedPackages(all).Any(package => package.Nodes.Count == 1))).Single();
+        var hollow = GetSharedPackages(
+            await WaitForPackagesAsync(
+                1, all => GetSharedPackages(all).Any(package => package.Nodes.Count == 1))).Single();
         Assert.Contains("It has no plug-in", hollow.Nodes[0].Problem, StringComparison.Ordinal);
     }
 
-    private static IEnumerable<PluginPackageInfo> GetSharedPackages(PluginPackages all) => all.Packages.Where(package => package.InstalledBy is not null);
+    private static IEnumerable<PluginPackageInfo> GetSharedPackages(PluginPackages all) =>
+        all.Packages.Where(package => package.InstalledBy is not null);
 
     private static async Task<string> FindListAsync(MilenaClient client, string text)
     {
@@ -209,7 +234,11 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             """;
         using var zip = ZipFile.Open(Path.Combine(_feed.FullName, $"{id}.1.0.0.nupkg"), ZipArchiveMode.Create);
         zip.CreateEntryFromFile(assembly, $"lib/net10.0/{Path.GetFileName(assembly)}");
-        foreach (var (name, content) in new[] { ($"{id}.nuspec", Encoding.UTF8.GetBytes(description)), ("ballast.bin", ballast) })
+        foreach (var (name, content) in new[]
+        {
+            ($"{id}.nuspec", Encoding.UTF8.GetBytes(description)),
+            ("ballast.bin", ballast),
+        })
         {
             using var entry = zip.CreateEntry(name).Open();
             entry.Write(content);
@@ -231,13 +260,18 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             $"milena.connect.hub.installers={installers}",
             $"milena.connect.hub.feeds={feeds}",
         ];
-        await _cluster.StartAsync(id, more: ["--connect-listen", "127.0.0.1:0", .. settings.SelectMany(setting => new[] { "--set", setting })]);
+        await _cluster.StartAsync(
+            id,
+            more: ["--connect-listen", "127.0.0.1:0", .. settings.SelectMany(setting => new[] { "--set", setting })]);
     }
 
-    private async Task<(HttpStatusCode Status, string Body)> RequestAsync(int node, string method, string path, string user = Installer)
+    private async Task<(HttpStatusCode Status, string Body)> RequestAsync(
+        int node, string method, string path, string user = Installer)
     {
-        using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(_cluster[node].AddressOf(ConnectModule.Port)!, path));
-        request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
+        using var request = new HttpRequestMessage(
+            new HttpMethod(method), new Uri(_cluster[node].AddressOf(ConnectModule.Port)!, path));
+        request.Headers.Authorization = new AuthenticationHeaderValue(
+            "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
         using var response = await _http.SendAsync(request);
         return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }

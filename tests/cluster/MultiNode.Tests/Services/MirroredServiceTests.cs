@@ -23,7 +23,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     private static readonly string[] Services =
     [
         "--registry-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
-        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1", "--set", "log.cleaner.backoff.ms=200",
+        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1", "--set",
+        "log.cleaner.backoff.ms=200",
         "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
     ];
 
@@ -46,9 +47,14 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await SendAsync(HttpMethod.Put, old, "connectors/out/config", Connector("FileStreamSink", to, "topics"));
         await UntilLinesAsync(to, "1", "2");
         await StartMirrorAsync("lines", ("connect.url", $"{old}"));
-        await UntilNotesAsync("connectors", "in: It is stopped here. To hand it over", "out: It is stopped here. To hand it over");
-        Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Put, own, "connectors/out/resume", succeeds: false)).Status);
-        Assert.Contains("connector in writes to lines", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("lines"))).Message);
+        await UntilNotesAsync(
+            "connectors", "in: It is stopped here. To hand it over", "out: It is stopped here. To hand it over");
+        Assert.Equal(
+            HttpStatusCode.Conflict,
+            (await SendAsync(HttpMethod.Put, own, "connectors/out/resume", succeeds: false)).Status);
+        Assert.Contains(
+            "connector in writes to lines",
+            (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("lines"))).Message);
 
         await SendAsync(HttpMethod.Patch, own, "connectors/out/config", new JsonObject { ["file"] = moved });
         await SendAsync(HttpMethod.Patch, old, "connectors/out/config", new JsonObject { ["note"] = "theirs" });
@@ -72,16 +78,22 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         var settings = (await SendAsync(HttpMethod.Get, own, "connectors/in/config")).Body!;
         Assert.Equal(("theirs", null), ((string?)settings["note"], (string?)settings["milena.mirror.token"]));
         Assert.Equal(4, (await _client.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset);
-        var stale = JsonNode.Parse("""{"offsets":[{"partition":{"kafka_topic":"lines","kafka_partition":0},"offset":{"kafka_offset":0}}]}""");
+        var stale = JsonNode.Parse(
+            """{"offsets":[{"partition":{"kafka_topic":"lines","kafka_partition":0},"offset":{"kafka_offset":0}}]}""");
         await SendAsync(HttpMethod.Put, own, "connectors/out/stop");
-        Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Patch, own, "connectors/out/offsets?mirror=true", stale, false)).Status);
+        Assert.Equal(
+            HttpStatusCode.Conflict,
+            (await SendAsync(HttpMethod.Patch, own, "connectors/out/offsets?mirror=true", stale, false)).Status);
         await SendAsync(HttpMethod.Delete, own, "connectors/out");
 
         // As a worker with other plug-ins has stored them.
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
-        await source.SendAsync("connect-configs", "connector-jar", """{"properties":{"connector.class":"com.example.InJava"}}""");
         await source.SendAsync(
-            "connect-configs", "connector-bad", """{"properties":{"connector.class":"FileStreamSink","tasks.max":"hunter2","pwd":"hunter2"}}""");
+            "connect-configs", "connector-jar", """{"properties":{"connector.class":"com.example.InJava"}}""");
+        await source.SendAsync(
+            "connect-configs",
+            "connector-bad",
+            """{"properties":{"connector.class":"FileStreamSink","tasks.max":"hunter2","pwd":"hunter2"}}""");
         var notes = await UntilNotesAsync(
             "connectors",
             "bad: It is not copied.",
@@ -132,7 +144,12 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         var old = _source[1].AddressOf(ConnectModule.Port)!;
         var own = _own[1].AddressOf(ConnectModule.Port)!;
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
-        var compacted = new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["segment.ms"] = "1", ["min.cleanable.dirty.ratio"] = "0" };
+        var compacted = new Dictionary<string, string>
+        {
+            ["cleanup.policy"] = "compact",
+            ["segment.ms"] = "1",
+            ["min.cleanable.dirty.ratio"] = "0",
+        };
         await source.Admin.CreateTopicAsync("lines", 1, configs: compacted);
         await source.SendAsync("lines", "pears", "1");
         await StartMirrorAsync("lines", ("connect.url", $"{old}"), ("max.bytes.per.second", "20000"));
@@ -166,16 +183,19 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await UntilNotesAsync("connectors", $"{Pending} up to offset {await EndAsync(source) - 1}.");
         Assert.Empty((await SendAsync(HttpMethod.Get, own, "connectors/in/offsets")).Body!["offsets"]!.AsArray());
 
-        await _client.Admin.ChangeMirrorAsync(Mirror, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
+        await _client.Admin.ChangeMirrorAsync(
+            Mirror, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await UntilOffsetsAsync(own, "in", "\"position\":7");
 
-        static async Task<long?> EndAsync(MilenaClient client) => (await client.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset;
+        static async Task<long?> EndAsync(MilenaClient client) =>
+            (await client.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset;
 
         async Task<bool> IsReplacedAsync()
         {
             // Each record closes a segment, and so starts a pass of the cleaner.
             await source.SendAsync("lines", "filler", "1");
-            RecordBatchHeader.TryRead(new WireLog(_source.BootstrapServers, "lines").Read(offset: 1)[0], out var header);
+            RecordBatchHeader.TryRead(
+                new WireLog(_source.BootstrapServers, "lines").Read(offset: 1)[0], out var header);
             return header.BaseOffset > 1 || header.RecordCount == 0;
         }
     }
@@ -201,10 +221,12 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await SendAsync(HttpMethod.Put, old, "connectors/out/pause");
         await UntilOffsetsAsync(old, "out", "\"kafka_offset\":2");
         await _client.Admin.ChangeMirrorAsync(Mirror, new Dictionary<string, string?> { ["connect.url"] = $"{old}" });
-        await UntilNotesAsync("connectors", "out: It is stopped here. To hand it over, stop it at the source. Its last offsets");
+        await UntilNotesAsync(
+            "connectors", "out: It is stopped here. To hand it over, stop it at the source. Its last offsets");
         await _client.Admin.ResumeMirrorAsync(Mirror, ["lines"]);
         await Wait.UntilAsync(
-            async () => (await _client.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset == 2, () => "both have arrived");
+            async () => (await _client.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset == 2,
+            () => "both have arrived");
         await _source.StopAsync(1);
 
         await _client.Admin.SwitchMirrorAsync(Mirror, ["lines"], now: true, Wait.Timeout);
@@ -215,22 +237,31 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     [SkippableFact]
     public async Task A_query_with_registered_schemas_moves_once_no_id_is_in_conflict()
     {
-        Skip.IfNot(TestProfile.IsNightly, "The tests of the registry and of the SQL server show the same without nodes.");
+        Skip.IfNot(
+            TestProfile.IsNightly, "The tests of the registry and of the SQL server show the same without nodes.");
         using var old = new SqlClient(new HttpClient { BaseAddress = _source[1].AddressOf(SqlModule.Port) });
         using var own = new SqlClient(new HttpClient { BaseAddress = _own[1].AddressOf(SqlModule.Port) });
         await SendAsync(
-            HttpMethod.Post, _own[1].AddressOf(RegistryModule.Port)!, "subjects/mine/versions", new JsonObject { ["schema"] = "\"int\"" });
+            HttpMethod.Post,
+            _own[1].AddressOf(RegistryModule.Port)!,
+            "subjects/mine/versions",
+            new JsonObject { ["schema"] = "\"int\"" });
         await old.ExecuteAsync(
             "CREATE STREAM things (n INT) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='AVRO', PARTITIONS=2);"
                 + "CREATE STREAM big AS SELECT * FROM things WHERE n > 1; INSERT INTO things VALUES (1); INSERT INTO things VALUES (2);");
         await UntilRowsAsync(_source, "[2]");
-        await StartMirrorAsync("things,BIG", ("schemas.url", $"{_source[1].AddressOf(RegistryModule.Port)}"), ("sql.service.id", "default_"));
+        await StartMirrorAsync(
+            "things,BIG",
+            ("schemas.url", $"{_source[1].AddressOf(RegistryModule.Port)}"),
+            ("sql.service.id", "default_"));
         await UntilNotesAsync("statements", "CSAS_BIG_1: The query runs at the source");
-        Assert.Contains("in conflict", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("BIG"))).Message);
+        Assert.Contains(
+            "in conflict", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("BIG"))).Message);
 
         await SendAsync(HttpMethod.Delete, _own[1].AddressOf(RegistryModule.Port)!, "subjects/mine");
         await SendAsync(HttpMethod.Delete, _own[1].AddressOf(RegistryModule.Port)!, "subjects/mine?permanent=true");
-        Assert.Contains("PAUSE CSAS_BIG_1;", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("BIG"))).Message);
+        Assert.Contains(
+            "PAUSE CSAS_BIG_1;", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("BIG"))).Message);
 
         await old.ExecuteAsync("PAUSE CSAS_BIG_1;");
         await Wait.WhenAsync(
@@ -238,7 +269,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
             async () =>
             {
                 await using var client = MilenaClient.Connect(_source.BootstrapServers);
-                return (await client.Admin.DescribeGroupAsync("_confluent-ksql-default_query_CSAS_BIG_1")).Members.Count == 0;
+                return (await client.Admin.DescribeGroupAsync("_confluent-ksql-default_query_CSAS_BIG_1")).Members.Count
+                    == 0;
             },
             () => "the query has paused");
         await old.ExecuteAsync("INSERT INTO things VALUES (3);");
@@ -251,10 +283,17 @@ public sealed class MirroredServiceTests : IAsyncLifetime
 
         await _client.Admin.ReturnMirrorTopicsAsync(Mirror, ["things"], finish: false);
         var key = await SendAsync(
-            HttpMethod.Post, _own[1].AddressOf(RegistryModule.Port)!, "subjects/things-key/versions", new JsonObject { ["schema"] = "\"long\"" });
+            HttpMethod.Post,
+            _own[1].AddressOf(RegistryModule.Port)!,
+            "subjects/things-key/versions",
+            new JsonObject { ["schema"] = "\"long\"" });
         await Wait.UntilAsync(
             async () =>
-                (await SendAsync(HttpMethod.Get, _source[1].AddressOf(RegistryModule.Port)!, $"schemas/ids/{key.Body!["id"]}", succeeds: false))
+                (await SendAsync(
+                    HttpMethod.Get,
+                    _source[1].AddressOf(RegistryModule.Port)!,
+                    $"schemas/ids/{key.Body!["id"]}",
+                    succeeds: false))
                     .Status
                 == HttpStatusCode.OK,
             () => "the new schema has gone back");
@@ -303,8 +342,17 @@ public sealed class MirroredServiceTests : IAsyncLifetime
             async () =>
             {
                 var (_, body) = await SendAsync(
-                    HttpMethod.Post, cluster[1].AddressOf(SqlModule.Port)!, "query", new JsonObject { ["ksql"] = "SELECT * FROM big;" });
-                found = [.. body!.AsArray().Select(part => part!["row"]?["columns"]?.ToJsonString()).OfType<string>().Order()];
+                    HttpMethod.Post,
+                    cluster[1].AddressOf(SqlModule.Port)!,
+                    "query",
+                    new JsonObject { ["ksql"] = "SELECT * FROM big;" });
+                found =
+                [
+                    .. body!.AsArray()
+                        .Select(part => part!["row"]?["columns"]?.ToJsonString())
+                        .OfType<string>()
+                        .Order(),
+                ];
                 return found.SequenceEqual(rows);
             },
             () => string.Join(", ", found));
@@ -322,11 +370,13 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await Wait.UntilAsync(
             async () =>
             {
-                var round = (await _client.Admin.DescribeMirrorsAsync(Mirror))[0].Rounds.FirstOrDefault(mirrorRound => mirrorRound.Kind == kind);
+                var round = (await _client.Admin.DescribeMirrorsAsync(Mirror))[0].Rounds.FirstOrDefault(
+                    mirrorRound => mirrorRound.Kind == kind);
                 notes = [.. round?.Notes.Select(note => $"{note.Subject}: {note.Text}") ?? []];
                 error = round?.Error;
                 return notes.Count == beginnings.Length
-                    && notes.Zip(beginnings).All(entry => entry.First.StartsWith(entry.Second, StringComparison.Ordinal));
+                    && notes.Zip(beginnings)
+                        .All(entry => entry.First.StartsWith(entry.Second, StringComparison.Ordinal));
             },
             () => string.Join('\n', [error, .. notes]));
         return notes;
@@ -340,15 +390,20 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         settings["switch.quiet.ms"] = "1";
         var chosen = await _client.Admin.StartMirrorAsync(Mirror, settings);
         await Wait.UntilAsync(
-            async () => (await _client.Admin.DescribeMirrorsAsync(Mirror))[0].Topics.Count == chosen.Count, () => topics);
+            async () => (await _client.Admin.DescribeMirrorsAsync(Mirror))[0].Topics.Count == chosen.Count,
+            () => topics);
     }
 
-    private Task SwitchAsync(string topic) => _client.Admin.SwitchMirrorAsync(Mirror, [topic], now: false, Wait.Timeout);
+    private Task SwitchAsync(string topic) =>
+        _client.Admin.SwitchMirrorAsync(Mirror, [topic], now: false, Wait.Timeout);
 
     private async Task<(HttpStatusCode Status, JsonNode? Body)> SendAsync(
         HttpMethod method, Uri service, string path, JsonNode? body = null, bool succeeds = true)
     {
-        using var request = new HttpRequestMessage(method, new Uri(service, path)) { Content = body is null ? null : JsonContent.Create(body) };
+        using var request = new HttpRequestMessage(method, new Uri(service, path))
+        {
+            Content = body is null ? null : JsonContent.Create(body),
+        };
         using var response = await _http.SendAsync(request);
         var text = await response.Content.ReadAsStringAsync();
         Assert.True(response.IsSuccessStatusCode || !succeeds, text);

@@ -10,7 +10,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Services;
 
-/// <summary>Node 1 serves the registry, node 2 leads a topic that demands schemas, and node 3 holds the registry's topic.</summary>
+/// <summary>
+/// Node 1 serves the registry, node 2 leads a topic that demands schemas, and node 3 holds the registry's topic.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class RemoteSchemaValidationTests
 {
@@ -38,7 +40,9 @@ public sealed class RemoteSchemaValidationTests
             for (var record = 0; record < Records; record++)
             {
                 // Now and then the leader meets a schema that it has not read yet, while others follow at once.
-                var schema = record % 50 == 0 ? await RegisterAsync(cluster, $$"""{"type":"fixed","name":"F{{record}}","size":1}""") : known;
+                var schema = record % 50 == 0
+                    ? await RegisterAsync(cluster, $$"""{"type":"fixed","name":"F{{record}}","size":1}""")
+                    : known;
                 await client.PostAsync(Topic, record, FrameWithSchemaId(schema));
             }
 
@@ -54,21 +58,27 @@ public sealed class RemoteSchemaValidationTests
         await cluster.StopAsync(3);
         Assert.Equal(ErrorCode.None, cluster.Produce(2, Topic, batch: Batch(known)));
         // Until its connection has heard that node 3 is away, the leader takes what it has read for all that there is.
-        await Wait.UntilAsync(() => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.NotEnoughReplicas, () => "the producer has to wait");
+        await Wait.UntilAsync(
+            () => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.NotEnoughReplicas,
+            () => "the producer has to wait");
         await cluster.StartAsync(3);
-        await Wait.UntilAsync(() => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.InvalidRecord, () => "the schemas can be read again");
+        await Wait.UntilAsync(
+            () => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.InvalidRecord,
+            () => "the schemas can be read again");
     }
 
-    private static void Create(InProcessCluster cluster, string topic, int on, CreateTopicsRequest.CreatableTopicConfig config) => Assert.Equal(ErrorCode.None, cluster.CreateTopic(
-        1,
-        new CreateTopicsRequest.CreatableTopic
-        {
-            Name = topic,
-            NumPartitions = -1,
-            ReplicationFactor = -1,
-            Assignments = [new() { BrokerIds = [on] }],
-            Configs = [config]
-        }).ErrorCode);
+    private static void Create(
+        InProcessCluster cluster, string topic, int on, CreateTopicsRequest.CreatableTopicConfig config) =>
+            Assert.Equal(ErrorCode.None, cluster.CreateTopic(
+            1,
+            new CreateTopicsRequest.CreatableTopic
+            {
+                Name = topic,
+                NumPartitions = -1,
+                ReplicationFactor = -1,
+                Assignments = [new() { BrokerIds = [on] }],
+                Configs = [config]
+            }).ErrorCode);
 
     private static async Task<int> RegisterAsync(InProcessCluster cluster, string schema)
     {
@@ -79,7 +89,8 @@ public sealed class RemoteSchemaValidationTests
 
     private static bool IsCompatibilityOff(InProcessCluster cluster, HttpClient http)
     {
-        using var response = http.PutAsJsonAsync(new Uri(cluster[1].AddressOf(RegistryModule.Port)!, "/config"), new { compatibility = "NONE" })
+        using var response = http.PutAsJsonAsync(
+            new Uri(cluster[1].AddressOf(RegistryModule.Port)!, "/config"), new { compatibility = "NONE" })
             .GetAwaiter()
             .GetResult();
         return response.IsSuccessStatusCode;
@@ -88,7 +99,8 @@ public sealed class RemoteSchemaValidationTests
     private static byte[] Batch(int schema)
     {
         using var builder = new RecordBatchBuilder();
-        return builder.Add(TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(), default, FrameWithSchemaId(schema)).Build();
+        return builder.Add(TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(), default, FrameWithSchemaId(schema))
+            .Build();
     }
 
     private static byte[] FrameWithSchemaId(int id)

@@ -8,7 +8,8 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Services;
 
 /// <summary>The <c>milena schema</c> commands, as build pipelines use them.</summary>
-public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : IClassFixture<SchemaCommandTests.Registry>, IDisposable
+public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry)
+    : IClassFixture<SchemaCommandTests.Registry>, IDisposable
 {
     private const string User = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""";
 
@@ -21,7 +22,8 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
 
         public string Url => _cluster[1].AddressOf(RegistryModule.Port)!.ToString();
 
-        public async Task InitializeAsync() => _cluster = await InProcessCluster.StartedAsync(NodeModules.All, 1, "--registry-listen", "127.0.0.1:0");
+        public async Task InitializeAsync() =>
+            _cluster = await InProcessCluster.StartedAsync(NodeModules.All, 1, "--registry-listen", "127.0.0.1:0");
 
         public async Task DisposeAsync() => await _cluster.DisposeAsync();
     }
@@ -30,8 +32,12 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
     public async Task A_schema_is_checked_registered_and_read_again()
     {
         var file = Write("user.avsc", User);
-        Assert.Equal((0, $"{file}: could be registered under {_subject}\n", ""), await RunAsync("check", file, "--subject", _subject));
-        Assert.Equal((1, "", $"milena: No schema is registered under the subject '{_subject}'.\n"), await RunAsync("get", _subject));
+        Assert.Equal(
+            (0, $"{file}: could be registered under {_subject}\n", ""),
+            await RunAsync("check", file, "--subject", _subject));
+        Assert.Equal(
+            (1, "", $"milena: No schema is registered under the subject '{_subject}'.\n"),
+            await RunAsync("get", _subject));
         var (code, id, _) = await RunAsync("register", file, $"--subject={_subject}");
         Assert.True(code == 0 && int.Parse(id) > 0);
         Assert.Equal((0, User + "\n", ""), await RunAsync("get", _subject));
@@ -44,7 +50,9 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
     {
         await RunAsync("register", Write("user.avsc", User), "--subject", _subject);
         var file = Write(
-            "next.avsc", User.Replace("]}", """,{"name":"mail","type":"string"},{"name":"age","type":"int"}]}""", StringComparison.Ordinal));
+            "next.avsc",
+            User.Replace(
+                "]}", """,{"name":"mail","type":"string"},{"name":"age","type":"int"}]}""", StringComparison.Ordinal));
         var (code, output, errors) = await RunAsync("check", file, "--subject", _subject);
         Assert.Equal((1, $"milena: {file} cannot be registered under {_subject}.\n"), (code, errors));
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
@@ -57,7 +65,9 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
     [Fact]
     public async Task A_problem_of_a_json_schema_is_reported_in_plain_words()
     {
-        await RunAsync("register", Write("user.json", """{"type":"object","properties":{"id":{"type":"string"}}}"""), "--subject", _subject);
+        await RunAsync(
+            "register", Write("user.json", """{"type":"object","properties":{"id":{"type":"string"}}}"""), "--subject",
+            _subject);
         var file = Write("next.json", """{"type":"object","properties":{"id":{"type":"boolean"}}}""");
         var (code, output, _) = await RunAsync("check", file, "--subject", _subject);
         Assert.Equal(1, code);
@@ -73,9 +83,15 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
         var text = "syntax = \"proto3\";\r\n\r\nmessage User {\r\n  int32 id = 1; // né\r\n}\r\n";
         var path = Path.Combine(_folder.FullName, "user.proto");
         await File.WriteAllBytesAsync(
-            path, [.. hasMark ? Encoding.GetEncoding(encoding).GetPreamble() : [], .. Encoding.GetEncoding(encoding).GetBytes(text)]);
+            path,
+            [
+                .. hasMark ? Encoding.GetEncoding(encoding).GetPreamble() : [],
+                .. Encoding.GetEncoding(encoding).GetBytes(text),
+            ]);
         Assert.Equal(0, (await RunAsync("register", path, "--subject", _subject)).Code);
-        Assert.Equal(0, (await RunAsync("check", Write("same.proto", text.ReplaceLineEndings("\n")), "--subject", _subject)).Code);
+        Assert.Equal(
+            0,
+            (await RunAsync("check", Write("same.proto", text.ReplaceLineEndings("\n")), "--subject", _subject)).Code);
     }
 
     [Theory]
@@ -102,7 +118,10 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
         var file = Write("order.avsc", """{"type":"record","name":"Order","fields":[{"name":"by","type":"User"}]}""");
         var (code, output, _) = await RunAsync("check", file, "--subject", $"{_subject}-orders");
         Assert.Equal((1, true), (code, output.Contains("User", StringComparison.Ordinal)));
-        Assert.Equal(0, (await RunAsync("check", file, "--subject", $"{_subject}-orders", "--reference", $"User={_subject}:1")).Code);
+        Assert.Equal(
+            0,
+            (await RunAsync("check", file, "--subject", $"{_subject}-orders", "--reference", $"User={_subject}:1"))
+                .Code);
     }
 
     [Fact]
@@ -110,7 +129,8 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
     {
         var port = FreePorts.One();
         var (code, output, errors) = await RunAsync(
-            "check", Write("user.avsc", User), "--subject", _subject, "--registry", $"http://me:secret@127.0.0.1:{port}");
+            "check", Write("user.avsc", User), "--subject", _subject, "--registry",
+            $"http://me:secret@127.0.0.1:{port}");
         Assert.Equal((3, ""), (code, output));
         Assert.StartsWith($"milena: The schema registry http://127.0.0.1:{port}/ cannot be reached: ", errors);
         Assert.DoesNotContain("secret", errors);
@@ -129,7 +149,8 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
     public async Task Wrong_usage_is_reported_with_its_cause(string cause, params string[] arguments)
     {
         var file = Write("user.avsc", User);
-        var (code, _, errors) = await RunPlainAsync(["schema", .. arguments.Select(argument => argument == "FILE" ? file : argument)]);
+        var (code, _, errors) = await RunPlainAsync(
+            ["schema", .. arguments.Select(argument => argument == "FILE" ? file : argument)]);
         Assert.Equal(2, code);
         Assert.Contains(cause, errors);
     }
@@ -157,12 +178,19 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : I
     }
 
     private Task<(int Code, string Output, string Errors)> RunAsync(string command, params string[] arguments) =>
-        RunPlainAsync(["schema", command, .. arguments.Contains("--registry") ? [] : new[] { "--registry", registry.Url }, .. arguments]);
+        RunPlainAsync(
+        [
+            "schema",
+            command,
+            .. arguments.Contains("--registry") ? [] : new[] { "--registry", registry.Url },
+            .. arguments,
+        ]);
 
     private static async Task<(int Code, string Output, string Errors)> RunPlainAsync(string[] arguments)
     {
         using var output = new StringWriter { NewLine = "\n" };
         using var errors = new StringWriter { NewLine = "\n" };
-        return (await new CommandList(NodeModules.All, "0.1").RunAsync(arguments, new Terminal(output, errors)), output.ToString(), errors.ToString());
+        return (await new CommandList(NodeModules.All, "0.1").RunAsync(arguments, new Terminal(output, errors)),
+            output.ToString(), errors.ToString());
     }
 }

@@ -34,13 +34,15 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         public async Task<string> TopicAsync(params (string Name, string Value)[] settings)
         {
             var topic = $"orders-{Guid.NewGuid():N}";
-            await Client.Admin.CreateTopicAsync(topic, 1, 1, settings.ToDictionary(setting => setting.Name, setting => setting.Value));
+            await Client.Admin.CreateTopicAsync(
+                topic, 1, 1, settings.ToDictionary(setting => setting.Name, setting => setting.Value));
             return topic;
         }
 
         public async Task<int> RegisterAsync(string subject, string schema, string schemaType = "AVRO")
         {
-            return await RegisteredSchemas.AddAsync(_http, Cluster, $"/subjects/{subject}/versions", new { schema, schemaType });
+            return await RegisteredSchemas.AddAsync(
+                _http, Cluster, $"/subjects/{subject}/versions", new { schema, schemaType });
         }
 
         public async Task DisposeAsync()
@@ -61,7 +63,9 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         Assert.Contains(
             $"The value names schema 99999, which is not registered under the subject {topic}-value.",
             await AssertRejectedAsync(topic, null, FrameWithSchemaId(99999)));
-        Assert.Contains($"schema {elsewhere}, which is not registered", await AssertRejectedAsync(topic, null, FrameWithSchemaId(elsewhere)));
+        Assert.Contains(
+            $"schema {elsewhere}, which is not registered",
+            await AssertRejectedAsync(topic, null, FrameWithSchemaId(elsewhere)));
         Assert.Contains("The value names no schema", await AssertRejectedAsync(topic, null, "plain text"u8.ToArray()));
         // Tombstones are no data, and nothing is asked of the keys.
         Assert.Equal(1, (await SendAsync(topic, "any key"u8.ToArray(), null)).Offset);
@@ -74,17 +78,21 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         for (var version = 1; version <= 5; version++)
         {
             var id = await node.RegisterAsync(
-                $"{topic}-value", $$"""{"type":"record","name":"R{{topic[7..]}}","aliases":["a{{version}}"],"fields":[]}""");
+                $"{topic}-value",
+                $$"""{"type":"record","name":"R{{topic[7..]}}","aliases":["a{{version}}"],"fields":[]}""");
             Assert.Equal(version - 1, (await SendAsync(topic, null, FrameWithSchemaId(id))).Offset);
         }
 
         using var http = new HttpClient { BaseAddress = node.Cluster[1].AddressOf(RegistryModule.Port) };
-        var newest = (await http.GetFromJsonAsync<JsonElement>(new Uri($"/subjects/{topic}-value/versions/latest", UriKind.Relative)))
+        var newest = (await http.GetFromJsonAsync<JsonElement>(
+            new Uri($"/subjects/{topic}-value/versions/latest", UriKind.Relative)))
             .GetProperty("id").GetInt32();
         (await http.DeleteAsync(new Uri($"/subjects/{topic}-value", UriKind.Relative))).Dispose();
         // The registry that responds has read the deletion, and the one that looks at records does so a moment later.
         string? error = null;
-        await Wait.UntilAsync(() => (error = FindError(topic, FrameWithSchemaId(newest))) is not null, () => "the schema is not known any more");
+        await Wait.UntilAsync(
+            () => (error = FindError(topic, FrameWithSchemaId(newest))) is not null,
+            () => "the schema is not known any more");
         Assert.Contains("not registered", error);
     }
 
@@ -93,11 +101,14 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     [InlineData("TopicRecordNameStrategy", "{1}-com.acme.{0}")]
     public async Task The_subject_may_follow_from_the_name_of_the_record_type(string strategy, string subject)
     {
-        var topic = await node.TopicAsync(("confluent.key.schema.validation", "true"), ("confluent.key.subject.name.strategy", Prefix + strategy));
+        var topic = await node.TopicAsync(
+            ("confluent.key.schema.validation", "true"), ("confluent.key.subject.name.strategy", Prefix + strategy));
         var name = $"K{Guid.NewGuid():N}";
         var id = await node.RegisterAsync(
-            string.Format(null, subject, name, topic), $$"""{"type":"record","name":"{{name}}","namespace":"com.acme","fields":[]}""");
-        var other = await node.RegisterAsync($"{topic}-key", $$"""{"type":"record","name":"{{name}}2","namespace":"com.acme","fields":[]}""");
+            string.Format(null, subject, name, topic),
+            $$"""{"type":"record","name":"{{name}}","namespace":"com.acme","fields":[]}""");
+        var other = await node.RegisterAsync(
+            $"{topic}-key", $$"""{"type":"record","name":"{{name}}2","namespace":"com.acme","fields":[]}""");
         Assert.Equal(0, (await SendAsync(topic, FrameWithSchemaId(id), "any value"u8.ToArray())).Offset);
         Assert.Contains("The key names schema", await AssertRejectedAsync(topic, FrameWithSchemaId(other), null));
     }
@@ -111,24 +122,33 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         await using var registry = new LocalRegistry();
         registry.Open(client);
         byte[] header = [1, .. (await registry.GetAsync(id)).Guid!.Value.ToByteArray(bigEndian: true)];
-        Assert.Equal(0, (await node.Client.SendAsync(topic, (byte[]?)null, "bare data"u8.ToArray(), [new("__value_schema_id", header)])).Offset);
+        Assert.Equal(
+            0,
+            (await node.Client.SendAsync(
+                topic, (byte[]?)null, "bare data"u8.ToArray(), [new("__value_schema_id", header)])).Offset);
         header[5]++;
         var rejected = await Assert.ThrowsAsync<ClientException>(
-            () => node.Client.SendAsync(topic, (byte[]?)null, "bare data"u8.ToArray(), [new("__value_schema_id", header)]).AsTask());
+            () => node.Client.SendAsync(
+                topic, (byte[]?)null, "bare data"u8.ToArray(), [new("__value_schema_id", header)]).AsTask());
         Assert.Equal(ErrorCode.InvalidRecord, rejected.Code);
     }
 
     [Theory]
-    [InlineData("AVRO", """{"type":"record","name":"User","fields":[{"name":"name","type":"string"}]}""", "06416461", "064164")]
+    [InlineData(
+        "AVRO", """{"type":"record","name":"User","fields":[{"name":"name","type":"string"}]}""", "06416461", "064164")]
     [InlineData("PROTOBUF", "message User { string name = 1; }", "000A03416461", "000A034164")]
     [InlineData("JSON", """{"type":"object","required":["a"]}""", "7B2261223A317D", "7B2262223A317D")]
-    public async Task The_data_has_to_fit_its_schema_where_the_topic_says_full(string type, string schema, string right, string wrong)
+    public async Task The_data_has_to_fit_its_schema_where_the_topic_says_full(
+        string type, string schema, string right, string wrong)
     {
-        var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"), ("milena.schema.validation", "full"));
+        var topic =
+            await node.TopicAsync(("confluent.value.schema.validation", "true"), ("milena.schema.validation", "full"));
         var id = await node.RegisterAsync($"{topic}-value", schema, type);
         byte[] frame = FrameWithSchemaId(id)[..5];
         Assert.Equal(0, (await SendAsync(topic, null, [.. frame, .. Convert.FromHexString(right)])).Offset);
-        Assert.Contains($"The value is no data of schema {id}", await AssertRejectedAsync(topic, null, [.. frame, .. Convert.FromHexString(wrong)]));
+        Assert.Contains(
+            $"The value is no data of schema {id}",
+            await AssertRejectedAsync(topic, null, [.. frame, .. Convert.FromHexString(wrong)]));
     }
 
     [Fact]
@@ -144,7 +164,8 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
             CompressionType = Confluent.Kafka.CompressionType.Zstd
         };
         using var producer = new Confluent.Kafka.ProducerBuilder<byte[]?, byte[]>(config).Build();
-        Task<Confluent.Kafka.DeliveryResult<byte[]?, byte[]>> Produce(int schema) => producer.ProduceAsync(topic, new() { Value = FrameWithSchemaId(schema) });
+        Task<Confluent.Kafka.DeliveryResult<byte[]?, byte[]>> Produce(int schema) =>
+            producer.ProduceAsync(topic, new() { Value = FrameWithSchemaId(schema) });
         await Produce(id);
         var sent = new[] { id, 99999, id }.Select(Produce).ToList();
         var rejected = await Assert.ThrowsAsync<Confluent.Kafka.ProduceException<byte[]?, byte[]>>(() => sent[1]);
@@ -170,16 +191,20 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     {
         var with = await node.TopicAsync(("confluent.value.schema.validation", "true"));
         var without = await node.TopicAsync();
-        Assert.True((await node.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(with))).ContainsKey("confluent.value.schema.validation"));
+        Assert.True(
+            (await node.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(with)))
+                .ContainsKey("confluent.value.schema.validation"));
         Assert.DoesNotContain(
             await node.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(without)),
             config => config.Key.StartsWith("confluent.", StringComparison.Ordinal));
         Assert.Equal("id", node.Cluster.SettingOf(1, without, "milena.schema.validation"));
-        var alone = await Assert.ThrowsAsync<ClientException>(() => node.TopicAsync(("milena.schema.validation", "full")));
+        var alone =
+            await Assert.ThrowsAsync<ClientException>(() => node.TopicAsync(("milena.schema.validation", "full")));
         Assert.Contains("set confluent.value.schema.validation", alone.Message);
     }
 
-    private async Task<RecordPosition> SendAsync(string topic, byte[]? key, byte[]? value) => await node.Client.SendAsync(topic, key, value);
+    private async Task<RecordPosition> SendAsync(string topic, byte[]? key, byte[]? value) =>
+        await node.Client.SendAsync(topic, key, value);
 
     private async Task<string> AssertRejectedAsync(string topic, byte[]? key, byte[]? value)
     {

@@ -7,7 +7,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Services;
 
-/// <summary>Nodes that stop together find no coordinator that could note that they have left the groups of their queries.</summary>
+/// <summary>
+/// Nodes that stop together find no coordinator that could note that they have left the groups of their queries.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class SqlRestartTests
 {
@@ -42,7 +44,8 @@ public sealed class SqlRestartTests
         await Task.WhenAll(Nodes.Select(cluster.StopAsync));
         await Task.WhenAll(Nodes.Select(id => cluster.StartAsync(id, more: Settings)));
         var after = await MembersOnceAllHaveJoinedAsync([.. before.Select(member => member.Id)]);
-        Assert.Equal(["node1", "node2", "node3"], after.Select(member => member.InstanceId).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["node1", "node2", "node3"], after.Select(member => member.InstanceId).Order(StringComparer.Ordinal));
         await CountAsync(2);
 
         Task<HttpResponseMessage> PostAsync(string path, string ksql) =>
@@ -56,7 +59,8 @@ public sealed class SqlRestartTests
                 cluster.NextChange,
                 async () =>
                 {
-                    members = (await client.Admin.DescribeGroupsAsync([Group])).Values.GetValueOrDefault(Group)?.Members ?? [];
+                    members = (await client.Admin.DescribeGroupsAsync([Group])).Values.GetValueOrDefault(Group)?.Members
+                        ?? [];
                     return members.Count(member => !old.Contains(member.Id)) == Nodes.Length;
                 },
                 () => $"all nodes are members: {string.Join(", ", members)}");

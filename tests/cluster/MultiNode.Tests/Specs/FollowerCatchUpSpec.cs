@@ -9,35 +9,38 @@ public sealed class FollowerCatchUpSpec() : MultiNodeSpec(First, Second, Third, 
     private static readonly RoleName Client = new("client");
 
     [Fact]
-    public Task A_killed_leader_returns_as_follower_and_is_in_sync_when_it_has_the_records_and_epochs_it_missed() => RunSpecAsync(async () =>
-    {
-        await AwaitClusterUpAsync();
-        await using var client = Myself == Client ? ConnectClient() : null;
-        await RunOnAsync(async () =>
+    public Task A_killed_leader_returns_as_follower_and_is_in_sync_when_it_has_the_records_and_epochs_it_missed() =>
+        RunSpecAsync(async () =>
         {
-            await client!.CreateTopicAsync();
-            await client.SendAsync(10);
-        }, Client);
-        await EnterBarrierAsync("records-acknowledged");
-        var returning = await AwaitLeaderAsync(SpecClient.Topic);
+            await AwaitClusterUpAsync();
+            await using var client = Myself == Client ? ConnectClient() : null;
+            await RunOnAsync(async () =>
+            {
+                await client!.CreateTopicAsync();
+                await client.SendAsync(10);
+            }, Client);
+            await EnterBarrierAsync("records-acknowledged");
+            var returning = await AwaitLeaderAsync(SpecClient.Topic);
 
-        await RunOnAsync(() => Node.KillAsync(), returning);
-        await RunOnAsync(() => Node.ExpectPartitionAsync(SpecClient.Topic, partition => partition.Isr.Length == 2), InitialVotersExcept(returning));
-        await EnterBarrierAsync("out-of-sync");
+            await RunOnAsync(() => Node.KillAsync(), returning);
+            await RunOnAsync(
+                () => Node.ExpectPartitionAsync(SpecClient.Topic, partition => partition.Isr.Length == 2),
+                InitialVotersExcept(returning));
+            await EnterBarrierAsync("out-of-sync");
 
-        await RunOnAsync(() => client!.SendAsync(50), Client);
-        await EnterBarrierAsync("records-missed");
+            await RunOnAsync(() => client!.SendAsync(50), Client);
+            await EnterBarrierAsync("records-missed");
 
-        await RunOnAsync(() => Node.StartAsync(), returning);
-        await EnterBarrierAsync("restarted");
+            await RunOnAsync(() => Node.StartAsync(), returning);
+            await EnterBarrierAsync("restarted");
 
-        await RunOnAsync(async () =>
-        {
-            var inSync = await Node.ExpectPartitionAsync(SpecClient.Topic, partition => partition.Isr.Length == 3);
-            Assert.NotEqual(returning.NodeId, inSync.Leader);
-            var replica = Node.ReplicaOf(SpecClient.Topic);
-            Assert.Equal(60, replica.Log.LogEndOffset);
-            Assert.Equal(new EpochEnd(0, 10), replica.EndOffsetForEpoch(0));
-        }, InitialVoters);
-    });
+            await RunOnAsync(async () =>
+            {
+                var inSync = await Node.ExpectPartitionAsync(SpecClient.Topic, partition => partition.Isr.Length == 3);
+                Assert.NotEqual(returning.NodeId, inSync.Leader);
+                var replica = Node.ReplicaOf(SpecClient.Topic);
+                Assert.Equal(60, replica.Log.LogEndOffset);
+                Assert.Equal(new EpochEnd(0, 10), replica.EndOffsetForEpoch(0));
+            }, InitialVoters);
+        });
 }

@@ -24,15 +24,18 @@ public sealed class GracefulLeaveSpec() : MultiNodeSpec(First, Second, Third, Cl
         await RunOnAsync(() => Node.StopAsync(), leaving);
         await RunOnAsync(async () =>
         {
-            await Node.ExpectPartitionAsync(SpecClient.Topic, partition => partition.Leader > 0 && !partition.Isr.Contains(leaving.NodeId!.Value));
+            await Node.ExpectPartitionAsync(
+                SpecClient.Topic, partition => partition.Leader > 0 && !partition.Isr.Contains(leaving.NodeId!.Value));
             await Node.ExpectClusterEventAsync<ClusterEvent.IMemberEvent>(
-                change => change.Member is { Status: MemberStatus.Leaving or MemberStatus.Exiting } member && member.Address == AddressOf(leaving));
+                change => change.Member is { Status: MemberStatus.Leaving or MemberStatus.Exiting } member
+                    && member.Address == AddressOf(leaving));
         }, InitialVotersExcept(leaving));
         await RunOnAsync(() => client!.SendAsync(100), Client);
         await EnterBarrierAsync("left");
 
         await RunOnAsync(
-            () => Node.ExpectClusterEventAsync<ClusterEvent.MemberRemoved>(removed => removed.Member.Address == AddressOf(leaving)),
+            () => Node.ExpectClusterEventAsync<ClusterEvent.MemberRemoved>(
+                removed => removed.Member.Address == AddressOf(leaving)),
             InitialVotersExcept(leaving));
         await RunOnAsync(async () =>
         {

@@ -17,24 +17,41 @@ public sealed class BrokerSettingTests
         using var logs = new CapturedLogs();
         await using var cluster = new InProcessCluster(1);
         await cluster.StartAsync(1, logs, more: ["--set", "listener.name.apps.ssl.provider=other"]);
-        Assert.Contains(logs.Messages, message => message.EndsWith("of Milena: listener.name.apps.ssl.provider", StringComparison.Ordinal));
+        Assert.Contains(
+            logs.Messages,
+            message => message.EndsWith("of Milena: listener.name.apps.ssl.provider", StringComparison.Ordinal));
         (string Name, string Value, bool HasEffect)[] settings =
         [
-            ("producer.id.expiration.ms", "3600000", true), ("ssl.client.auth", "required", true), ("num.io.threads", "9", false),
-            ("listener.name.apps.plain.sasl.jaas.config", "secret", false), ("listener.name.apps.max.connections", "5", false),
+            ("producer.id.expiration.ms", "3600000", true),
+            ("ssl.client.auth", "required", true),
+            ("num.io.threads", "9", false),
+            ("listener.name.apps.plain.sasl.jaas.config", "secret", false),
+            ("listener.name.apps.max.connections", "5", false),
             ("unclean.leader.election.enable", "true", false),
         ];
         foreach (var (name, value, hasEffect) in settings)
         {
             Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(1, broker: 1, name, value));
-            var described = cluster.Ask<DescribeConfigsResponse>(1, ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest
-            {
-                IncludeDocumentation = true,
-                Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = "1", ConfigurationKeys = [name] }],
-            }).Results[0].Configs.Single();
+            var described = cluster.Ask<DescribeConfigsResponse>(
+                1, ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest
+                {
+                    IncludeDocumentation = true,
+                    Resources =
+                    [
+                        new()
+                        {
+                            ResourceType = (sbyte)ConfigResourceType.Broker,
+                            ResourceName = "1",
+                            ConfigurationKeys = [name],
+                        },
+                    ],
+                }).Results[0].Configs.Single();
             Assert.Equal((name, value == "secret" ? null : value), (described.Name, described.Value));
             Assert.Equal(!hasEffect, described.Documentation!.StartsWith("No effect", StringComparison.Ordinal));
-            Assert.Equal(hasEffect ? 0 : 1, logs.Messages.Count(message => message.Contains($"{name} is stored. No effect", StringComparison.Ordinal)));
+            Assert.Equal(
+                hasEffect ? 0 : 1,
+                logs.Messages.Count(
+                    message => message.Contains($"{name} is stored. No effect", StringComparison.Ordinal)));
         }
     }
 
@@ -84,7 +101,9 @@ public sealed class BrokerSettingTests
         }
 
         var results = cluster.Ask<DeleteRecordsResponse>(1, ApiKey.DeleteRecords, 2, request).Topics[0].Partitions;
-        Assert.Equal(Enumerable.Repeat((ErrorCode.None, 1L), partitions), results.Select(result => (result.ErrorCode, result.LowWatermark)));
+        Assert.Equal(
+            Enumerable.Repeat((ErrorCode.None, 1L), partitions),
+            results.Select(result => (result.ErrorCode, result.LowWatermark)));
     }
 
     [Fact]
@@ -93,7 +112,11 @@ public sealed class BrokerSettingTests
         var settings = GroupSettings.From(Configure("--node-id", "7").Kafka);
         var store = new MetadataStore();
         (ConfigResource Resource, string Prefix, int Ms)[] layers =
-            [(ConfigResource.AllBrokers, "group.", 300), (ConfigResource.Broker(7), "group.", 200), (new(ConfigResourceType.Group, "g"), "", 100)];
+            [
+                (ConfigResource.AllBrokers, "group.", 300),
+                (ConfigResource.Broker(7), "group.", 200),
+                (new(ConfigResourceType.Group, "g"), "", 100),
+            ];
         foreach (var (resource, prefix, ms) in layers)
         {
             var records = new[] { "consumer", "share", "streams" }.Select(kind => new ConfigRecord
@@ -114,10 +137,13 @@ public sealed class BrokerSettingTests
     [InlineData("org.apache.kafka.coordinator.group.assignor.RangeAssignor,uniform", "range,uniform", 0)]
     [InlineData("com.example.Assignor,range", "range", 1)]
     [InlineData("com.example.Assignor", "uniform,range", 1)]
-    public void Assignors_are_found_by_their_class_names_and_unknown_ones_are_reported(string given, string used, int corrections)
+    public void Assignors_are_found_by_their_class_names_and_unknown_ones_are_reported(
+        string given, string used, int corrections)
     {
         var configuration = Configure("--set", $"group.consumer.assignors={given}");
-        Assert.Equal((used, corrections), (configuration.Kafka.GetString("group.consumer.assignors"), configuration.Corrections.Count));
+        Assert.Equal(
+            (used, corrections),
+            (configuration.Kafka.GetString("group.consumer.assignors"), configuration.Corrections.Count));
     }
 
     private static NodeConfiguration Configure(params string[] arguments) =>

@@ -11,7 +11,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>A node without a broker keeps running while its cluster loses records, or another cluster takes the address.</summary>
+/// <summary>
+/// A node without a broker keeps running while its cluster loses records, or another cluster takes the address.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class ChangedClusterTests : IDisposable
 {
@@ -34,7 +36,9 @@ public sealed class ChangedClusterTests : IDisposable
         await _logs.WhenLoggedAsync("records back to the topic _schemas");
         await using var other = await StartAsync("registry");
         Assert.Equal(3, await RegisterAsync(other, "string"));
-        Assert.Equal("\"long\"", await _http.GetStringAsync(new Uri(other.AddressOf(RegistryModule.Port)!, "schemas/ids/2/schema")));
+        Assert.Equal(
+            "\"long\"",
+            await _http.GetStringAsync(new Uri(other.AddressOf(RegistryModule.Port)!, "schemas/ids/2/schema")));
     }
 
     [Fact]
@@ -45,7 +49,8 @@ public sealed class ChangedClusterTests : IDisposable
         await using (var node = await StartAsync("sql"))
         {
             Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "kept"));
-            await LoseWritesAsync(cluster, async () => Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "lost")));
+            await LoseWritesAsync(
+                cluster, async () => Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "lost")));
             // At once, so that the node may not have noticed the loss yet.
             Assert.Equal(HttpStatusCode.BadRequest, await CreateStreamAsync(node, "next"));
             await _logs.WhenLoggedAsync("has lost SQL statements");
@@ -98,18 +103,25 @@ public sealed class ChangedClusterTests : IDisposable
         await cluster.StartAsync(1, more: BrokerOptions);
     }
 
-    /// <summary>The service may still be starting, or not have found the broker again. Registering a schema twice changes nothing.</summary>
+    /// <summary>
+    /// The service may still be starting, or not have found the broker again. Registering a schema twice changes
+    /// nothing.
+    /// </summary>
     private async Task<int> RegisterAsync(MilenaNode node, string type)
     {
         var versions = new Uri(node.AddressOf(RegistryModule.Port)!, $"subjects/{type}/versions");
         using var response = await Wait.UntilAsync(
-            () => _http.PostAsJsonAsync(versions, new { schema = $"\"{type}\"" }), posted => posted.StatusCode < HttpStatusCode.InternalServerError);
+            () => _http.PostAsJsonAsync(versions, new { schema = $"\"{type}\"" }),
+            posted => posted.StatusCode < HttpStatusCode.InternalServerError);
         return (int)JsonNode.Parse(await response.Content.ReadAsStringAsync())!["id"]!;
     }
 
     private async Task<HttpStatusCode> CreateStreamAsync(MilenaNode node, string name)
     {
-        var statement = new { ksql = $"CREATE STREAM IF NOT EXISTS {name} (id INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');" };
+        var statement = new
+        {
+            ksql = $"CREATE STREAM IF NOT EXISTS {name} (id INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');",
+        };
         using var response = await Wait.UntilAsync(
             () => _http.PostAsJsonAsync(new Uri(node.AddressOf(SqlModule.Port)!, "ksql"), statement),
             posted => posted.StatusCode < HttpStatusCode.InternalServerError);
@@ -120,10 +132,14 @@ public sealed class ChangedClusterTests : IDisposable
     {
         string[] options =
         [
-            "--roles", role, "--bootstrap-server", _address, $"--{role}-listen", "127.0.0.1:0", "--data", Path.Combine(_folder.FullName, role),
+            "--roles", role, "--bootstrap-server", _address, $"--{role}-listen", "127.0.0.1:0", "--data",
+            Path.Combine(_folder.FullName, role),
             "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ];
         return MilenaNode.StartAsync(
-            NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, options), []), _logs, TimeProvider.System, Wait.Token());
+            NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, options), []),
+            _logs,
+            TimeProvider.System,
+            Wait.Token());
     }
 }

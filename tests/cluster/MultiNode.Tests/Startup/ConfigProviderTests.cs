@@ -41,7 +41,8 @@ public sealed class ConfigProviderTests : IDisposable
         Assert.Equal(@"hunter2\ and more", configuration.Kafka.Find("ssl.keystore.password"));
         Assert.Equal("hunter2", configuration.Kafka.Find("ssl.key.password"));
         Assert.Equal(
-            """Module required password="hunter2" other="${vault:a:b}";""", configuration.Kafka.Find("listener.name.clients.plain.sasl.jaas.config"));
+            """Module required password="hunter2" other="${vault:a:b}";""",
+            configuration.Kafka.Find("listener.name.clients.plain.sasl.jaas.config"));
         Assert.Equal((7, 7), (configuration.Kafka.GetInt("num.partitions"), configuration.NodeId));
         Assert.Empty(configuration.Warnings);
     }
@@ -66,11 +67,15 @@ public sealed class ConfigProviderTests : IDisposable
 
     [Fact]
     public void Without_providers_a_reference_is_text() =>
-        Assert.Equal("${env:MY_SECRET}", Load("config.providers=\nssl.key.password=${env:MY_SECRET}").Kafka.Find("ssl.key.password"));
+        Assert.Equal(
+            "${env:MY_SECRET}",
+            Load("config.providers=\nssl.key.password=${env:MY_SECRET}").Kafka.Find("ssl.key.password"));
 
     private NodeConfiguration Load(string lines)
     {
-        var file = Write("server.properties", (Providers + lines).Replace("FOLDER", _folder.Replace('\\', '/'), StringComparison.Ordinal));
+        var file = Write(
+            "server.properties",
+            (Providers + lines).Replace("FOLDER", _folder.Replace('\\', '/'), StringComparison.Ordinal));
         return NodeConfiguration.Load(
             CommandLine.Parse(NodeModules.All, ["start", "--config", file]),
             [new("MY_SECRET", "hunter2"), new("NOT_MY_SECRET", "hunter2"), new("MY_NUMBER", "7")]);

@@ -14,7 +14,8 @@ public sealed class DemoTests
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         string[] options =
         [
-            "--listen", "--cluster-listen", "--quorum-listen", "--registry-listen", "--rest-listen", "--connect-listen", "--sql-listen",
+            "--listen", "--cluster-listen", "--quorum-listen", "--registry-listen", "--rest-listen",
+            "--connect-listen", "--sql-listen",
             "--console-listen"
         ];
         var addresses = options.ToDictionary(option => option, _ => $"127.0.0.1:{FreePorts.One()}");
@@ -33,13 +34,15 @@ public sealed class DemoTests
             }
 
             Assert.Contains($"http://{addresses["--console-listen"]}/", lines[0]);
-            var folder = Path.GetDirectoryName(lines.Single(line => line.Contains("red-widgets.txt", StringComparison.Ordinal)).Split(' ')[^1])!;
+            var folder = Path.GetDirectoryName(
+                lines.Single(line => line.Contains("red-widgets.txt", StringComparison.Ordinal)).Split(' ')[^1])!;
             Assert.True(Directory.Exists(folder));
 
             using var sql = new SqlClient($"http://{addresses["--sql-listen"]}").With("auto.offset.reset", "earliest");
             string[] results = ["widgets_red", "widgets_by_line", "warm_sensors", "orders_by_city", "widgets_damp"];
             await Task.WhenAll(results.Select(async result => Assert.Single(
-                await sql.QueryAsync($"SELECT * FROM {(SqlStatement)result} EMIT CHANGES LIMIT 1", timeout.Token).ToListAsync(timeout.Token))));
+                await sql.QueryAsync($"SELECT * FROM {(SqlStatement)result} EMIT CHANGES LIMIT 1", timeout.Token)
+                    .ToListAsync(timeout.Token))));
 
             using (var kill = Process.Start("kill", ["-TERM", $"{demo.Id}"]))
             {

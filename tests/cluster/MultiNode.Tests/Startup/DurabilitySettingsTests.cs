@@ -19,12 +19,14 @@ public sealed class DurabilitySettingsTests
             1, "--set", "milena.durable-acks=true", "--set", "offsets.topic.num.partitions=1");
         await using var client = cluster[1].CreateClient();
         await client.SendAsync<string, string>("orders", null, "one");
-        (await client.Admin.AlterGroupOffsetsAsync("shop", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 1 })).ThrowIfFailed();
+        (await client.Admin.AlterGroupOffsetsAsync(
+            "shop", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 1 })).ThrowIfFailed();
         foreach (var topic in (string[])["orders", TopicNames.ConsumerOffsets])
         {
             var log = cluster[1].Replicas.Find(new TopicPartition(topic, 0))!.Log;
             Assert.Equal((1L, 1L), (log.LogEndOffset, log.FlushedOffset));
-            Assert.Equal("1", (await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic)))["flush.messages"].Value);
+            Assert.Equal(
+                "1", (await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic)))["flush.messages"].Value);
         }
     }
 
@@ -34,21 +36,24 @@ public sealed class DurabilitySettingsTests
     public async Task Settings_that_cannot_hold_are_refused(string first, string second, string message)
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
-        var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, join: "", more: ["--set", first, "--set", second]));
+        var error = await Assert.ThrowsAsync<StartupException>(
+            () => cluster.StartAsync(1, join: "", more: ["--set", first, "--set", second]));
         Assert.Contains(message, error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task The_background_check_of_a_single_node_raises_an_alert_with_the_partition_the_offsets_and_the_remedy()
     {
-        await using var cluster = await InProcessCluster.StartedAsync(NodeModules.All, 1, "--set", "milena.scrub.interval-ms=10");
+        await using var cluster =
+            await InProcessCluster.StartedAsync(NodeModules.All, 1, "--set", "milena.scrub.interval-ms=10");
         await using var client = cluster[1].CreateClient();
         foreach (var value in (string[])["first", "second", "third"])
         {
             await client.SendAsync<string, string>("orders", null, value);
         }
 
-        var segment = LogFiles.Path(cluster[1].Replicas.Find(new TopicPartition("orders", 0))!.Log.Folder, 0, LogFiles.LogSuffix);
+        var segment = LogFiles.Path(
+            cluster[1].Replicas.Find(new TopicPartition("orders", 0))!.Log.Folder, 0, LogFiles.LogSuffix);
         using (var file = PhysicalDisk.Instance.Open(segment, FileOpenMode.Existing))
         {
             file.Write(PhysicalDisk.Instance.ReadAll(segment).AsSpan().IndexOf("second"u8), "S"u8);
@@ -58,12 +63,16 @@ public sealed class DurabilitySettingsTests
         await Wait.UntilAsync(
             async () =>
             {
-                var status = await cluster[1].Context.Get<AlertsService>().GetHealthAsync(Wait.Timeout, CancellationToken.None);
+                var status =
+                    await cluster[1].Context.Get<AlertsService>().GetHealthAsync(Wait.Timeout, CancellationToken.None);
                 alerts = string.Join('\n', status.Alerts.Select(alert => alert.Finding));
                 return alerts.Contains("orders-0", StringComparison.Ordinal);
             },
             () => $"an alert about orders-0: {alerts}");
-        Assert.Contains("serious: Broker 1 cannot read the records of orders-0 at offsets 1 to 1", alerts, StringComparison.Ordinal);
+        Assert.Contains(
+            "serious: Broker 1 cannot read the records of orders-0 at offsets 1 to 1",
+            alerts,
+            StringComparison.Ordinal);
         Assert.Contains("milena.repair.accept-loss=orders-0", alerts, StringComparison.Ordinal);
     }
 }

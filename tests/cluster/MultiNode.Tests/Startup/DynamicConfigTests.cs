@@ -45,8 +45,10 @@ public sealed class DynamicConfigTests
         var map = (Map, "PLAINTEXT:PLAINTEXT,NEW:PLAINTEXT");
         var listeners = ("listeners", $"{Own},NEW://127.0.0.1:{newPort}");
         Assert.Contains("no security protocol", Alter(Broker, listeners).ErrorMessage);
-        Assert.Contains("Keep it as it is", Alter(Broker, map, ("listeners", $"NEW://127.0.0.1:{newPort}")).ErrorMessage);
-        Assert.Contains("cannot be opened", Alter(Broker, (Map, "PLAINTEXT:PLAINTEXT,NEW:SSL"), listeners).ErrorMessage);
+        Assert.Contains(
+            "Keep it as it is", Alter(Broker, map, ("listeners", $"NEW://127.0.0.1:{newPort}")).ErrorMessage);
+        Assert.Contains(
+            "cannot be opened", Alter(Broker, (Map, "PLAINTEXT:PLAINTEXT,NEW:SSL"), listeners).ErrorMessage);
         Assert.Contains("Ask at another", AlterAt(oldPort, Broker, [map, listeners]).ErrorMessage);
         using (Occupy(newPort))
         {
@@ -58,7 +60,8 @@ public sealed class DynamicConfigTests
         Assert.Null(Registered("OLD"));
         // Its port is free again.
         Occupy(oldPort).Dispose();
-        Assert.Contains(kept.Messages, message => message.StartsWith("Listener OLD: it is closed", StringComparison.Ordinal));
+        Assert.Contains(
+            kept.Messages, message => message.StartsWith("Listener OLD: it is closed", StringComparison.Ordinal));
 
         // Another advertised address closes no connection.
         using (var open = new WireClient("127.0.0.1", newPort))
@@ -85,33 +88,48 @@ public sealed class DynamicConfigTests
 
         Assert.Contains(kept.Messages, message => message.EndsWith("by 7 threads", StringComparison.Ordinal));
         await WhenAdvertisedAsync("localhost:19092");
-        Assert.Equal(ErrorCode.None, Alter(Broker, (Map, null), ("listeners", null), ("advertised.listeners", null)).ErrorCode);
-        await cluster.WhenAsync(() => Registered("OLD") == $"127.0.0.1:{oldPort}", () => "the configured listener is back");
+        Assert.Equal(
+            ErrorCode.None, Alter(Broker, (Map, null), ("listeners", null), ("advertised.listeners", null)).ErrorCode);
+        await cluster.WhenAsync(
+            () => Registered("OLD") == $"127.0.0.1:{oldPort}", () => "the configured listener is back");
 
         Task<MilenaNode> StartAsync() => cluster.StartAsync(
-            1, logs, more: ["--set", $"listeners={Own},OLD://127.0.0.1:{oldPort}", "--set", $"{Map}=PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT"]);
+            1,
+            logs,
+            more:
+            [
+                "--set", $"listeners={Own},OLD://127.0.0.1:{oldPort}", "--set",
+                $"{Map}=PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT",
+            ]);
 
         (long Broker, int Leader) Epochs() =>
-            (node.Metadata.Current.Brokers[1].Epoch, node.Metadata.Current.FindTopic("orders")!.Partitions[0].LeaderEpoch);
+            (node.Metadata.Current.Brokers[1].Epoch,
+                node.Metadata.Current.FindTopic("orders")!.Partitions[0].LeaderEpoch);
 
-        string? Registered(string listener) => node.Metadata.Current.Brokers[1].EndPoint(listener) is { } at ? $"{at.Host}:{at.Port}" : null;
+        string? Registered(string listener) =>
+            node.Metadata.Current.Brokers[1].EndPoint(listener) is { } at ? $"{at.Host}:{at.Port}" : null;
 
         Dictionary<string, string?> Levels()
         {
             using var client = new WireClient("127.0.0.1", node.Bound[0].Port);
-            var request = new DescribeConfigsRequest { Resources = [new() { ResourceType = Loggers, ResourceName = "1" }] };
+            var request = new DescribeConfigsRequest
+            {
+                Resources = [new() { ResourceType = Loggers, ResourceName = "1" }],
+            };
             var response = (DescribeConfigsResponse)client.Ask(ApiKey.DescribeConfigs, 4, request)!;
             return response.Results[0].Configs.ToDictionary(config => config.Name, config => config.Value);
         }
 
-        IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Alter(sbyte type, params (string Name, string? Value)[] changes) =>
+        IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Alter(
+            sbyte type, params (string Name, string? Value)[] changes) =>
             AlterAt(node.Bound[0].Port, type, changes);
 
         async Task WhenAdvertisedAsync(string address)
         {
             await cluster.WhenAsync(() => Registered("NEW") == address, () => $"{address} is registered");
             using var client = new WireClient("127.0.0.1", newPort);
-            var reported = Assert.Single(((MetadataResponse)client.Ask(ApiKey.Metadata, 12, new MetadataRequest())!).Brokers);
+            var reported = Assert.Single(
+                ((MetadataResponse)client.Ask(ApiKey.Metadata, 12, new MetadataRequest())!).Brokers);
             Assert.Equal(address, $"{reported.Host}:{reported.Port}");
         }
     }
@@ -124,10 +142,15 @@ public sealed class DynamicConfigTests
     }
 
     /// <param name="changes">A null value deletes the setting.</param>
-    private static IncrementalAlterConfigsResponse.AlterConfigsResourceResponse AlterAt(int port, sbyte type, (string Name, string? Value)[] changes)
+    private static IncrementalAlterConfigsResponse.AlterConfigsResourceResponse AlterAt(
+        int port, sbyte type, (string Name, string? Value)[] changes)
     {
         using var client = new WireClient("127.0.0.1", port);
-        var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource { ResourceType = type, ResourceName = "1" };
+        var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource
+        {
+            ResourceType = type,
+            ResourceName = "1",
+        };
         resource.Configs.AddRange(changes.Select(change => new IncrementalAlterConfigsRequest.AlterableConfig
         {
             Name = change.Name,

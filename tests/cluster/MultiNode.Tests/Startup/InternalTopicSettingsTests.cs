@@ -25,26 +25,33 @@ public sealed class InternalTopicSettingsTests
         using var logs = new CapturedLogs();
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         await using var cluster = new InProcessCluster(1);
-        var node = await cluster.StartAsync(1, logs, more: [.. settings.SelectMany(setting => new[] { "--set", setting })]);
+        var node =
+            await cluster.StartAsync(1, logs, more: [.. settings.SelectMany(setting => new[] { "--set", setting })]);
         Assert.Equal(ErrorCode.None, cluster.FindCoordinator(1, "jobs").ErrorCode);
         var ofTransactions = new FindCoordinatorRequest { Key = "id", KeyType = 1 };
-        Assert.Equal(ErrorCode.None, cluster.Ask<FindCoordinatorResponse>(1, ApiKey.FindCoordinator, 3, ofTransactions).ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            cluster.Ask<FindCoordinatorResponse>(1, ApiKey.FindCoordinator, 3, ofTransactions).ErrorCode);
 
         // A share group writes to the offsets topic and to its own.
         await using var client = node.CreateClient();
         cluster.CreateTopic(1, "jobs", 1);
-        await client.Admin.AlterConfigAsync(ConfigResource.Group("jobs"), "share.auto.offset.reset", "earliest", timeout.Token);
+        await client.Admin.AlterConfigAsync(
+            ConfigResource.Group("jobs"), "share.auto.offset.reset", "earliest", timeout.Token);
         await client.SendAsync("jobs", "key", "job", cancellation: timeout.Token);
         await using var consumer = client.CreateShareConsumer<string, string>(["jobs"], "jobs");
         Assert.Equal("job", (await consumer.NextAsync(timeout.Token)).Value);
         Assert.Equal("-1", cluster.SettingOf(1, TopicNames.ShareGroupState, "retention.bytes"));
-        Assert.Contains("The setting offsets.topic.segment.bytes is 1048576 instead of 1000: no topic has smaller segments", logs.Messages);
+        Assert.Contains(
+            "The setting offsets.topic.segment.bytes is 1048576 instead of 1000: no topic has smaller segments",
+            logs.Messages);
     }
 
     [Fact]
     public void More_partitions_than_a_topic_can_be_made_with_are_as_many_as_it_can()
     {
-        var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--set", "offsets.topic.num.partitions=10001"]), []);
+        var configuration = NodeConfiguration.Load(
+            CommandLine.Parse(NodeModules.All, ["start", "--set", "offsets.topic.num.partitions=10001"]), []);
         Assert.Equal(10_000, configuration.Kafka.GetInt("offsets.topic.num.partitions"));
     }
 
@@ -57,6 +64,9 @@ public sealed class InternalTopicSettingsTests
         cluster.CreateTopic(1, "__consumer.offsets", 1);
         Assert.Equal(ErrorCode.CoordinatorNotAvailable, cluster.FindCoordinator(1, "jobs").ErrorCode);
         Assert.Equal(ErrorCode.CoordinatorNotAvailable, cluster.FindCoordinator(1, "jobs").ErrorCode);
-        Assert.Single(logs.Messages, message => message.StartsWith("The internal topic __consumer_offsets cannot be made", StringComparison.Ordinal));
+        Assert.Single(
+            logs.Messages,
+            message =>
+                message.StartsWith("The internal topic __consumer_offsets cannot be made", StringComparison.Ordinal));
     }
 }

@@ -36,12 +36,15 @@ public sealed class NodeRolesTests
     [InlineData(null, "--roles", "broker,rest")]
     [InlineData(null, "--postgres-listen", "none")]
     [InlineData("0.0.0.0:6543", "--postgres-listen", "0.0.0.0:6543")]
-    public void The_default_port_for_PostgreSQLs_clients_reaches_no_further_than_SQL_and_its_logins(string? address, params string[] options) =>
+    public void The_default_port_for_PostgreSQLs_clients_reaches_no_further_than_SQL_and_its_logins(
+        string? address, params string[] options) =>
         Assert.Equal(address, Load(options).AddressOf(PostgresModule.Port)?.Address.ToString());
 
     [Fact]
     public void A_port_for_PostgreSQLs_clients_needs_SQL() => Assert.Contains(
-        "needs SQL", Assert.Throws<StartupException>(() => Load("--sql-listen", "none", "--postgres-listen", "127.0.0.1:6543")).Message);
+        "needs SQL",
+        Assert.Throws<StartupException>(() => Load("--sql-listen", "none", "--postgres-listen", "127.0.0.1:6543"))
+            .Message);
 
     [Fact]
     public void The_REST_proxy_takes_its_settings_by_Confluents_names()
@@ -53,7 +56,10 @@ public sealed class NodeRolesTests
 
         Assert.Equal((50, new Uri("https://node-1.example:8082")), (rest.RequestsPerSecond, rest.AdvertisedUrl));
         Assert.Null(unlimited.SettingsOf<RestSettings>().RequestsPerSecond);
-        Assert.Contains("has no effect without kafka.rest.rate.limit.enable", Assert.Single(unlimited.Warnings), StringComparison.Ordinal);
+        Assert.Contains(
+            "has no effect without kafka.rest.rate.limit.enable",
+            Assert.Single(unlimited.Warnings),
+            StringComparison.Ordinal);
         Assert.Throws<StartupException>(() => Load("--set", "kafka.rest.advertised.listeners=node-1:8082"));
     }
 
@@ -69,11 +75,14 @@ public sealed class NodeRolesTests
     {
         var configuration = Load("--roles", roles, "--registry-listen", "127.0.0.1:1");
         string[] ports = ["registry", "rest", "connect", "sql", "console"];
-        Assert.Equal([hasRegistry, hasRest, hasConnect, hasSql, hasConsole], ports.Select(configuration.Addresses.ContainsKey));
+        Assert.Equal(
+            [hasRegistry, hasRest, hasConnect, hasSql, hasConsole], ports.Select(configuration.Addresses.ContainsKey));
     }
 
     [Theory]
-    [InlineData("broker,web", "Unknown role 'web' in milena.roles. The roles of a node are broker, registry, rest, connect, sql, console.")]
+    [InlineData(
+        "broker,web",
+        "Unknown role 'web' in milena.roles. The roles of a node are broker, registry, rest, connect, sql, console.")]
     [InlineData("registry", "lacks 'broker'")]
     [InlineData("", "milena.roles is empty")]
     public void Roles_that_no_node_can_have_are_refused(string roles, string reason) =>
@@ -85,7 +94,8 @@ public sealed class NodeRolesTests
     public void Each_address_can_be_switched_off(string off)
     {
         var configuration = Load(
-            "--registry-listen", off, "--rest-listen", off, "--connect-listen", off, "--sql-listen", off, "--console-listen", off,
+            "--registry-listen", off, "--rest-listen", off, "--connect-listen", off, "--sql-listen", off,
+            "--console-listen", off,
             "--metrics-listen", off);
         Assert.Empty(configuration.Addresses);
         Assert.Null(configuration.MetricsListen);
@@ -103,8 +113,10 @@ public sealed class NodeRolesTests
         var file = Path.GetTempFileName();
         try
         {
-            File.WriteAllText(file, "milena { node-id = 5, registry.listen = \"127.0.0.1:5\", rest.listen = \"127.0.0.1:6\" }");
-            var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", "--config", file, "--node-id", "8"]), variables);
+            File.WriteAllText(
+                file, "milena { node-id = 5, registry.listen = \"127.0.0.1:5\", rest.listen = \"127.0.0.1:6\" }");
+            var configuration = NodeConfiguration.Load(
+                CommandLine.Parse(NodeModules.All, ["start", "--config", file, "--node-id", "8"]), variables);
             Assert.Equal(8, configuration.NodeId);
             Assert.Null(configuration.AddressOf(RegistryModule.Port));
             Assert.Equal(("127.0.0.1:6", false), DescribeAddress(configuration.AddressOf(RestModule.Port)));
@@ -121,13 +133,18 @@ public sealed class NodeRolesTests
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
-        foreach (var option in new[] { "--registry-listen", "--rest-listen", "--connect-listen", "--sql-listen", "--console-listen" })
+        foreach (var option in new[]
         {
-            var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: [option, taken.LocalEndpoint.ToString()!]));
+            "--registry-listen", "--rest-listen", "--connect-listen", "--sql-listen", "--console-listen",
+        })
+        {
+            var error = await Assert.ThrowsAsync<StartupException>(
+                () => cluster.StartAsync(1, more: [option, taken.LocalEndpoint.ToString()!]));
             Assert.Matches($"^Cannot listen on {taken.LocalEndpoint} for the .*{option}", error.Message);
 
             // No machine has this address (RFC 5737).
-            error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: [option, "192.0.2.1:0"]));
+            error = await Assert.ThrowsAsync<StartupException>(
+                () => cluster.StartAsync(1, more: [option, "192.0.2.1:0"]));
             Assert.Matches($"^Cannot listen on 192.0.2.1:0 for the .*{option}", error.Message);
         }
     }
@@ -138,23 +155,33 @@ public sealed class NodeRolesTests
         using var logs = new CapturedLogs();
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
-        var usual = new ServiceAddress(new HostPort("127.0.0.1", ((IPEndPoint)taken.LocalEndpoint).Port), IsDefault: true);
+        var usual =
+            new ServiceAddress(new HostPort("127.0.0.1", ((IPEndPoint)taken.LocalEndpoint).Port), IsDefault: true);
         var folder = Directory.CreateTempSubdirectory("milena-usual-ports-");
         try
         {
             // The default ports themselves may be in use by others on this machine.
             var configuration = Load(
-                "--data", folder.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0", "--connect-listen", "none", "--sql-listen",
+                "--data", folder.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0",
+                "--connect-listen", "none", "--sql-listen",
                 "none", "--console-listen", "none") with
-            { Addresses = new Dictionary<string, ServiceAddress> { ["registry"] = usual, ["rest"] = usual with { Address = new("127.0.0.1", 0) } } };
-            await using var node = await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, CancellationToken.None);
+            {
+                Addresses = new Dictionary<string, ServiceAddress>
+                {
+                    ["registry"] = usual,
+                    ["rest"] = usual with { Address = new("127.0.0.1", 0) },
+                },
+            };
+            await using var node =
+                await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, CancellationToken.None);
             Assert.Null(node.AddressOf(RegistryModule.Port));
             Assert.NotNull(node.AddressOf(RestModule.Port));
             Assert.Contains(
                 logs.Messages,
                 message =>
                     message.StartsWith(
-                        $"This node runs without the schema registry, because it cannot listen on {taken.LocalEndpoint}", StringComparison.Ordinal));
+                        $"This node runs without the schema registry, because it cannot listen on {taken.LocalEndpoint}",
+                        StringComparison.Ordinal));
         }
         finally
         {
@@ -165,5 +192,6 @@ public sealed class NodeRolesTests
     private static NodeConfiguration Load(params string[] arguments) =>
         NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start", .. arguments]), []);
 
-    private static (string?, bool?) DescribeAddress(ServiceAddress? address) => (address?.Address.ToString(), address?.IsDefault);
+    private static (string?, bool?) DescribeAddress(ServiceAddress? address) =>
+        (address?.Address.ToString(), address?.IsDefault);
 }

@@ -33,7 +33,9 @@ public sealed class NodeStopTests
         cluster.Ask<CreateTopicsResponse>(1, ApiKey.CreateTopics, 7, request);
         await cluster.WhenAsync(() => node.Metadata.Current.FindTopic("wide") is not null);
         var topicId = node.Metadata.Current.FindTopic("wide")!.Id;
-        var created = Enumerable.Range(0, Partitions).Select(index => node.Replicas.Logs.TryPrepareAsync(new ReplicaId(topicId, index, 1))).ToList();
+        var created = Enumerable.Range(0, Partitions)
+            .Select(index => node.Replicas.Logs.TryPrepareAsync(new ReplicaId(topicId, index, 1)))
+            .ToList();
 
         await (killed ? node.KillAsync() : cluster.StopAsync(1));
 
@@ -43,5 +45,7 @@ public sealed class NodeStopTests
 
     /// <summary>A descriptor that another test closes meanwhile has no target.</summary>
     private static IEnumerable<string> OpenFiles() =>
-        Directory.GetFileSystemEntries("/proc/self/fd").Select(descriptor => new FileInfo(descriptor).LinkTarget).OfType<string>();
+        Directory.GetFileSystemEntries("/proc/self/fd")
+            .Select(descriptor => new FileInfo(descriptor).LinkTarget)
+            .OfType<string>();
 }

@@ -13,31 +13,44 @@ namespace Milena.MultiNode.Tests.Startup;
 
 public sealed class OnDemandServiceTests
 {
-    /// <summary>Without the assemblies of SQL's and the console's settings, which a build that is not precompiled loads in any case.</summary>
-    private const string OtherServers = @"MudBlazor|Milena\.(Connect\.Runtime|Connectors|RestProxy|Streams|Sql\.Server\.Postgres)";
+    /// <summary>
+    /// Without the assemblies of SQL's and the console's settings, which a build that is not precompiled loads in any
+    /// case.
+    /// </summary>
+    private const string OtherServers =
+        @"MudBlazor|Milena\.(Connect\.Runtime|Connectors|RestProxy|Streams|Sql\.Server\.Postgres)";
 
     private static readonly string[] AllPorts =
-        [.. NodeModules.All.SelectMany(module => module.Ports).SelectMany(port => new[] { port.Option, "127.0.0.1:0" })];
+        [
+            .. NodeModules.All.SelectMany(module => module.Ports)
+                .SelectMany(port => new[] { port.Option, "127.0.0.1:0" }),
+        ];
 
     [SkippableFact]
     public async Task An_idle_node_loads_no_server_and_the_first_request_loads_only_its_own()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "it reads /proc");
         using var node = new NodeProcess();
-        node.Variables.Keys.Where(name => name.StartsWith("KSQL_", StringComparison.Ordinal)).ToList().ForEach(name => node.Variables.Remove(name));
+        node.Variables.Keys.Where(name => name.StartsWith("KSQL_", StringComparison.Ordinal))
+            .ToList()
+            .ForEach(name => node.Variables.Remove(name));
         node.Start(AllPorts).AwaitOutput("kcat");
 
         Assert.Empty(Loaded(@"Microsoft\.AspNetCore|System\.Configuration|Milena\.SchemaRegistry"));
         Assert.Empty(Loaded(OtherServers));
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
-        Assert.Equal("[]", await http.GetStringAsync($"{Regex.Match(node.Greeting, @"schema registry +(\S+)").Groups[1]}/subjects"));
+        Assert.Equal(
+            "[]",
+            await http.GetStringAsync($"{Regex.Match(node.Greeting, @"schema registry +(\S+)").Groups[1]}/subjects"));
         Assert.NotEmpty(Loaded(@"Milena\.SchemaRegistry"));
         Assert.Empty(Loaded(OtherServers));
         Assert.Equal(0, node.Stop());
 
         IEnumerable<string> Loaded(string prefixes) =>
-            Regex.Matches(File.ReadAllText($"/proc/{node.ProcessId}/maps"), $@"/({prefixes})[\w.]*\.dll").Select(file => file.Value).Distinct();
+            Regex.Matches(File.ReadAllText($"/proc/{node.ProcessId}/maps"), $@"/({prefixes})[\w.]*\.dll")
+                .Select(file => file.Value)
+                .Distinct();
     }
 
     [SkippableFact]
@@ -49,12 +62,14 @@ public sealed class OnDemandServiceTests
         try
         {
             // Linux may refuse to run a file that this process has written, while another test forks.
-            var copy = await ExternalProgram.RunAsync("cp", ["-R", $"{Path.GetDirectoryName(NodeProcess.Program)}/.", installed.FullName]);
+            var copy = await ExternalProgram.RunAsync(
+                "cp", ["-R", $"{Path.GetDirectoryName(NodeProcess.Program)}/.", installed.FullName]);
             Assert.Equal(0, copy.ExitCode);
             node.Executable = Path.Combine(installed.FullName, "milena");
             node.Start(AllPorts).AwaitOutput("kcat");
 
-            installed.GetFiles("Milena.*.dll").Where(file => Regex.IsMatch(file.Name, "Client|Connect|Rest|Schema|Sql|WebConsole"))
+            installed.GetFiles("Milena.*.dll")
+                .Where(file => Regex.IsMatch(file.Name, "Client|Connect|Rest|Schema|Sql|WebConsole"))
                 .ToList().ForEach(file => file.Delete());
 
             Assert.True(node.Stop() == 0, node.Output);
@@ -70,7 +85,12 @@ public sealed class OnDemandServiceTests
     public async Task Services_with_a_topic_are_loaded_when_the_start_returns()
     {
         await using var cluster = await InProcessCluster.StartedAsync(NodeModules.All);
-        foreach (var topic in new[] { new RegistryOptions().Topic, new ConnectOptions().ConfigTopic, new SqlOptions().CommandTopic })
+        foreach (var topic in new[]
+        {
+            new RegistryOptions().Topic,
+            new ConnectOptions().ConfigTopic,
+            new SqlOptions().CommandTopic,
+        })
         {
             cluster.CreateTopic(askedAt: 1, topic, replicationFactor: 1);
         }
@@ -80,13 +100,16 @@ public sealed class OnDemandServiceTests
 
         Assert.Equal(
             ["registry", "connect", "sql"],
-            node.Context.All<IServiceEndpoint>().Where(service => service.Routes.Any()).Select(service => service.Port.Key));
+            node.Context.All<IServiceEndpoint>()
+                .Where(service => service.Routes.Any())
+                .Select(service => service.Port.Key));
     }
 
     [Fact]
     public async Task A_topic_that_another_node_creates_loads_the_service_and_a_failure_closes_only_its_port()
     {
-        await using var cluster = await InProcessCluster.StartedAsync([new BrokenModule()], 2, BrokenModule.Port.Option, "127.0.0.1:0");
+        await using var cluster =
+            await InProcessCluster.StartedAsync([new BrokenModule()], 2, BrokenModule.Port.Option, "127.0.0.1:0");
         var service = cluster[2].Context.Get<BrokenService>();
         Assert.False(service.Called.Task.IsCompleted);
 
@@ -95,7 +118,9 @@ public sealed class OnDemandServiceTests
         await service.LoadAsync().InTime();
 
         Assert.Null(service.Address);
-        Assert.Equal(["The sample failed to load: No file."], await service.FindWarningsAsync(Wait.Timeout, CancellationToken.None));
+        Assert.Equal(
+            ["The sample failed to load: No file."],
+            await service.FindWarningsAsync(Wait.Timeout, CancellationToken.None));
         Assert.False(cluster[2].Ended.IsCompleted);
     }
 
@@ -103,7 +128,8 @@ public sealed class OnDemandServiceTests
     public async Task A_service_that_stops_unused_frees_its_port_and_loads_no_more()
     {
         var port = FreePorts.One();
-        await using var cluster = await InProcessCluster.StartedAsync([new BrokenModule()], 1, BrokenModule.Port.Option, $"127.0.0.1:{port}");
+        await using var cluster =
+            await InProcessCluster.StartedAsync([new BrokenModule()], 1, BrokenModule.Port.Option, $"127.0.0.1:{port}");
         var service = cluster[1].Context.Get<BrokenService>();
 
         await cluster.StopAsync(1);
@@ -118,7 +144,8 @@ public sealed class OnDemandServiceTests
     public async Task A_load_that_meets_a_shortage_is_repeated_on_the_same_port()
     {
         var port = FreePorts.One();
-        await using var cluster = await InProcessCluster.StartedAsync([new BrokenModule()], 1, BrokenModule.Port.Option, $"127.0.0.1:{port}");
+        await using var cluster =
+            await InProcessCluster.StartedAsync([new BrokenModule()], 1, BrokenModule.Port.Option, $"127.0.0.1:{port}");
         var service = cluster[1].Context.Get<BrokenService>();
         service.NextFailure = new InsufficientMemoryException();
 

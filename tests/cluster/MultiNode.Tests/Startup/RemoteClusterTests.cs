@@ -17,7 +17,10 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Startup;
 
 /// <summary>The settings, the identity and the logins of a node without the broker role.</summary>
-/// <remarks>The start of such a node is what is tested, so it does not go through <see cref="InProcessCluster"/>, whose nodes are brokers.</remarks>
+/// <remarks>
+/// The start of such a node is what is tested, so it does not go through <see cref="InProcessCluster"/>, whose nodes
+/// are brokers.
+/// </remarks>
 public sealed class RemoteClusterTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-no-broker-");
@@ -29,13 +32,18 @@ public sealed class RemoteClusterTests : IDisposable
     [InlineData("takes HOST:PORT", "--bootstrap-server", "broker:0")]
     [InlineData("takes HOST:PORT", "--bootstrap-server", "a/b:9092")]
     [InlineData("would serve nothing", "--registry-listen", "none")]
-    [InlineData("authorizer.class.name needs", "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")]
+    [InlineData(
+        "authorizer.class.name needs", "--set",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")]
     [InlineData("milena.audit.topic needs", "--set", "milena.audit.topic=audit")]
     [InlineData("security.protocol", "--set", "milena.client.security.protocol=TLS")]
     [InlineData("connect.url must be one URL", "--set", "milena.client.connect.url=worker:8083")]
     [InlineData("cannot be read", "--client-config", "missing.properties")]
     public void A_setting_that_cannot_work_is_refused(string reason, params string[] options) =>
-        Assert.Contains(reason, Assert.Throws<StartupException>(() => Load("127.0.0.1:1", options)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            reason,
+            Assert.Throws<StartupException>(() => Load("127.0.0.1:1", options)).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public void A_bootstrap_address_may_begin_with_the_name_of_a_listener() =>
@@ -45,13 +53,18 @@ public sealed class RemoteClusterTests : IDisposable
     public void Client_settings_come_from_the_file_the_environment_and_the_command_line_and_a_misspelled_one_is_named()
     {
         var file = Path.Combine(_folder.FullName, "client.properties");
-        File.WriteAllLines(file, ["bootstrap.servers=file:1", "connect.url=http://file", "ksql.url=http://file", "security.protcol=SSL"]);
+        File.WriteAllLines(
+            file,
+            ["bootstrap.servers=file:1", "connect.url=http://file", "ksql.url=http://file", "security.protcol=SSL"]);
         var configuration = NodeConfiguration.Load(
-            CommandLine.Parse(NodeModules.All, ["--roles", "console", "--client-config", file, "--bootstrap-server", "typed:1"]),
+            CommandLine.Parse(
+                NodeModules.All, ["--roles", "console", "--client-config", file, "--bootstrap-server", "typed:1"]),
             [new("MILENA_CLIENT_BOOTSTRAP_SERVERS", "variable:1"), new("MILENA_CLIENT_KSQL_URL", "http://variable")]);
 
         var remote = configuration.Remote!;
-        Assert.Equal(("typed:1", "file", "variable"), (remote.Servers, remote.UrlOf("connect.url")!.Host, remote.UrlOf("ksql.url")!.Host));
+        Assert.Equal(
+            ("typed:1", "file", "variable"),
+            (remote.Servers, remote.UrlOf("connect.url")!.Host, remote.UrlOf("ksql.url")!.Host));
         Assert.Contains("security.protcol", Assert.Single(configuration.Warnings), StringComparison.Ordinal);
     }
 
@@ -59,8 +72,13 @@ public sealed class RemoteClusterTests : IDisposable
     public void A_bootstrap_address_is_refused_without_roles_and_has_no_effect_on_a_broker()
     {
         var typed = CommandLine.Parse(NodeModules.All, ["--bootstrap-server", "127.0.0.1:1"]);
-        Assert.Contains("--roles", Assert.Throws<StartupException>(() => NodeConfiguration.Load(typed, [])).Message, StringComparison.Ordinal);
-        Assert.Contains("has no effect", Assert.Single(Load("127.0.0.1:1", "--roles", "broker,registry").Warnings), StringComparison.Ordinal);
+        Assert.Contains(
+            "--roles", Assert.Throws<StartupException>(() => NodeConfiguration.Load(typed, [])).Message,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "has no effect",
+            Assert.Single(Load("127.0.0.1:1", "--roles", "broker,registry").Warnings),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -73,7 +91,8 @@ public sealed class RemoteClusterTests : IDisposable
             id = node.NodeId;
             Assert.Equal(cluster[1].ClusterId, node.ClusterId);
             await using var same = await StartAsync(cluster);
-            Assert.Contains("--data", Assert.Throws<StartupException>(() => same.NodeId).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "--data", Assert.Throws<StartupException>(() => same.NodeId).Message, StringComparison.Ordinal);
             await using var other = await StartAsync(cluster, "--data", Path.Combine(_folder.FullName, "other"));
             Assert.NotEqual(id, other.NodeId);
         }
@@ -91,11 +110,20 @@ public sealed class RemoteClusterTests : IDisposable
         Assert.Contains("listener.name.http.plain.sasl.jaas.config", error.Message, StringComparison.Ordinal);
 
         await using var node = await StartAsync(
-            cluster, [.. basic, "--set", "listener.name.http.plain.sasl.jaas.config=PlainLoginModule required user_ann=\"secret\";"]);
+            cluster,
+            [
+                .. basic, "--set",
+                "listener.name.http.plain.sasl.jaas.config=PlainLoginModule required user_ann=\"secret\";",
+            ]);
         using var http = new HttpClient { BaseAddress = node.AddressOf(RegistryModule.Port) };
-        foreach (var (login, status) in new[] { ("ann:wrong", HttpStatusCode.Unauthorized), ("ann:secret", HttpStatusCode.OK) })
+        foreach (var (login, status) in new[]
         {
-            http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
+            ("ann:wrong", HttpStatusCode.Unauthorized),
+            ("ann:secret", HttpStatusCode.OK),
+        })
+        {
+            http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue(
+                "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
             using var response = await http.GetAsync("subjects");
             Assert.Equal(status, response.StatusCode);
         }
@@ -109,11 +137,13 @@ public sealed class RemoteClusterTests : IDisposable
             "--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
             "--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
             "--set", "sasl.enabled.mechanisms=PLAIN",
-            "--set", "sasl.jaas.config=PlainLoginModule required username=\"node\" password=\"right\" user_node=\"right\";");
+            "--set",
+            "sasl.jaas.config=PlainLoginModule required username=\"node\" password=\"right\" user_node=\"right\";");
         static string[] Login(string password) =>
         [
             "--set", "milena.client.security.protocol=SASL_PLAINTEXT", "--set", "milena.client.sasl.mechanism=PLAIN",
-            "--set", $"milena.client.sasl.jaas.config=PlainLoginModule required username=\"node\" password=\"{password}\";",
+            "--set",
+            $"milena.client.sasl.jaas.config=PlainLoginModule required username=\"node\" password=\"{password}\";",
         ];
 
         var error = await Assert.ThrowsAsync<StartupException>(() => StartAsync(cluster, Login("wrong")));
@@ -132,7 +162,8 @@ public sealed class RemoteClusterTests : IDisposable
         await using var client = cluster[1].CreateClient();
         await client.SendAsync<string, string>("orders", null, "no JSON");
         await using var node = await StartAsync(
-            cluster, "--roles", "connect", "--connect-listen", "127.0.0.1:0", "--data", Path.Combine(_folder.FullName, "data"),
+            cluster, "--roles", "connect", "--connect-listen", "127.0.0.1:0", "--data",
+            Path.Combine(_folder.FullName, "data"),
             "--set", $"milena.alerts.webhook.url={receiver.Address}",
             "--set", "milena.alerts.interval-ms=200", "--set", "milena.alerts.hold-ms=0");
 
@@ -146,18 +177,23 @@ public sealed class RemoteClusterTests : IDisposable
         });
         Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
 
-        var alert = await alerts.Reader.ReadAllAsync(Wait.Token()).FirstAsync(sent => (string?)sent["id"] == "FailedConnectors archive");
+        var alert = await alerts.Reader.ReadAllAsync(Wait.Token())
+            .FirstAsync(sent => (string?)sent["id"] == "FailedConnectors archive");
         Assert.Equal("firing", (string?)alert["status"]);
     }
 
     public void Dispose() => _folder.Delete(recursive: true);
 
     private Task<MilenaNode> StartAsync(InProcessCluster cluster, params string[] options) =>
-        MilenaNode.StartAsync(Load(cluster.BootstrapServers, options), NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
+        MilenaNode.StartAsync(
+            Load(cluster.BootstrapServers, options), NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
 
     private NodeConfiguration Load(string brokers, params string[] options) => NodeConfiguration.Load(
         CommandLine.Parse(
             NodeModules.All,
-            ["--roles", "registry", "--bootstrap-server", brokers, "--registry-listen", "127.0.0.1:0", "--data", _folder.FullName, .. options]),
+            [
+                "--roles", "registry", "--bootstrap-server", brokers, "--registry-listen", "127.0.0.1:0", "--data",
+                _folder.FullName, .. options,
+            ]),
         []);
 }

@@ -62,7 +62,8 @@ public sealed class ServerPropertiesTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Saved))]
-    public void The_shipped_file_is_understood(string form, string text) => AssertShipped(form, Encoding.UTF8.GetBytes(text));
+    public void The_shipped_file_is_understood(string form, string text) =>
+        AssertShipped(form, Encoding.UTF8.GetBytes(text));
 
     [Theory]
     [InlineData("utf-8")]
@@ -81,7 +82,8 @@ public sealed class ServerPropertiesTests : IDisposable
         const string text = "broker.rack=Zürich";
         Assert.Equal("Zürich", Load(Encoding.UTF8.GetBytes(text)).Kafka.Find("broker.rack"));
         Assert.Equal("Zürich", Load(Encoding.Latin1.GetBytes(text)).Kafka.Find("broker.rack"));
-        Assert.Contains("(line 1), and is read as ISO-8859-1", Assert.Single(Load(Encoding.Latin1.GetBytes(text)).EncodingNotices));
+        Assert.Contains(
+            "(line 1), and is read as ISO-8859-1", Assert.Single(Load(Encoding.Latin1.GetBytes(text)).EncodingNotices));
     }
 
     [Fact]
@@ -104,14 +106,18 @@ public sealed class ServerPropertiesTests : IDisposable
         var configuration = Load("milena.cluster-listen=127.0.0.1:4444\nakka.loglevel=DEBUG"u8);
         Assert.Equal(new HostPort("127.0.0.1", 4444), configuration.ClusterListen);
         Assert.Equal("DEBUG", configuration.Akka.GetString("akka.loglevel"));
-        Assert.Contains("'milena.cluster-lisen'", Assert.Throws<StartupException>(() => Load("milena.cluster-lisen=127.0.0.1:4444"u8)).Message);
+        Assert.Contains(
+            "'milena.cluster-lisen'",
+            Assert.Throws<StartupException>(() => Load("milena.cluster-lisen=127.0.0.1:4444"u8)).Message);
     }
 
     [Theory]
     [InlineData("num.partitions=many", "num.partitions")]
     [InlineData("log.dirs=", "No data directory is named")]
     [InlineData(@"log.dirs=C:\users\kafka", "A backslash is written as two")]
-    [InlineData("process.roles=controller\ncontroller.listener.names=CONTROLLER\nlisteners=CONTROLLER://:9093", "listeners has none for clients")]
+    [InlineData(
+        "process.roles=controller\ncontroller.listener.names=CONTROLLER\nlisteners=CONTROLLER://:9093",
+        "listeners has none for clients")]
     [InlineData("listeners=PLAINTEXT://a:1,PLAINTEXT://b:2", "twice")]
     [InlineData("advertised.listeners=PLAINTEXT://a:1,PLAINTEXT://b:2", "twice")]
     public void What_cannot_be_done_is_refused_in_one_line(string text, string reason)
@@ -134,12 +140,15 @@ public sealed class ServerPropertiesTests : IDisposable
     [Fact]
     public void Nor_do_the_variables_of_three_nodes() =>
         Assert.Contains("--join", Assert.Throws<StartupException>(() => NodeConfiguration.Load(
-            CommandLine.Parse(NodeModules.All, ["start"]), [new("KAFKA_CONTROLLER_QUORUM_VOTERS", "1@one:9093,2@two:9093,3@three:9093")])).Message);
+            CommandLine.Parse(NodeModules.All, ["start"]),
+            [new("KAFKA_CONTROLLER_QUORUM_VOTERS", "1@one:9093,2@two:9093,3@three:9093")])).Message);
 
     [Fact]
     public void Listeners_that_another_setting_replaces_are_named() =>
         Assert.Contains("SASL_SSL://localhost:9092", Assert.Single(NodeConfiguration.Load(
-            CommandLine.Parse(NodeModules.All, ["start", "--listen", "127.0.0.1:9092", "--set", "listeners=SASL_SSL://localhost:9092"]),
+            CommandLine.Parse(
+                NodeModules.All,
+                ["start", "--listen", "127.0.0.1:9092", "--set", "listeners=SASL_SSL://localhost:9092"]),
             []).Warnings));
 
     [Fact]

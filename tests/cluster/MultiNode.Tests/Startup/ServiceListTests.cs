@@ -15,7 +15,12 @@ public sealed class ServiceListTests
     [Fact]
     public void A_service_comes_after_those_that_it_needs_and_else_where_it_was_named()
     {
-        var services = CreateServiceList(new("clients", "replicas"), new("replicas", "metadata", "disks"), new("console"), new("disks"), new("metadata", "disks"));
+        var services = CreateServiceList(
+            new("clients", "replicas"),
+            new("replicas", "metadata", "disks"),
+            new("console"),
+            new("disks"),
+            new("metadata", "disks"));
         Assert.Equal(["console", "disks", "metadata", "replicas", "clients"], services.Names);
     }
 
@@ -23,20 +28,27 @@ public sealed class ServiceListTests
     public void Services_that_need_each_other_are_refused_with_the_way_round()
     {
         var rejected = Assert.Throws<ArgumentException>(
-            () => CreateServiceList(new("disks"), new("clients", "disks", "replicas"), new("replicas", "metadata"), new("metadata", "replicas")));
+            () => CreateServiceList(
+                new("disks"),
+                new("clients", "disks", "replicas"),
+                new("replicas", "metadata"),
+                new("metadata", "replicas")));
         Assert.StartsWith("These services need each other: replicas -> metadata -> replicas.", rejected.Message);
     }
 
     [Fact]
     public void A_service_that_needs_a_missing_one_is_refused_with_both_names()
     {
-        var rejected = Assert.Throws<ArgumentException>(() => CreateServiceList(new("clients", "replicas"), new("disks")));
+        var rejected = Assert.Throws<ArgumentException>(
+            () => CreateServiceList(new("clients", "replicas"), new("disks")));
         Assert.StartsWith("The service 'clients' needs 'replicas', which is not there.", rejected.Message);
     }
 
     [Fact]
     public void Two_services_of_one_name_are_refused() =>
-        Assert.StartsWith("Two services are named 'disks'.", Assert.Throws<ArgumentException>(() => CreateServiceList(new("disks"), new("disks"))).Message);
+        Assert.StartsWith(
+            "Two services are named 'disks'.",
+            Assert.Throws<ArgumentException>(() => CreateServiceList(new("disks"), new("disks"))).Message);
 
     [Fact]
     public async Task All_are_drained_before_the_first_one_stops_and_both_go_backwards()
@@ -59,7 +71,8 @@ public sealed class ServiceListTests
     [Fact]
     public async Task When_a_service_fails_to_start_it_is_stopped_with_those_before_it_and_named()
     {
-        var services = CreateServiceList(new("disks"), new("replicas", "disks") { Fails = "start replicas" }, new("clients", "replicas"));
+        var services = CreateServiceList(
+            new("disks"), new("replicas", "disks") { Fails = "start replicas" }, new("clients", "replicas"));
         var failed = await Assert.ThrowsAsync<ServiceFailedException>(() => services.StartAsync(default));
         Assert.Equal("The service 'replicas' failed to start: It is broken.", failed.Message);
         Assert.Equal(["start disks", "start replicas", "drain disks", "stop replicas", "stop disks"], _calls);
@@ -68,19 +81,30 @@ public sealed class ServiceListTests
     [Fact]
     public async Task What_an_operator_can_change_is_reported_in_the_words_of_the_service()
     {
-        var services = CreateServiceList(new Service("clients") { Fails = "start clients", Failure = new StartupException("Cannot listen on port 9092.") });
-        Assert.Equal("Cannot listen on port 9092.", (await Assert.ThrowsAsync<StartupException>(() => services.StartAsync(default))).Message);
+        var services = CreateServiceList(new Service("clients")
+        {
+            Fails = "start clients",
+            Failure = new StartupException("Cannot listen on port 9092."),
+        });
+        Assert.Equal(
+            "Cannot listen on port 9092.",
+            (await Assert.ThrowsAsync<StartupException>(() => services.StartAsync(default))).Message);
     }
 
     [Fact]
     public async Task A_service_that_fails_to_stop_is_named_and_the_others_stop_all_the_same()
     {
         var services = CreateServiceList(
-            new("disks"), new("replicas", "disks") { Fails = "drain replicas" }, new("clients", "replicas") { Fails = "stop clients" });
+            new("disks"),
+            new("replicas", "disks") { Fails = "drain replicas" },
+            new("clients", "replicas") { Fails = "stop clients" });
         await services.StartAsync(default);
         var failed = await Assert.ThrowsAsync<AggregateException>(services.StopAsync);
         Assert.Equal(
-            ["The service 'replicas' failed to drain: It is broken.", "The service 'clients' failed to stop: It is broken."],
+            [
+                "The service 'replicas' failed to drain: It is broken.",
+                "The service 'clients' failed to stop: It is broken.",
+            ],
             failed.InnerExceptions.Select(failure => failure.Message));
         Assert.Equal(["stop clients", "stop replicas", "stop disks"], _calls[^3..]);
     }
@@ -90,7 +114,10 @@ public sealed class ServiceListTests
     {
         using var logs = new CapturedLogs();
         var services = new ServiceList(
-            [new Service("disks") { Calls = _calls }, new Service("replicas", "disks") { Calls = _calls, Hangs = "stop replicas" }],
+            [
+                new Service("disks") { Calls = _calls },
+                new Service("replicas", "disks") { Calls = _calls, Hangs = "stop replicas" },
+            ],
             _time,
             logs.CreateLogger("Test"));
         await services.StartAsync(default);
@@ -106,7 +133,9 @@ public sealed class ServiceListTests
     public void Problems_are_distinguished_from_the_last_service_to_the_first()
     {
         var services = CreateServiceList(
-            new("disks") { Problem = "The disk is full" }, new("replicas", "disks"), new("clients", "replicas") { Problem = "The port is closed" });
+            new("disks") { Problem = "The disk is full" },
+            new("replicas", "disks"),
+            new("clients", "replicas") { Problem = "The port is closed" });
         Assert.Equal(["The port is closed", "The disk is full"], services.Problems);
     }
 

@@ -45,7 +45,8 @@ public sealed class StartupErrorTests
             "start", "--node-id", "3", "--data", cluster.FolderOf(3), "--listen", "127.0.0.1:0", "--cluster-listen",
             $"127.0.0.1:{cluster.ClusterPortOf(3)}", "--join", cluster.Join));
         Assert.Contains(
-            $"milena: This node's data belongs to the cluster {strange}, and the nodes in --join to another one, {cluster[1].ClusterId}", error);
+            $"milena: This node's data belongs to the cluster {strange}, and the nodes in --join to another one, {cluster[1].ClusterId}",
+            error);
         Assert.Equal(2, exitCode);
         await cluster[1].WhenBrokersAreAsync(1, 2);
     }
@@ -72,10 +73,13 @@ public sealed class StartupErrorTests
         var listener = new Listener("PLAINTEXT", new HostPort("127.0.0.1", 0), new HostPort("127.0.0.1", port), 0);
         await AdvertisedAddress.CheckAsync([(listener, port)], "PLAINTEXT", logs, TimeProvider.System);
         Assert.Contains($"127.0.0.1:{port}", Assert.Single(logs.Messages));
-        await Assert.ThrowsAsync<StartupException>(() => AdvertisedAddress.CheckAsync([(listener, port)], "INTERNAL", logs, TimeProvider.System));
+        await Assert.ThrowsAsync<StartupException>(
+            () => AdvertisedAddress.CheckAsync([(listener, port)], "INTERNAL", logs, TimeProvider.System));
     }
 
-    /// <remarks>The registry stands for all services here: <see cref="NodeRolesTests"/> has each of them, without a process.</remarks>
+    /// <remarks>
+    /// The registry stands for all services here: <see cref="NodeRolesTests"/> has each of them, without a process.
+    /// </remarks>
     [Theory]
     [InlineData("--listen")]
     [InlineData("--cluster-listen")]
@@ -95,7 +99,8 @@ public sealed class StartupErrorTests
     [InlineData("--cluster-listen")]
     [InlineData("--metrics-listen")]
     [InlineData("--registry-listen")]
-    public void An_address_that_is_not_this_machines_is_reported_in_one_line(string option) => AssertFailsWithOneLine(option, "192.0.2.1:0");
+    public void An_address_that_is_not_this_machines_is_reported_in_one_line(string option) =>
+        AssertFailsWithOneLine(option, "192.0.2.1:0");
 
     [Theory]
     [InlineData("file", "file")]
@@ -110,8 +115,11 @@ public sealed class StartupErrorTests
             Directory.CreateDirectory(Path.GetDirectoryName(path)!);
             File.WriteAllText(path, "");
             var (exitCode, error) = NodeProcess.RunToFailure(
-                "start", "--data", Path.Combine(folder.FullName, data), "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0");
-            Assert.Matches($@"^milena: The directory '{Path.Combine(folder.FullName, data)}' cannot be used: [^\n]*--data[^\n]*\n$", error);
+                "start", "--data", Path.Combine(folder.FullName, data), "--listen", "127.0.0.1:0", "--cluster-listen",
+                "127.0.0.1:0");
+            Assert.Matches(
+                $@"^milena: The directory '{Path.Combine(folder.FullName, data)}' cannot be used: [^\n]*--data[^\n]*\n$",
+                error);
             Assert.Equal(2, exitCode);
         }
         finally
@@ -128,7 +136,8 @@ public sealed class StartupErrorTests
         using var listener = new TcpListener(IPAddress.Loopback, port);
         listener.Start();
         var stopped = new TaskCompletionSource();
-        var probing = DeadBrokers.IsConnectionRefusedAsync(NodeAddress.Of("127.0.0.1", port), new PausesUntil(stopped.Task));
+        var probing = DeadBrokers.IsConnectionRefusedAsync(
+            NodeAddress.Of("127.0.0.1", port), new PausesUntil(stopped.Task));
         using (await listener.AcceptSocketAsync())
         {
             listener.Stop();
@@ -148,7 +157,8 @@ public sealed class StartupErrorTests
             var timer = System.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
             if (dueTime <= MaxBackoff)
             {
-                happened.ContinueWith(_ => timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan), TaskScheduler.Default);
+                happened.ContinueWith(
+                    _ => timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan), TaskScheduler.Default);
             }
 
             return timer;
@@ -161,11 +171,13 @@ public sealed class StartupErrorTests
         try
         {
             var (exitCode, error) = NodeProcess.RunToFailure(
-                "start", "--data", data.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0", "--quorum-listen", "127.0.0.1:0",
+                "start", "--data", data.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0",
+                "--quorum-listen", "127.0.0.1:0",
                 option, address);
             // The warning about a public address is printed before the bind fails.
             error = string.Concat(
-                error.Split('\n').Where(line => line.Length > 0 && !line.Contains("OPEN TO EVERYBODY", StringComparison.Ordinal))
+                error.Split('\n')
+                    .Where(line => line.Length > 0 && !line.Contains("OPEN TO EVERYBODY", StringComparison.Ordinal))
                     .Select(line => $"{line}\n"));
             Assert.Matches($@"^milena: [^\n]*{address[..address.LastIndexOf(':')]}[^\n]*{option}[^\n]*\n$", error);
             Assert.Equal(2, exitCode);

@@ -36,9 +36,10 @@ public sealed partial class UnknownSettingTests : IDisposable
     [InlineData("log-level", "milena.log-level")]
     [InlineData("milena.num.partitions", "num.partitions")]
     [InlineData("kafka.rest.rate.limit.enabled", "kafka.rest.rate.limit.enable")]
-    public void A_mistyped_key_of_the_broker_is_refused_with_the_nearest_one(string key, string nearest) => Assert.Equal(
-        $"Unknown setting '{key}'. The nearest known one is '{nearest}'.",
-        Assert.Throws<StartupException>(() => Load(["--set", $"{key}={Secret}"])).Message);
+    public void A_mistyped_key_of_the_broker_is_refused_with_the_nearest_one(string key, string nearest) =>
+        Assert.Equal(
+            $"Unknown setting '{key}'. The nearest known one is '{nearest}'.",
+            Assert.Throws<StartupException>(() => Load(["--set", $"{key}={Secret}"])).Message);
 
     [Theory]
     [InlineData("MILENA_LOG_LEVL", "MILENA_LOG_LEVEL")]
@@ -77,13 +78,17 @@ public sealed partial class UnknownSettingTests : IDisposable
         var random = new Random(1);
         var variables = new SettingNames(NodeModules.All).Keys.Select(SettingNames.ToVariableName).ToList();
         var typos = variables.Select(variable => Typos.Of(variable, random, "MILENA_".Length)).Except(variables)
-            .Where(typo => !typo.StartsWith("MILENA_CLIENT_", StringComparison.Ordinal)).Order(StringComparer.Ordinal).ToList();
+            .Where(typo => !typo.StartsWith("MILENA_CLIENT_", StringComparison.Ordinal))
+            .Order(StringComparer.Ordinal)
+            .ToList();
 
         var warnings = Load([], [.. typos.Select(typo => (typo, Secret))]).Warnings;
 
         Assert.Equal(typos.Count, warnings.Count);
         Assert.All(
-            typos.Zip(warnings), pair => Assert.StartsWith($"Unknown variable '{pair.First}'. The nearest known one is 'MILENA_", pair.Second));
+            typos.Zip(warnings),
+            pair => Assert.StartsWith(
+                $"Unknown variable '{pair.First}'. The nearest known one is 'MILENA_", pair.Second));
     }
 
     [Fact]
@@ -101,8 +106,15 @@ public sealed partial class UnknownSettingTests : IDisposable
 
         var configuration = Load(
             ["--config", file],
-            ("MILENA_RACK", "north"), ("MILENA_SECRET", Secret), ("MILENA_SERVER", "a:1"), ("KAFKA_HEAP_OPTS", "-Xmx1G"), ("KAFKA_TOPIC", "a"),
-            ("MILENA_PORT", "tcp://a:9092"), ("MILENA_PORT_9092_TCP_ADDR", "a"), ("CONNECT_SERVICE_HOST", "a"), ("KSQL_SERVICE_PORT_HTTP", "1"));
+            ("MILENA_RACK", "north"),
+            ("MILENA_SECRET", Secret),
+            ("MILENA_SERVER", "a:1"),
+            ("KAFKA_HEAP_OPTS", "-Xmx1G"),
+            ("KAFKA_TOPIC", "a"),
+            ("MILENA_PORT", "tcp://a:9092"),
+            ("MILENA_PORT_9092_TCP_ADDR", "a"),
+            ("CONNECT_SERVICE_HOST", "a"),
+            ("KSQL_SERVICE_PORT_HTTP", "1"));
 
         Assert.Empty(configuration.Warnings);
         Assert.Equal("north", configuration.Kafka.GetString("broker.rack"));
@@ -112,9 +124,13 @@ public sealed partial class UnknownSettingTests : IDisposable
     [Fact]
     public void A_value_that_has_slipped_into_a_key_is_not_shown()
     {
-        var file = Write("server.properties", $"ssl.key.password\\={Secret}\nMIIEvQIBADANBgkqhkiG9w0BAQEFAASCBKcwggSjAgEAAoIBAQC7\n");
+        var file = Write(
+            "server.properties",
+            $"ssl.key.password\\={Secret}\nMIIEvQIBADANBgkqhkiG9w0BAQEFAASCBKcwggSjAgEAAoIBAQC7\n");
 
-        Assert.Equal(["Unknown setting 'ssl.key.password...'.", "Unknown setting '...'."], Load(["--config", file]).Warnings.Select(FirstSentence));
+        Assert.Equal(
+            ["Unknown setting 'ssl.key.password...'.", "Unknown setting '...'."],
+            Load(["--config", file]).Warnings.Select(FirstSentence));
 
         static string FirstSentence(string warning) => warning.Split(" The nearest")[0];
     }
@@ -125,7 +141,8 @@ public sealed partial class UnknownSettingTests : IDisposable
         var files = Directory.GetFiles(Checkout.PathOf("config"), "*.conf", SearchOption.AllDirectories);
         Assert.All(files, file => Assert.Empty(Load(["--config", file]).Warnings));
 
-        var pages = ((string[])["deploy", "docs"]).SelectMany(folder => Directory.GetFiles(Checkout.PathOf(folder), "*", SearchOption.AllDirectories))
+        var pages = ((string[])["deploy", "docs"])
+            .SelectMany(folder => Directory.GetFiles(Checkout.PathOf(folder), "*", SearchOption.AllDirectories))
             .Concat(files).Append(Checkout.PathOf("README.md"))
             .Concat(Directory.GetFiles(Checkout.InProject("Sql"), "README.md", SearchOption.AllDirectories))
             .Append(Checkout.InProject("Sql.Server", "README.md"));
@@ -134,14 +151,20 @@ public sealed partial class UnknownSettingTests : IDisposable
         Assert.Contains("ksql.max.push.queries", keys);
         Assert.Empty(Load([.. keys.SelectMany(key => new[] { "--set", $"{key}=1" })]).Warnings);
 
-        var variables = DocumentedVariable().Matches(text).Select(match => match.Value).Distinct().Select(name => KeyValuePair.Create(name, "1"));
+        var variables = DocumentedVariable()
+            .Matches(text)
+            .Select(match => match.Value)
+            .Distinct()
+            .Select(name => KeyValuePair.Create(name, "1"));
         Assert.Empty(new GivenSettings(CommandLine.Parse(NodeModules.All, []), variables).Warnings);
     }
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    private static NodeConfiguration Load(string[] arguments, params (string Name, string Value)[] environment) => NodeConfiguration.Load(
-        CommandLine.Parse(NodeModules.All, arguments), environment.Select(variable => KeyValuePair.Create(variable.Name, variable.Value)));
+    private static NodeConfiguration Load(string[] arguments, params (string Name, string Value)[] environment) =>
+        NodeConfiguration.Load(
+            CommandLine.Parse(NodeModules.All, arguments),
+            environment.Select(variable => KeyValuePair.Create(variable.Name, variable.Value)));
 
     private string Write(string name, string text)
     {
@@ -150,7 +173,8 @@ public sealed partial class UnknownSettingTests : IDisposable
         return path;
     }
 
-    [GeneratedRegex(@"--set (?<key>(ksql|connect|akka)\.[a-z._-]+)=|`(?<key>ksql\.(?!url|migrations|server\.url|auth)[a-z._]+[a-z])[`=]")]
+    [GeneratedRegex(
+        @"--set (?<key>(ksql|connect|akka)\.[a-z._-]+)=|`(?<key>ksql\.(?!url|migrations|server\.url|auth)[a-z._]+[a-z])[`=]")]
     private static partial Regex DocumentedKey();
 
     [GeneratedRegex(@"\b(MILENA|KAFKA)_[A-Z0-9_]*[A-Z]\b")]

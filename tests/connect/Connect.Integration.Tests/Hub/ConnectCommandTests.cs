@@ -38,14 +38,23 @@ public sealed class ConnectCommandTests : IDisposable
 
         Assert.Contains(plugins, Run("list", "--config", file).Printed.Replace('\\', '/'), StringComparison.Ordinal);
         Assert.Contains(
-            Path.Combine(_folder, "other", "plugins"), Run("list", "--data", Path.Combine(_folder, "other")).Printed, StringComparison.Ordinal);
+            Path.Combine(_folder, "other", "plugins"),
+            Run("list", "--data", Path.Combine(_folder, "other")).Printed,
+            StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("# Kafka's own\r\nname=local\r\nconnector.class=FileStreamSource\r\nfile=Köln.txt\r\ntopic=lines\r\n", 0, "\"value\":\"first\"")]
-    [InlineData("// ours\n{\"connector.class\": \"FileStreamSource\", \"file\": \"Köln.txt\", \"topic\": \"a\",}", 0, "read as windows-1252")]
+    [InlineData(
+        "# Kafka's own\r\nname=local\r\nconnector.class=FileStreamSource\r\nfile=Köln.txt\r\ntopic=lines\r\n",
+        0,
+        "\"value\":\"first\"")]
+    [InlineData(
+        "// ours\n{\"connector.class\": \"FileStreamSource\", \"file\": \"Köln.txt\", \"topic\": \"a\",}",
+        0,
+        "read as windows-1252")]
     [InlineData("{\n\"a\": 1,\n\"b\" 2}", 2, "cannot be read: Line 3, byte 5: ")]
-    public void Settings_are_JSON_or_properties_and_may_be_in_a_code_page(string settings, int exitCode, string expected)
+    public void Settings_are_JSON_or_properties_and_may_be_in_a_code_page(
+        string settings, int exitCode, string expected)
     {
         File.WriteAllText(Path.Combine(_folder, "Köln.txt"), "first\n");
         File.WriteAllText(Path.Combine(_folder, "settings"), settings, System.Text.Encoding.Latin1);
@@ -60,7 +69,12 @@ public sealed class ConnectCommandTests : IDisposable
     public void A_preview_leaves_every_file_where_it_is()
     {
         var folder = Directory.CreateDirectory(Path.Combine(_folder, "in")).FullName;
-        foreach (var (name, text) in new[] { ("a.csv", "id,n\n1,3,50\n2,4,20\n3,5,10\n"), ("b.csv", "\n"), ("c.csv", "id,n\n1,7\n") })
+        foreach (var (name, text) in new[]
+        {
+            ("a.csv", "id,n\n1,3,50\n2,4,20\n3,5,10\n"),
+            ("b.csv", "\n"),
+            ("c.csv", "id,n\n1,7\n"),
+        })
         {
             File.WriteAllText(Path.Combine(folder, name), text);
             File.SetLastWriteTimeUtc(Path.Combine(folder, name), DateTime.UtcNow.AddHours(-1));
@@ -73,7 +87,8 @@ public sealed class ConnectCommandTests : IDisposable
         var (_, printed) = Run("preview", "settings", "--count", "1");
 
         Assert.Contains("because this is a preview", printed, StringComparison.Ordinal);
-        Assert.Equal(["a.csv", "b.csv", "c.csv"], Directory.GetFileSystemEntries(folder).Select(Path.GetFileName).Order());
+        Assert.Equal(
+            ["a.csv", "b.csv", "c.csv"], Directory.GetFileSystemEntries(folder).Select(Path.GetFileName).Order());
     }
 
     [SkippableFact]
@@ -81,10 +96,15 @@ public sealed class ConnectCommandTests : IDisposable
     {
         Skip.IfNot(TestProfile.IsNightly, "the preview waits half a minute, and needs libicu; PROFILE=nightly has it");
         File.WriteAllText(
-            Path.Combine(_folder, "settings"), $"connector.class=JdbcSource\nconnection.url=jdbc:sqlserver://127.0.0.1:{FreePorts.One()}\n");
+            Path.Combine(_folder, "settings"),
+            $"connector.class=JdbcSource\nconnection.url=jdbc:sqlserver://127.0.0.1:{FreePorts.One()}\n");
 
-        Assert.Contains("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=false", Run("preview", "settings").Printed, StringComparison.Ordinal);
-        Assert.Contains("Waits for SQL Server", Run(["preview", "settings"], isInvariant: false).Printed, StringComparison.Ordinal);
+        Assert.Contains(
+            "DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=false",
+            Run("preview", "settings").Printed,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "Waits for SQL Server", Run(["preview", "settings"], isInvariant: false).Printed, StringComparison.Ordinal);
     }
 
     private (int ExitCode, string Printed) Run(params string[] arguments) => Run(arguments, isInvariant: true);

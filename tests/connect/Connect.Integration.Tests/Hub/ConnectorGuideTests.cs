@@ -8,7 +8,8 @@ using Milena.Support;
 namespace Milena.Connect.Integration.Tests.Hub;
 
 /// <summary>
-/// Does what <c>src/connect/Connect.Api/Package.md</c> tells its reader to do: outside of the repository, with the package and the program.
+/// Does what <c>src/connect/Connect.Api/Package.md</c> tells its reader to do: outside of the repository, with the
+/// package and the program.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed partial class ConnectorGuideTests : IDisposable
@@ -24,7 +25,10 @@ public sealed partial class ConnectorGuideTests : IDisposable
         Skip.IfNot(TestProfile.IsNightly, "it builds and packs two projects; PROFILE=nightly has it");
         Skip.If(OperatingSystem.IsWindows(), "The page's lines are bash.");
         var page = await File.ReadAllTextAsync(Checkout.InProject("Connect.Api", "Package.md"));
-        var blocks = Block().Matches(page).Select(match => (Language: match.Groups[1].Value, Text: match.Groups[2].Value)).ToList();
+        var blocks = Block()
+            .Matches(page)
+            .Select(match => (Language: match.Groups[1].Value, Text: match.Groups[2].Value))
+            .ToList();
         Assert.Equal(["bash", "csharp", "json", "bash", "bash"], blocks.Select(block => block.Language));
         await OfferApiAsync();
         _folder = _root;
@@ -36,7 +40,8 @@ public sealed partial class ConnectorGuideTests : IDisposable
         {
             if (language != "bash")
             {
-                await File.WriteAllTextAsync(Path.Combine(_folder, language == "csharp" ? "Class1.cs" : "greetings.json"), text);
+                await File.WriteAllTextAsync(
+                    Path.Combine(_folder, language == "csharp" ? "Class1.cs" : "greetings.json"), text);
                 continue;
             }
 
@@ -55,7 +60,9 @@ public sealed partial class ConnectorGuideTests : IDisposable
                 else if (words[0] == "curl")
                 {
                     using var body = new StringContent(
-                        await File.ReadAllTextAsync(Path.Combine(_folder, "greetings.json")), Encoding.UTF8, "application/json");
+                        await File.ReadAllTextAsync(Path.Combine(_folder, "greetings.json")),
+                        Encoding.UTF8,
+                        "application/json");
                     using var created = await http.PostAsync(new Uri("/connectors", UriKind.Relative), body);
                     Assert.True(created.IsSuccessStatusCode, await created.Content.ReadAsStringAsync());
                 }
@@ -67,32 +74,44 @@ public sealed partial class ConnectorGuideTests : IDisposable
         }
 
         Assert.Equal(
-            [.. Enumerable.Range(1, 10).Select(count => $$"""{"topic":"greetings","key":null,"value":"hello {{count}}"}""")],
+            [
+                .. Enumerable.Range(1, 10)
+                    .Select(count => $$"""{"topic":"greetings","key":null,"value":"hello {{count}}"}"""),
+            ],
             printed["milena connect preview"].Split('\n', StringSplitOptions.RemoveEmptyEntries));
-        Assert.Contains("source Shop.Greetings.GreetingSource", printed["milena connect install"], StringComparison.Ordinal);
+        Assert.Contains(
+            "source Shop.Greetings.GreetingSource", printed["milena connect install"], StringComparison.Ordinal);
         Assert.Equal("\"hello 1\"", await ReadFirstAsync(node.Address, "greetings"));
 
         // The node goes on running, and sees a second version.
         await RunAsync("dotnet pack -c Release --output packages -p:Version=1.1.0");
         await RunAsync("milena connect install Shop.Greetings --source packages");
-        using var plugins = JsonDocument.Parse(await http.GetStringAsync(new Uri("/connector-plugins", UriKind.Relative)));
+        using var plugins = JsonDocument.Parse(
+            await http.GetStringAsync(new Uri("/connector-plugins", UriKind.Relative)));
         Assert.Equal(
             ["1.0.0", "1.1.0"],
-            plugins.RootElement.EnumerateArray().Where(plugin => plugin.GetProperty("class").GetString() == "Shop.Greetings.GreetingSource")
+            plugins.RootElement.EnumerateArray()
+                .Where(plugin => plugin.GetProperty("class").GetString() == "Shop.Greetings.GreetingSource")
                 .Select(plugin => plugin.GetProperty("version").GetString()));
         Assert.Contains("Shop.Greetings 1.1.0", await RunAsync("milena connect list"), StringComparison.Ordinal);
-        Assert.Contains("1.0.0 is removed", await RunAsync("milena connect remove Shop.Greetings:1.0.0"), StringComparison.Ordinal);
-        Assert.Contains("Shop.Greetings", await RunAsync("milena connect search greetings --source packages"), StringComparison.Ordinal);
+        Assert.Contains(
+            "1.0.0 is removed", await RunAsync("milena connect remove Shop.Greetings:1.0.0"), StringComparison.Ordinal);
+        Assert.Contains(
+            "Shop.Greetings",
+            await RunAsync("milena connect search greetings --source packages"),
+            StringComparison.Ordinal);
     }
 
     /// <summary>
-    /// The package of this build, and what it needs from this machine's cache, which building the repository has filled. No other source is asked.
+    /// The package of this build, and what it needs from this machine's cache, which building the repository has
+    /// filled. No other source is asked.
     /// </summary>
     private async Task OfferApiAsync()
     {
         _folder = Checkout.InProject("Connect.Api");
         var packed = Path.Combine(_root, "milena");
-        // "dotnet add package" takes the highest version of any source, and the machine's cache may hold one of an earlier build.
+        // "dotnet add package" takes the highest version of any source, and the machine's cache may hold one of an
+        // earlier build.
         await RunAsync($"dotnet pack --no-build -c {Checkout.Configuration} -o {packed} -p:MilenaBuild={int.MaxValue}");
         var cache = (await RunAsync("dotnet nuget locals global-packages --list")).Split(": ")[^1].Trim();
         await File.WriteAllTextAsync(Path.Combine(_root, "nuget.config"), $"""
@@ -130,7 +149,8 @@ public sealed partial class ConnectorGuideTests : IDisposable
             RedirectStandardError = true
         };
         // What the test run itself was started with must not reach another build.
-        foreach (var variable in start.Environment.Keys.Where(key => key.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase)).ToList())
+        foreach (var variable in start.Environment.Keys.Where(
+            key => key.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase)).ToList())
         {
             start.Environment.Remove(variable);
         }

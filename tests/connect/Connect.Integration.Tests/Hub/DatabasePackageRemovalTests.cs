@@ -11,12 +11,15 @@ public sealed class DatabasePackageRemovalTests
     [InlineData("JDBC:tape:/data/shop", false, true)]
     [InlineData("jdbc:tape:/data/shop", true, false)]
     [InlineData("jdbc:tapestry:/data/shop", false, false)]
-    public void A_connector_needs_the_last_version_of_the_database_in_its_url(string url, bool anotherStays, bool isNeeded)
+    public void A_connector_needs_the_last_version_of_the_database_in_its_url(
+        string url, bool anotherStays, bool isNeeded)
     {
         var going = new Plugin(PluginKind.Database, "Tape", ["Tape"], "1.0.0", typeof(Tape));
         var settings = new Dictionary<string, string?> { ["connector.class"] = "JdbcSink", ["connection.url"] = url };
 
-        Assert.Equal(isNeeded, PackageEndpoints.Needs(settings, [going], anotherStays ? [going with { Version = "2.0.0" }] : []));
+        Assert.Equal(
+            isNeeded,
+            PackageEndpoints.Needs(settings, [going], anotherStays ? [going with { Version = "2.0.0" }] : []));
     }
 
     private sealed class Tape : DatabaseDialect

@@ -35,7 +35,8 @@ public sealed class EarlierReleaseTests : IDisposable
 
         var catalog = new PluginCatalog([], [Plugins]);
         using var transform = catalog.Create<Transform>(PluginKind.Transformation, "Say");
-        var record = new SourceRecord(new Dictionary<string, object?>(), new Dictionary<string, object?>(), "topic", null, null);
+        var record =
+            new SourceRecord(new Dictionary<string, object?>(), new Dictionary<string, object?>(), "topic", null, null);
         Assert.Equal("1.0.0 says 1.0.0", transform.Apply(record)!.Value);
         Assert.Null(catalog.Find(PluginKind.Transformation, "Say", "0.1.0"));
     }
@@ -61,7 +62,8 @@ public sealed class EarlierReleaseTests : IDisposable
     [Fact]
     public void A_configuration_may_name_the_version_of_the_newest_release()
     {
-        var newestRow = File.ReadLines(Checkout.PathOf("docs/reference/releases.md")).Last(line => line is ['|', ' ', >= '0' and <= '9', ..]);
+        var newestRow = File.ReadLines(Checkout.PathOf("docs/reference/releases.md"))
+            .Last(line => line is ['|', ' ', >= '0' and <= '9', ..]);
         var version = newestRow.Split('|')[1].Trim();
         Assert.NotNull(new PluginCatalog().Find(PluginKind.Converter, "StringConverter", version));
     }
@@ -78,20 +80,31 @@ public sealed class EarlierReleaseTests : IDisposable
     {
         var packages = Path.Combine(_root, "packages");
         PluginBuild.Pack(
-            packages, "Acme.Say", "1.0.0", [(Api, range)], "milena-connect transform",
-            ("lib/net8.0/Acme.Say.dll", TransformFor(minorOfApi)), ("lib/net8.0/Acme.Words.dll", PluginBuild.Words("1.0.0")));
-        var provided = new Dictionary<string, string?> { [Api] = typeof(Connector).Assembly.GetName().Version!.ToString(3) };
+            packages,
+            "Acme.Say",
+            "1.0.0",
+            [(Api, range)],
+            "milena-connect transform",
+            ("lib/net8.0/Acme.Say.dll", TransformFor(minorOfApi)),
+            ("lib/net8.0/Acme.Words.dll", PluginBuild.Words("1.0.0")));
+        var provided = new Dictionary<string, string?>
+        {
+            [Api] = typeof(Connector).Assembly.GetName().Version!.ToString(3),
+        };
         using var hub = new PluginHub([packages], []);
         await hub.InstallAsync("Acme.Say", null, new PluginInstaller(Plugins), provided, PluginFolder.FindProblem);
     }
 
-    /// <summary>Changes the reference to the API, whose row begins with the major and the minor version in 2 bytes each.</summary>
+    /// <summary>
+    /// Changes the reference to the API, whose row begins with the major and the minor version in 2 bytes each.
+    /// </summary>
     private static byte[] TransformFor(ushort minorOfApi)
     {
         var image = PluginBuild.Transform("1.0.0").ToArray();
         using var file = new PEReader(new MemoryStream(image));
         var metadata = file.GetMetadataReader();
-        var api = metadata.AssemblyReferences.Single(reference => metadata.GetString(metadata.GetAssemblyReference(reference).Name) == Api);
+        var api = metadata.AssemblyReferences.Single(
+            reference => metadata.GetString(metadata.GetAssemblyReference(reference).Name) == Api);
         var row = file.PEHeaders.MetadataStartOffset + metadata.GetTableMetadataOffset(TableIndex.AssemblyRef)
             + ((MetadataTokens.GetRowNumber(api) - 1) * metadata.GetTableRowSize(TableIndex.AssemblyRef));
         BinaryPrimitives.WriteUInt16LittleEndian(image.AsSpan(row + 2), minorOfApi);

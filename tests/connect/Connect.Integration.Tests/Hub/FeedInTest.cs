@@ -7,7 +7,8 @@ using Milena.Support;
 namespace Milena.Connect.Integration.Tests.Hub;
 
 /// <summary>
-/// A NuGet feed over HTTP with the packages of a folder: the parts of its protocol, version 3, that a client needs to search and to download.
+/// A NuGet feed over HTTP with the packages of a folder: the parts of its protocol, version 3, that a client needs to
+/// search and to download.
 /// </summary>
 internal sealed class FeedInTest : IAsyncDisposable
 {
@@ -34,7 +35,9 @@ internal sealed class FeedInTest : IAsyncDisposable
 
     private string Root => _server.Address.AbsoluteUri;
 
-    /// <param name="login">The user and password that clients must send, with a colon between them; null for none.</param>
+    /// <param name="login">
+    /// The user and password that clients must send, with a colon between them; null for none.
+    /// </param>
     public static async Task<FeedInTest> StartAsync(string folder, string? login = null)
     {
         var feed = new FeedInTest(folder, login);
@@ -46,7 +49,9 @@ internal sealed class FeedInTest : IAsyncDisposable
 
     private async Task RespondAsync(HttpContext context)
     {
-        if (_login is not null && context.Request.Headers.Authorization != $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(_login))}")
+        if (_login is not null
+            && context.Request.Headers.Authorization
+                != $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(_login))}")
         {
             context.Response.StatusCode = 401;
             context.Response.Headers.WWWAuthenticate = "Basic realm=\"feed\"";
@@ -88,7 +93,10 @@ internal sealed class FeedInTest : IAsyncDisposable
         ["packages", var id, "index.json"] when FindPackages(id)
             .ToList() is { Count: > 0 } found => SerializeJson(new { versions = found.Select(entry => entry.Version) }),
         ["packages", var id, var version, var file] when file.EndsWith(".nupkg", StringComparison.Ordinal) =>
-            FindPackages(id).Where(entry => entry.Version == version).Select(entry => ReadPackageToSend(entry.File)).FirstOrDefault(),
+            FindPackages(id)
+                .Where(entry => entry.Version == version)
+                .Select(entry => ReadPackageToSend(entry.File))
+                .FirstOrDefault(),
         ["registration", var id, "index.json"] => SerializeJson(new
         {
             count = 1,
@@ -104,14 +112,18 @@ internal sealed class FeedInTest : IAsyncDisposable
                         {
                             catalogEntry = new Dictionary<string, string>
                             {
-                                ["@id"] = $"{Root}catalog/{id}/{entry.Version}", ["id"] = entry.Id, ["version"] = entry.Version
+                                ["@id"] = $"{Root}catalog/{id}/{entry.Version}",
+                                ["id"] = entry.Id,
+                                ["version"] = entry.Version
                             },
                             packageContent = $"{Root}packages/{id}/{entry.Version}/{id}.{entry.Version}.nupkg"
                         })
                 }
             },
         }),
-        ["catalog", var id, var version] => FindPackages(id).Where(entry => entry.Version == version).Select(entry => SerializeJson(CreateCatalogEntry(entry.File)))
+        ["catalog", var id, var version] => FindPackages(id)
+            .Where(entry => entry.Version == version)
+            .Select(entry => SerializeJson(CreateCatalogEntry(entry.File)))
             .FirstOrDefault(),
         _ => null,
     };
@@ -127,7 +139,11 @@ internal sealed class FeedInTest : IAsyncDisposable
     }
 
     private static object CreateCatalogEntry(string file) =>
-        new { packageHash = Convert.ToBase64String(SHA512.HashData(File.ReadAllBytes(file))), packageHashAlgorithm = "SHA512" };
+        new
+        {
+            packageHash = Convert.ToBase64String(SHA512.HashData(File.ReadAllBytes(file))),
+            packageHashAlgorithm = "SHA512",
+        };
 
     private static byte[] SerializeJson(object value) => Encoding.UTF8.GetBytes(JsonSerializer.Serialize(value));
 }

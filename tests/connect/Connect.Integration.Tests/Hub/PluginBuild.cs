@@ -11,21 +11,28 @@ internal static class PluginBuild
 {
     private static readonly MetadataReference[] Platform =
         [
-            .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+            .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
+                .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
                 .Select(path => MetadataReference.CreateFromFile(path))
         ];
 
     private static readonly ConcurrentDictionary<string, byte[]> Compiled = [];
 
-    /// <summary>A class of the assembly <c>Acme.Words</c> that the transform uses. Its response tells which one was loaded.</summary>
+    /// <summary>
+    /// A class of the assembly <c>Acme.Words</c> that the transform uses. Its response tells which one was loaded.
+    /// </summary>
     public static byte[] Words(string version) =>
         Compiled.GetOrAdd(
             $"words {version}",
             _ =>
                 Compile(
-                    "Acme.Words", version, $$"""namespace Acme.Words; public static class Word { public static string Say() => "{{version}}"; }"""));
+                    "Acme.Words",
+                    version,
+                    $$"""namespace Acme.Words; public static class Word { public static string Say() => "{{version}}"; }"""));
 
-    /// <summary>The transform <c>org.acme.Say</c>, which puts its own version and that of <c>Acme.Words</c> into each record.</summary>
+    /// <summary>
+    /// The transform <c>org.acme.Say</c>, which puts its own version and that of <c>Acme.Words</c> into each record.
+    /// </summary>
     public static byte[] Transform(string version) => Compiled.GetOrAdd($"transform {version}", _ => Compile("Acme.Say", version, $$"""
         using Milena.Connect.Api;
         namespace Acme;
@@ -43,7 +50,8 @@ internal static class PluginBuild
         var attributes = $"""[assembly: System.Reflection.AssemblyVersion("{version.Split('-')[0]}.0")] [assembly: System.Reflection.AssemblyInformationalVersion("{version}+0123456")]""";
         var compilation = CSharpCompilation.Create(
             name, [CSharpSyntaxTree.ParseText(attributes), CSharpSyntaxTree.ParseText(source)], [.. Platform, .. more],
-            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
+            new CSharpCompilationOptions(
+                OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
         using var assembly = new MemoryStream();
         var result = compilation.Emit(assembly);
         Assert.True(result.Success, string.Join('\n', result.Diagnostics));
@@ -62,7 +70,12 @@ internal static class PluginBuild
     /// <param name="needs">Packages with their ranges of versions.</param>
     /// <returns>The package's file.</returns>
     public static string Pack(
-        string folder, string id, string version, (string Id, string Range)[] needs, string tags, params (string Path, byte[] Content)[] files)
+        string folder,
+        string id,
+        string version,
+        (string Id, string Range)[] needs,
+        string tags,
+        params (string Path, byte[] Content)[] files)
     {
         var package = Path.Combine(Directory.CreateDirectory(folder).FullName, $"{id}.{version}.nupkg");
         using var zip = ZipFile.Open(package, ZipArchiveMode.Create);

@@ -50,7 +50,10 @@ public sealed class PluginFolderTests : IDisposable
         PluginBuild.Folder(_root, "1.0.0", wordsVersion: "1.0.0");
         var plugins = new PluginCatalog([], [_root], _logs);
 
-        Assert.Contains(reason, Assert.Throws<ConfigException>(() => Say(plugins, "Say", version)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            reason,
+            Assert.Throws<ConfigException>(() => Say(plugins, "Say", version)).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -59,7 +62,8 @@ public sealed class PluginFolderTests : IDisposable
         PluginBuild.Folder(_root, "1.0.0", wordsVersion: "1.0.0");
         Write("broken", "Broken.dll", "this is no assembly"u8.ToArray());
         Write("lonely", "Lonely.dll", PluginBuild.Words("1.0.0"));
-        var parent = PluginBuild.Compile("Parent", "1.0.0", "namespace Parent; public abstract class Base : Milena.Connect.Api.Transform { }");
+        var parent = PluginBuild.Compile(
+            "Parent", "1.0.0", "namespace Parent; public abstract class Base : Milena.Connect.Api.Transform { }");
         Write(
             "incomplete",
             "Incomplete.dll",
@@ -77,7 +81,9 @@ public sealed class PluginFolderTests : IDisposable
             plugins.Folders.Where(folder => folder.Problem is not null).Select(folder => Path.GetFileName(folder.Path))
                 .Order(StringComparer.Ordinal));
         Assert.Contains(
-            _logs.Messages, line => line.Contains("incomplete", StringComparison.Ordinal) && line.Contains("Parent", StringComparison.Ordinal));
+            _logs.Messages,
+            line => line.Contains("incomplete", StringComparison.Ordinal)
+                && line.Contains("Parent", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -91,10 +97,14 @@ public sealed class PluginFolderTests : IDisposable
 
         PluginBuild.Folder(Path.Combine(_root, "plugins"), "1.1.0", wordsVersion: "1.0.0");
         Assert.Equal("1.1.0 says 1.0.0", Say(plugins, "org.acme.Say", "1.1.0"));
-        Assert.Equal(["1.0.0", "1.1.0"], plugins.All.Where(plugin => plugin.ClassName == "org.acme.Say").Select(plugin => plugin.Version));
+        Assert.Equal(
+            ["1.0.0", "1.1.0"],
+            plugins.All.Where(plugin => plugin.ClassName == "org.acme.Say").Select(plugin => plugin.Version));
 
         Directory.Delete(folder, recursive: true);
-        Assert.Equal(["1.1.0"], plugins.All.Where(plugin => plugin.ClassName == "org.acme.Say").Select(plugin => plugin.Version));
+        Assert.Equal(
+            ["1.1.0"],
+            plugins.All.Where(plugin => plugin.ClassName == "org.acme.Say").Select(plugin => plugin.Version));
     }
 
     [Fact]
@@ -109,9 +119,11 @@ public sealed class PluginFolderTests : IDisposable
     {
         using var transform = plugins.Create<Transform>(PluginKind.Transformation, name, version);
         return (string)transform.Apply(
-            new SourceRecord(new Dictionary<string, object?>(), new Dictionary<string, object?>(), "topic", null, null))!.Value!;
+            new SourceRecord(
+                new Dictionary<string, object?>(), new Dictionary<string, object?>(), "topic", null, null))!.Value!;
     }
 
     private void Write(string folder, string file, byte[] content) =>
-        File.WriteAllBytes(Path.Combine(Directory.CreateDirectory(Path.Combine(_root, folder)).FullName, file), content);
+        File.WriteAllBytes(
+            Path.Combine(Directory.CreateDirectory(Path.Combine(_root, folder)).FullName, file), content);
 }

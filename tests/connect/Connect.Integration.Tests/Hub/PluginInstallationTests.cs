@@ -11,7 +11,10 @@ public sealed class PluginInstallationTests : IDisposable
     private const string Api = "Milena.Connect.Api";
     private const string Tags = "milena-connect transform";
 
-    private static readonly Dictionary<string, string?> Provided = new(StringComparer.OrdinalIgnoreCase) { [Api] = "0.4.0" };
+    private static readonly Dictionary<string, string?> Provided = new(StringComparer.OrdinalIgnoreCase)
+    {
+        [Api] = "0.4.0",
+    };
 
     private readonly string _root = Directory.CreateTempSubdirectory("milena-hub-").FullName;
 
@@ -35,14 +38,19 @@ public sealed class PluginInstallationTests : IDisposable
 
         var installed = await InstallAsync("acme.say");
 
-        Assert.Equal(("Acme.Say", "1.0.0", SupportLevel.Community), (installed.Package.Id, installed.Package.Version, installed.Package.Support));
+        Assert.Equal(
+            ("Acme.Say", "1.0.0", SupportLevel.Community),
+            (installed.Package.Id, installed.Package.Version, installed.Package.Support));
         Assert.Equal(
             ["Acme.Say.dll", "Acme.Say.nuspec", "Acme.Words.dll"],
             Directory.GetFiles(installed.Folder).Select(Path.GetFileName).Order(StringComparer.Ordinal));
-        using var transform = new PluginCatalog([], [Plugins]).Create<Transform>(PluginKind.Transformation, "org.acme.Say");
+        using var transform = new PluginCatalog([], [Plugins])
+            .Create<Transform>(PluginKind.Transformation, "org.acme.Say");
         Assert.Equal(
             "1.0.0 says 1.2.0",
-            transform.Apply(new SourceRecord(new Dictionary<string, object?>(), new Dictionary<string, object?>(), "topic", null, null))!.Value);
+            transform.Apply(
+                new SourceRecord(
+                    new Dictionary<string, object?>(), new Dictionary<string, object?>(), "topic", null, null))!.Value);
     }
 
     [Fact]
@@ -58,16 +66,22 @@ public sealed class PluginInstallationTests : IDisposable
         await InstallAsync("Acme.Say", "1.0");
         Assert.Equal(["1.0.0", "2.0.0", "3.0.0-beta.1"], Installer.List().Select(plugin => plugin.Package.Version));
         Assert.Contains(
-            "installed already", (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Acme.Say"))).Message, StringComparison.Ordinal);
+            "installed already",
+            (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Acme.Say"))).Message,
+            StringComparison.Ordinal);
         Assert.Contains(
             "installed already",
-            (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Acme.Say", "latest"))).Message, StringComparison.Ordinal);
+            (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Acme.Say", "latest"))).Message,
+            StringComparison.Ordinal);
 
         Installer.Remove("acme.say", "2.0.0");
         Assert.Equal(["1.0.0", "3.0.0-beta.1"], Installer.List().Select(plugin => plugin.Package.Version));
         Installer.Remove("Acme.Say", null);
         Assert.Empty(Directory.EnumerateFileSystemEntries(Plugins));
-        Assert.Contains("not installed", Assert.Throws<HubException>(() => Installer.Remove("Acme.Say", null)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "not installed",
+            Assert.Throws<HubException>(() => Installer.Remove("Acme.Say", null)).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -84,8 +98,13 @@ public sealed class PluginInstallationTests : IDisposable
 
         Assert.Empty(problems);
         Assert.Equal(
-            ["Acme.Say 1.1.0 transform Community", "Evil.Tape 0.2.0 source Community", "Milena.Connectors.Tape 0.2.0 source,sink BuiltIn"],
-            packages.Select(package => $"{package.Id} {package.Version} {string.Join(',', package.Kinds)} {package.Support}")
+            [
+                "Acme.Say 1.1.0 transform Community",
+                "Evil.Tape 0.2.0 source Community",
+                "Milena.Connectors.Tape 0.2.0 source,sink BuiltIn",
+            ],
+            packages.Select(
+                package => $"{package.Id} {package.Version} {string.Join(',', package.Kinds)} {package.Support}")
                 .Order(StringComparer.Ordinal));
     }
 
@@ -99,7 +118,10 @@ public sealed class PluginInstallationTests : IDisposable
     {
         PluginBuild.Pack(Packages, "Acme.Say", "1.0.0", [], Tags, (path, PluginBuild.Words("1.0.0")));
 
-        Assert.Contains("outside", (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Acme.Say"))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "outside",
+            (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Acme.Say"))).Message,
+            StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(Plugins));
     }
 
@@ -108,15 +130,23 @@ public sealed class PluginInstallationTests : IDisposable
     {
         // As NuGet's own folders: id/version/ with a hash beside the package.
         var folder = Path.Combine(Packages, "acme.say", "1.0.0");
-        var package = PluginBuild.Pack(folder, "acme.say", "1.0.0", [], Tags, ("lib/net8.0/Acme.Words.dll", PluginBuild.Words("1.0.0")));
-        await File.WriteAllTextAsync($"{package}.sha512", Convert.ToBase64String(System.Security.Cryptography.SHA512.HashData("another package"u8)));
-        await File.WriteAllTextAsync(Path.Combine(folder, ".nupkg.metadata"), """{"version":2,"contentHash":"x","source":null}""");
+        var package = PluginBuild.Pack(
+            folder, "acme.say", "1.0.0", [], Tags, ("lib/net8.0/Acme.Words.dll", PluginBuild.Words("1.0.0")));
+        await File.WriteAllTextAsync(
+            $"{package}.sha512",
+            Convert.ToBase64String(System.Security.Cryptography.SHA512.HashData("another package"u8)));
+        await File.WriteAllTextAsync(
+            Path.Combine(folder, ".nupkg.metadata"), """{"version":2,"contentHash":"x","source":null}""");
         using (var zip = System.IO.Compression.ZipFile.OpenRead(package))
         {
-            System.IO.Compression.ZipFileExtensions.ExtractToFile(zip.GetEntry("acme.say.nuspec")!, Path.Combine(folder, "acme.say.nuspec"));
+            System.IO.Compression.ZipFileExtensions.ExtractToFile(
+                zip.GetEntry("acme.say.nuspec")!, Path.Combine(folder, "acme.say.nuspec"));
         }
 
-        Assert.Contains("hash", (await Assert.ThrowsAsync<HubException>(() => InstallAsync("acme.say"))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "hash",
+            (await Assert.ThrowsAsync<HubException>(() => InstallAsync("acme.say"))).Message,
+            StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(Plugins));
     }
 
@@ -134,12 +164,14 @@ public sealed class PluginInstallationTests : IDisposable
         feed.IsTampering = true;
         Assert.Contains(
             "hash",
-            (await Assert.ThrowsAsync<HubException>(() => hub.InstallAsync("Acme.Say", null, Installer, Provided, _ => null))).Message,
+            (await Assert.ThrowsAsync<HubException>(
+                () => hub.InstallAsync("Acme.Say", null, Installer, Provided, _ => null))).Message,
             StringComparison.Ordinal);
         Assert.Empty(Installer.List());
 
         feed.IsTampering = false;
-        Assert.Equal("1.0.0", (await hub.InstallAsync("Acme.Say", null, Installer, Provided, _ => null)).Package.Version);
+        Assert.Equal(
+            "1.0.0", (await hub.InstallAsync("Acme.Say", null, Installer, Provided, _ => null)).Package.Version);
     }
 
     [SkippableFact]
@@ -152,7 +184,8 @@ public sealed class PluginInstallationTests : IDisposable
         var bundle = Path.Combine(_root, "bundle");
 
         using var wrong = PluginHub.Only([feed.Address.Replace("//", "//ada:mistake@", StringComparison.Ordinal)]);
-        Assert.DoesNotContain("mistake", Assert.Single((await wrong.FindAsync()).Problems).Message, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "mistake", Assert.Single((await wrong.FindAsync()).Problems).Message, StringComparison.Ordinal);
 
         using var hub = PluginHub.Only([feed.Address.Replace("//", "//ada:won%40der@", StringComparison.Ordinal)]);
         await hub.DownloadAsync("Acme.Say", null, Provided, bundle);
@@ -191,10 +224,13 @@ public sealed class PluginInstallationTests : IDisposable
         await AssertRejectedAsync("5.0.0", "There is: 1.0.0, 2.0.0");
         await AssertRejectedAsync("five", "is no version");
         Assert.Contains(
-            "no package Nothing", (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Nothing"))).Message, StringComparison.Ordinal);
+            "no package Nothing",
+            (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Nothing"))).Message,
+            StringComparison.Ordinal);
         Assert.Contains(
             "is no plug-in",
-            (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Acme.Words", findProblem: _ => "it is no plug-in"))).Message,
+            (await Assert.ThrowsAsync<HubException>(
+                () => InstallAsync("Acme.Words", findProblem: _ => "it is no plug-in"))).Message,
             StringComparison.Ordinal);
         Assert.False(Directory.Exists(Plugins) && Directory.EnumerateFileSystemEntries(Plugins).Any());
         Assert.Contains(
@@ -204,7 +240,9 @@ public sealed class PluginInstallationTests : IDisposable
 
         async Task AssertRejectedAsync(string version, string reason) =>
             Assert.Contains(
-                reason, (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Acme.Say", version))).Message, StringComparison.Ordinal);
+                reason,
+                (await Assert.ThrowsAsync<HubException>(() => InstallAsync("Acme.Say", version))).Message,
+                StringComparison.Ordinal);
     }
 
     [Fact]
@@ -232,9 +270,11 @@ public sealed class PluginInstallationTests : IDisposable
     {
         var chosen = MachineFiles.Choose(
         [
-            "lib/netstandard2.0/A.dll", "lib/net8.0/A.dll", "lib/net8.0/A.xml", "lib/net8.0/de/A.resources.dll", "lib/net99.0/A.dll",
+            "lib/netstandard2.0/A.dll", "lib/net8.0/A.dll", "lib/net8.0/A.xml", "lib/net8.0/de/A.resources.dll",
+            "lib/net99.0/A.dll",
             "lib/net8.0/B.dll", "lib/net8.0/_._",
-            "runtimes/unix/lib/net8.0/B.dll", "runtimes/win/lib/net8.0/B.dll", "runtimes/any/native/x.so", "build/C.dll", "A.nuspec",
+            "runtimes/unix/lib/net8.0/B.dll", "runtimes/win/lib/net8.0/B.dll", "runtimes/any/native/x.so",
+            "build/C.dll", "A.nuspec",
         ]);
 
         Assert.Equal(["A.dll", "B.dll", "x.so"], chosen.Keys.Order(StringComparer.Ordinal));
@@ -242,14 +282,16 @@ public sealed class PluginInstallationTests : IDisposable
         Assert.Equal($"runtimes/{(OperatingSystem.IsWindows() ? "win" : "unix")}/lib/net8.0/B.dll", chosen["B.dll"]);
     }
 
-    private async Task<InstalledPlugin> InstallAsync(string id, string? version = null, Func<string, string?>? findProblem = null)
+    private async Task<InstalledPlugin> InstallAsync(
+        string id, string? version = null, Func<string, string?>? findProblem = null)
     {
         using var hub = new PluginHub([Packages], []);
         return await hub.InstallAsync(id, version, Installer, Provided, findProblem ?? (_ => null));
     }
 
     private void PackWords(string version) =>
-        PluginBuild.Pack(Packages, "Acme.Words", version, [], "", ("lib/net8.0/Acme.Words.dll", PluginBuild.Words(version)));
+        PluginBuild.Pack(
+            Packages, "Acme.Words", version, [], "", ("lib/net8.0/Acme.Words.dll", PluginBuild.Words(version)));
 
     private void PackSay(string version, string words, params (string Id, string Range)[] more) => PluginBuild.Pack(
         Packages, "Acme.Say", version, [("Acme.Words", words), (Api, "0.1.0.62000000"), .. more], Tags,

@@ -26,7 +26,10 @@ public sealed class PreviewTests : IDisposable
             ("transforms", "h"), ("transforms.h.type", "HoistField$Value"), ("transforms.h.field", "letter"));
 
         Assert.Equal(
-            ["""{"topic":"letters","key":null,"value":{"letter":"a"}}""", """{"topic":"letters","key":null,"value":{"letter":"b"}}"""],
+            [
+                """{"topic":"letters","key":null,"value":{"letter":"a"}}""",
+                """{"topic":"letters","key":null,"value":{"letter":"b"}}""",
+            ],
             await ReadAsync(preview, 2));
         Assert.Empty(_reported);
     }
@@ -47,7 +50,9 @@ public sealed class PreviewTests : IDisposable
             await File.WriteAllTextAsync(Path.Combine(folder.FullName, "a.csv"), "id,n\n1,2\n3,4,5\n");
             await File.WriteAllTextAsync(Path.Combine(folder.FullName, "b.csv"), "id,n\n1,2\n");
             await using var preview = Preview(
-                ("connector.class", "SpoolDirCsvSource"), ("input.path", folder.FullName), ("file.minimum.age.ms", "0"));
+                ("connector.class", "SpoolDirCsvSource"),
+                ("input.path", folder.FullName),
+                ("file.minimum.age.ms", "0"));
 
             Assert.Single(await ReadAsync(preview, 1));
             Assert.Contains(_reported, sentence => sentence.StartsWith("a.csv, line 3: ", StringComparison.Ordinal));
@@ -61,14 +66,23 @@ public sealed class PreviewTests : IDisposable
     [Fact]
     public async Task A_record_that_cannot_be_handled_names_the_transform()
     {
-        await using var preview = Source(("transforms", "x"), ("transforms.x.type", Extract), ("transforms.x.field", "price"));
-        Assert.Contains(Extract, (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(preview, 10))).Message, StringComparison.Ordinal);
+        await using var preview = Source(
+            ("transforms", "x"), ("transforms.x.type", Extract), ("transforms.x.field", "price"));
+        Assert.Contains(
+            Extract,
+            (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(preview, 10))).Message,
+            StringComparison.Ordinal);
 
         var tolerant = () =>
-            Source(("transforms", "x"), ("transforms.x.type", Extract), ("transforms.x.field", "price"), ("errors.tolerance", "all"));
+            Source(
+                ("transforms", "x"),
+                ("transforms.x.type", Extract),
+                ("transforms.x.field", "price"),
+                ("errors.tolerance", "all"));
         Assert.Empty(await ReadToEndAsync(tolerant, _ => CountOfRejected() == 3));
         Assert.Equal(3, CountOfRejected());
-        Assert.Contains(_reported, sentence => sentence.StartsWith("3 records were dropped.", StringComparison.Ordinal));
+        Assert.Contains(
+            _reported, sentence => sentence.StartsWith("3 records were dropped.", StringComparison.Ordinal));
 
         int CountOfRejected() => _reported.Count(sentence => sentence.Contains(Extract, StringComparison.Ordinal));
     }
@@ -78,22 +92,29 @@ public sealed class PreviewTests : IDisposable
     {
         Throwing.Errors["previewed"] = new IOException("The lookup service is away.");
         await using var preview = Preview(
-            ("connector.class", "FileStreamSource"), ("file", _file), ("topic", "previewed"), ("errors.tolerance", "all"),
-            ("transforms", "x"), ("transforms.x.type", typeof(Throwing).FullName!));
+            ("connector.class", "FileStreamSource"),
+            ("file", _file),
+            ("topic", "previewed"),
+            ("errors.tolerance", "all"),
+            ("transforms", "x"),
+            ("transforms.x.type", typeof(Throwing).FullName!));
 
-        Assert.IsType<IOException>((await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(preview, 10))).InnerException);
+        Assert.IsType<IOException>(
+            (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(preview, 10))).InnerException);
     }
 
     [Fact]
     public async Task A_sink_says_what_it_would_do_and_writes_nothing()
     {
         File.Delete(_file);
-        await using var preview = Preview(("connector.class", "FileStreamSink"), ("file", _file), ("topics", "letters,numbers"), ("name", "out"));
+        await using var preview = Preview(
+            ("connector.class", "FileStreamSink"), ("file", _file), ("topics", "letters,numbers"), ("name", "out"));
 
         Assert.Empty(await preview.FindProblemsAsync(default));
         Assert.Contains(
             preview.Describe(),
-            line => line.Contains("letters, numbers", StringComparison.Ordinal) && line.Contains("connect-out", StringComparison.Ordinal));
+            line => line.Contains("letters, numbers", StringComparison.Ordinal)
+                && line.Contains("connect-out", StringComparison.Ordinal));
         Assert.False(File.Exists(_file));
     }
 
@@ -120,12 +141,18 @@ public sealed class PreviewTests : IDisposable
         Preview([("connector.class", "FileStreamSource"), ("file", _file), ("topic", "letters"), .. more]);
 
     private ConnectorPreview Preview(params (string Name, string Value)[] settings) =>
-        Preview(System.Text.Json.JsonSerializer.Serialize(settings.ToDictionary(setting => setting.Name, setting => setting.Value)));
+        Preview(
+            System.Text.Json.JsonSerializer.Serialize(
+                settings.ToDictionary(setting => setting.Name, setting => setting.Value)));
 
     private ConnectorPreview Preview(string json) =>
-        new(json, new PluginCatalog(typeof(Connectors.Files.FileStreamSourceConnector).Assembly, typeof(Throwing).Assembly), _reported.Add, _logs);
+        new(json, new PluginCatalog(
+            typeof(Connectors.Files.FileStreamSourceConnector).Assembly,
+            typeof(Throwing).Assembly), _reported.Add, _logs);
 
-    /// <summary>Waits until no further record comes. On a slow machine that may be too early, and then it waits longer.</summary>
+    /// <summary>
+    /// Waits until no further record comes. On a slow machine that may be too early, and then it waits longer.
+    /// </summary>
     private async Task<List<string>> ReadToEndAsync(Func<ConnectorPreview> open, Func<List<string>, bool> isWhole)
     {
         for (var duration = TimeSpan.FromSeconds(2); ; duration *= 2)

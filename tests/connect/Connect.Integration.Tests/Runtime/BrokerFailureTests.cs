@@ -15,7 +15,11 @@ public sealed class BrokerFailureTests
         await using var connect = new ConnectInTest();
         await connect.InitializeAsync();
         await connect.CreateAsync(
-            "crash", ("connector.class", "CountingSource"), ("topic", "crash"), ("count", $"{Count}"), ("producer.override.linger.ms", "0"));
+            "crash",
+            ("connector.class", "CountingSource"),
+            ("topic", "crash"),
+            ("count", $"{Count}"),
+            ("producer.override.linger.ms", "0"));
         await connect.CreateAsync("crash-sink", ("connector.class", "KeepingSink"), ("topics", "crash"));
         await connect.ReadAsync("crash", 1);
 
@@ -42,7 +46,8 @@ public sealed class BrokerFailureTests
         await using var connect = new ConnectInTest { BrokerOptions = new() { Settings = settings } };
         await connect.InitializeAsync();
         await connect.CreateAsync("refused", ("connector.class", "KeepingSink"), ("topics", "refused"));
-        (await connect.Client.Admin.CreateAclsAsync([new(AclResourceType.Topic, "connect-configs", "User:other", AclOperation.All)])).ThrowIfFailed();
+        (await connect.Client.Admin.CreateAclsAsync(
+            [new(AclResourceType.Topic, "connect-configs", "User:other", AclOperation.All)])).ThrowIfFailed();
 
         var response = await connect.SendAsync("GET", "/connectors");
 
@@ -71,10 +76,13 @@ public sealed class BrokerFailureTests
         await CountingSource.WhenArrivedAfterAsync("away-0", CountingSource.Arrived.GetValueOrDefault("away-0"));
         await connect.DoAsync("PUT", "/connectors/away/stop");
         await connect.WhenStateAsync("away", "STOPPED", tasks: 0);
-        var count = (await connect.DoAsync("GET", "/connectors/away/offsets")).GetProperty("offsets")[0].GetProperty("offset").GetProperty("number")
+        var count = (await connect.DoAsync("GET", "/connectors/away/offsets"))
+            .GetProperty("offsets")[0].GetProperty("offset")
+            .GetProperty("number")
             .GetInt32();
         var end = (await connect.Client.Admin.ListOffsetsAsync("away", OffsetSpec.Latest))[0].Offset!.Value;
-        var numbers = (await connect.ReadAsync("away", (int)end)).Select(record => int.Parse(record.Value!, CultureInfo.InvariantCulture))
+        var numbers = (await connect.ReadAsync("away", (int)end))
+            .Select(record => int.Parse(record.Value!, CultureInfo.InvariantCulture))
             .ToHashSet();
         Assert.Subset(numbers, Enumerable.Range(1, count).ToHashSet());
     }

@@ -20,10 +20,19 @@ public sealed class ConfigTopicReplayTests
                 ConfigReplay.CreateConnectorRecord("shop", Settings),
                 .. ConfigReplay.CreateTaskRecords("shop", [Task("old"), Task("old")])
             ]);
-        Apply([ConfigReplay.CreateConnectorRecord("shop", null), ConfigReplay.CreateTargetRecord("shop", null), .. ConfigReplay.CreateTaskRecords("shop", [Task("late"), Task("late")])]);
+        Apply(
+        [
+            ConfigReplay.CreateConnectorRecord("shop", null),
+            ConfigReplay.CreateTargetRecord("shop", null),
+            .. ConfigReplay.CreateTaskRecords("shop", [Task("late"), Task("late")]),
+        ]);
         Assert.Empty(_replay.Connectors);
 
-        Apply([ConfigReplay.CreateTargetRecord("shop", TargetState.Paused), ConfigReplay.CreateConnectorRecord("shop", Settings)]);
+        Apply(
+        [
+            ConfigReplay.CreateTargetRecord("shop", TargetState.Paused),
+            ConfigReplay.CreateConnectorRecord("shop", Settings),
+        ]);
         Assert.Empty(_replay.Connectors["shop"].Tasks);
         Assert.Equal(TargetState.Paused, _replay.Connectors["shop"].Target);
 
@@ -31,11 +40,18 @@ public sealed class ConfigTopicReplayTests
         Assert.Equal("new", Assert.Single(_replay.Connectors["shop"].Tasks)["file"]);
     }
 
-    /// <remarks>Compaction keeps the newest record of each key: the settings may then stand behind the tasks that they were divided into.</remarks>
+    /// <remarks>
+    /// Compaction keeps the newest record of each key: the settings may then stand behind the tasks that they were
+    /// divided into.
+    /// </remarks>
     [Fact]
     public void Tasks_without_the_settings_before_them_are_divided_again()
     {
-        Apply([.. ConfigReplay.CreateTaskRecords("shop", [Task("old")]), ConfigReplay.CreateConnectorRecord("shop", Settings)]);
+        Apply(
+        [
+            .. ConfigReplay.CreateTaskRecords("shop", [Task("old")]),
+            ConfigReplay.CreateConnectorRecord("shop", Settings),
+        ]);
 
         var shop = _replay.Connectors["shop"];
         Assert.Empty(shop.Tasks);
@@ -45,7 +61,11 @@ public sealed class ConfigTopicReplayTests
     [Fact]
     public void Half_of_a_change_does_not_run()
     {
-        Apply([ConfigReplay.CreateConnectorRecord("shop", Settings), .. ConfigReplay.CreateTaskRecords("shop", [Task("a")])]);
+        Apply(
+        [
+            ConfigReplay.CreateConnectorRecord("shop", Settings),
+            .. ConfigReplay.CreateTaskRecords("shop", [Task("a")]),
+        ]);
         Apply([ConfigReplay.CreateTaskRecords("shop", [Task("b"), Task("b")])[0]]);
         Assert.Equal("a", Assert.Single(_replay.Connectors["shop"].Tasks)["file"]);
     }
@@ -54,7 +74,11 @@ public sealed class ConfigTopicReplayTests
     [Fact]
     public void A_connector_knows_how_many_tasks_the_last_one_of_its_name_had_to_fence()
     {
-        Apply([ConfigReplay.CreateConnectorRecord("shop", Settings), .. ConfigReplay.CreateTaskRecords("shop", [Task("a"), Task("b")])]);
+        Apply(
+        [
+            ConfigReplay.CreateConnectorRecord("shop", Settings),
+            .. ConfigReplay.CreateTaskRecords("shop", [Task("a"), Task("b")]),
+        ]);
         var version = _replay.Connectors["shop"].TasksVersion;
         Apply(
             [

@@ -16,7 +16,9 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 /// <summary>A broker with a worker, driven over HTTP as users do.</summary>
 public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
 {
-    /// <summary>Longer than a stall of the machine: a worker or a sink that loses its session delivers records again.</summary>
+    /// <summary>
+    /// Longer than a stall of the machine: a worker or a sink that loses its session delivers records again.
+    /// </summary>
     public static readonly TimeSpan SessionTimeout = TimeSpan.FromMinutes(1);
 
     private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
@@ -105,7 +107,8 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
 
     /// <param name="json">Null for no body.</param>
     /// <returns>The status, and the response's body; undefined where there is none.</returns>
-    public async Task<(HttpStatusCode Status, JsonElement Body)> SendAsync(string method, string path, string? json = null)
+    public async Task<(HttpStatusCode Status, JsonElement Body)> SendAsync(
+        string method, string path, string? json = null)
     {
         using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(Worker.Address, path));
         request.Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json");
@@ -124,7 +127,8 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
 
     public Task<JsonElement> CreateAsync(string name, params (string Name, string Value)[] settings) =>
         DoAsync("POST", "/connectors",
-            JsonSerializer.Serialize(new { name, config = settings.ToDictionary(setting => setting.Name, setting => setting.Value) }));
+            JsonSerializer.Serialize(
+                new { name, config = settings.ToDictionary(setting => setting.Name, setting => setting.Value) }));
 
     /// <summary>Completes with the connector's status as soon as it is the expected one.</summary>
     public Task<JsonElement> WhenStatusAsync(string connector, Func<JsonElement, bool> isExpected) =>
@@ -138,9 +142,15 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     public Task WhenTopicIsListedAsync(string connector, string topic) => WhenAsync(
         Worker.NextStatusChange,
         $"/connectors/{connector}/topics",
-        body => body.GetProperty(connector).GetProperty("topics").EnumerateArray().Select(name => name.GetString()).SequenceEqual([topic]));
+        body => body.GetProperty(connector)
+            .GetProperty("topics")
+            .EnumerateArray()
+            .Select(name => name.GetString())
+            .SequenceEqual([topic]));
 
-    /// <summary>Completes with the connector's offsets as soon as it has committed at least this offset for its only partition.</summary>
+    /// <summary>
+    /// Completes with the connector's offsets as soon as it has committed at least this offset for its only partition.
+    /// </summary>
     /// <remarks>A commit whose response is lost in a crash is known to the broker alone.</remarks>
     public Task<JsonElement> WhenCommittedAsync(string connector, long offset) => WhenAsync(
         () => Task.WhenAny(Worker.NextCommit(), _broker.NextChangeAsync()),
@@ -149,7 +159,8 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
 
     /// <summary>The number in the offset of a connector with one partition; null before its first commit.</summary>
     public static long? OffsetOf(JsonElement offsets) => offsets.GetProperty("offsets").EnumerateArray()
-        .Select(partition => (long?)partition.GetProperty("offset").EnumerateObject().Single().Value.GetInt64()).SingleOrDefault();
+        .Select(partition => (long?)partition.GetProperty("offset").EnumerateObject().Single().Value.GetInt64())
+        .SingleOrDefault();
 
     /// <summary>Waits until the connector and all of its tasks are in a state.</summary>
     public Task<JsonElement> WhenStateAsync(string connector, string state, int tasks = 1) => WhenStatusAsync(
@@ -161,10 +172,12 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     public static string StateOf(JsonElement job) => job.GetProperty("state").GetString()!;
 
     /// <summary>The first records of a topic, in the order of their partitions.</summary>
-    public async Task<List<ConsumedRecord<string, string>>> ReadAsync(string topic, int count, bool readCommitted = false)
+    public async Task<List<ConsumedRecord<string, string>>> ReadAsync(
+        string topic, int count, bool readCommitted = false)
     {
         var timeout = Wait.Token();
-        await using var consumer = Client.CreateConsumer<string, string>([topic], group: null, new ConsumerOptions { ReadCommitted = readCommitted });
+        await using var consumer = Client.CreateConsumer<string, string>(
+            [topic], group: null, new ConsumerOptions { ReadCommitted = readCommitted });
         var records = new List<ConsumedRecord<string, string>>();
         try
         {
@@ -202,7 +215,8 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
         // A worker fails requests while its broker starts, and no signal tells the end of that.
         var (_, body) = await Wait.WhenAsync(
             nextChange,
-            () => Wait.UntilAsync(() => SendAsync("GET", path), response => response.Status < HttpStatusCode.InternalServerError),
+            () => Wait.UntilAsync(
+                () => SendAsync("GET", path), response => response.Status < HttpStatusCode.InternalServerError),
             response => response.Status == HttpStatusCode.OK && isExpected(response.Body),
             response => $"{path} says {response.Status} {response.Body}\n{Logs}");
         return body;
@@ -224,18 +238,27 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     /// <summary>These connectors use no schemas of a registry.</summary>
     internal sealed class NoRegistry : ISchemaRegistry
     {
-        public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) => throw CreateNoRegistryError();
+        public ValueTask<RegisteredSchema> GetAsync(
+            int id, string? subject = null, CancellationToken cancellation = default) => throw CreateNoRegistryError();
 
-        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => throw CreateNoRegistryError();
+        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
+            throw CreateNoRegistryError();
 
-        public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+        public ValueTask<RegisteredSchema> GetVersionAsync(
+            string subject, int? version = null, CancellationToken cancellation = default) =>
             throw CreateNoRegistryError();
 
         public ValueTask<RegisteredSchema> FindAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => throw CreateNoRegistryError();
+            string subject,
+            SchemaDefinition schema,
+            bool normalize = false,
+            CancellationToken cancellation = default) => throw CreateNoRegistryError();
 
         public ValueTask<RegisteredSchema> RegisterAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) => throw CreateNoRegistryError();
+            string subject,
+            SchemaDefinition schema,
+            bool normalize = false,
+            CancellationToken cancellation = default) => throw CreateNoRegistryError();
 
         private static RegistryException CreateNoRegistryError() => new(0, "This test has no schema registry.");
     }

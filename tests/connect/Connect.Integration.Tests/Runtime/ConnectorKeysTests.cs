@@ -18,25 +18,36 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     private static readonly PluginCatalog BuiltIn =
         new([.. NodeModules.All.OfType<ConnectModule>().Single().LoadBuiltIn()], [], NullLogger.Instance);
 
-    private static IEnumerable<Plugin> Connectors => BuiltIn.All.Where(plugin => plugin.Kind is PluginKind.Source or PluginKind.Sink);
+    private static IEnumerable<Plugin> Connectors =>
+        BuiltIn.All.Where(plugin => plugin.Kind is PluginKind.Source or PluginKind.Sink);
 
     [Fact]
     public async Task An_unknown_key_is_a_warning_in_validation_creation_status_and_log_until_it_is_removed()
     {
         const string Warning = "Unknown setting 'task.max'. The nearest known one is 'tasks.max'.";
-        var config = new Dictionary<string, string> { ["name"] = "typo", [Class] = "KeepingSink", ["topics"] = "a", ["task.max"] = Secret };
+        var config = new Dictionary<string, string>
+        {
+            ["name"] = "typo",
+            [Class] = "KeepingSink",
+            ["topics"] = "a",
+            ["task.max"] = Secret,
+        };
 
-        var validated = await connect.DoAsync("PUT", "/connector-plugins/KeepingSink/config/validate", JsonSerializer.Serialize(config));
+        var validated = await connect.DoAsync(
+            "PUT", "/connector-plugins/KeepingSink/config/validate", JsonSerializer.Serialize(config));
         Assert.Equal(0, validated.GetProperty("error_count").GetInt32());
         Assert.Equal([Warning], WarningsOf(validated));
         Assert.Equal("task.max", validated.GetProperty("warnings")[0].GetProperty("name").GetString());
 
-        var created = await connect.DoAsync("POST", "/connectors", JsonSerializer.Serialize(new { name = "typo", config, initial_stat = "PAUSED" }));
+        var created = await connect.DoAsync(
+            "POST", "/connectors", JsonSerializer.Serialize(new { name = "typo", config, initial_stat = "PAUSED" }));
         Assert.Collection(
             WarningsOf(created),
-            warning => Assert.StartsWith("Unknown member 'initial_stat'. The nearest known one is 'initial_state'.", warning),
+            warning =>
+                Assert.StartsWith("Unknown member 'initial_stat'. The nearest known one is 'initial_state'.", warning),
             warning => Assert.Equal(Warning, warning));
-        await connect.WhenStatusAsync("typo", status => status.ToString().Contains("tasks.max", StringComparison.Ordinal));
+        await connect.WhenStatusAsync(
+            "typo", status => status.ToString().Contains("tasks.max", StringComparison.Ordinal));
         await connect.WhenLoggedAsync($"The connector typo ignores a setting. {Warning}");
         Assert.DoesNotContain(Secret, connect.Logs, StringComparison.Ordinal);
 
@@ -46,7 +57,8 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
 
         var corrected = await connect.DoAsync("PATCH", "/connectors/typo/config", """{"task.max": null}""");
         Assert.False(corrected.TryGetProperty("warnings", out _));
-        await connect.WhenStatusAsync("typo", status => !status.ToString().Contains("tasks.max", StringComparison.Ordinal));
+        await connect.WhenStatusAsync(
+            "typo", status => !status.ToString().Contains("tasks.max", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -87,13 +99,21 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     }
 
     [Theory]
-    [InlineData("MySqlConnector", "schema.history.internal.kafka.bootstrap.servers", "schema.history.internal.producer.security.protocol")]
-    [InlineData("MySqlConnector", "database.history.kafka.topic", "database.allowPublicKeyRetrieval", "incremental.snapshot.chunk.size")]
+    [InlineData(
+        "MySqlConnector",
+        "schema.history.internal.kafka.bootstrap.servers",
+        "schema.history.internal.producer.security.protocol")]
+    [InlineData(
+        "MySqlConnector",
+        "database.history.kafka.topic",
+        "database.allowPublicKeyRetrieval",
+        "incremental.snapshot.chunk.size")]
     [InlineData("PostgresConnector", "poll.interval.ms", "max.queue.size", "incremental.snapshot.chunk.size")]
     [InlineData("SqlServerConnector", "schema.history.internal", "schema.history.internal.file.filename")]
     [InlineData("S3SinkConnector", "storage.class", "schema.generator.class")]
     [InlineData("MqttSourceConnector", "confluent.license", "confluent.topic.bootstrap.servers", "task.class")]
-    public void Keys_that_only_the_connector_s_Java_counterpart_needs_give_no_warning(string plugin, params string[] keys) =>
+    public void Keys_that_only_the_connector_s_Java_counterpart_needs_give_no_warning(
+        string plugin, params string[] keys) =>
         Assert.Empty(Check(new(keys.ToDictionary(key => key, string? (_) => "1")) { [Class] = plugin }));
 
     [Theory]
@@ -103,7 +123,13 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     public async Task An_old_list_of_Debezium_is_refused_with_its_new_name(string key, string newName)
     {
         await using var connector = BuiltIn.FindConnector("MySqlConnector")!.Create<Connector>();
-        var settings = new Dictionary<string, string?> { ["database.hostname"] = "db", ["database.user"] = "a", ["topic.prefix"] = "a", [key] = "b" };
+        var settings = new Dictionary<string, string?>
+        {
+            ["database.hostname"] = "db",
+            ["database.user"] = "a",
+            ["topic.prefix"] = "a",
+            [key] = "b",
+        };
 
         var problems = await connector.FindProblemsAsync(connector.Config.Parse(settings), default);
 
@@ -121,17 +147,20 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
             var typos = random.GetItems(keys, TestProfile.IsNightly ? 50 : 4).Select(key => Typos.Of(key, random))
                 .Except([.. keys, "topics"]).ToList();
 
-            var warnings = Check(new(typos.ToDictionary(typo => typo, string? (_) => Secret)) { [Class] = plugin.ClassName });
+            var warnings = Check(
+                new(typos.ToDictionary(typo => typo, string? (_) => Secret)) { [Class] = plugin.ClassName });
 
             Assert.Equal(typos.Count, warnings.Count);
-            Assert.All(warnings, warning => Assert.Matches("^Unknown setting '.*'. The nearest known one is '.*'.$", warning));
+            Assert.All(
+                warnings, warning => Assert.Matches("^Unknown setting '.*'. The nearest known one is '.*'.$", warning));
         }
     }
 
     [Fact]
     public void No_example_in_the_pages_gives_a_warning()
     {
-        var pages = Checkout.ProjectsIn("src").SelectMany(project => Directory.GetFiles(project, "*.md", SearchOption.AllDirectories))
+        var pages = Checkout.ProjectsIn("src")
+            .SelectMany(project => Directory.GetFiles(project, "*.md", SearchOption.AllDirectories))
             .Concat(Directory.GetFiles(Checkout.PathOf("docs"), "*.md", SearchOption.AllDirectories));
         var examples = pages.SelectMany(page => Example().Matches(File.ReadAllText(page)))
             .Select(match => JsonElement.Parse(match.Value).EnumerateObject())
@@ -152,7 +181,8 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
             from table in SettingsTable().Matches(File.ReadAllText(page))
             from cell in table.Groups["first"].Captures
             from key in KeyInCell().Matches(cell.Value).Select(match => match.Groups[1].Value)
-            select (Name: $"{project.Key}: {key}", IsKnown: project.Any(plugin => Check(new() { [Class] = plugin.ClassName, [key] = "" }) is []));
+            select (Name: $"{project.Key}: {key}",
+                IsKnown: project.Any(plugin => Check(new() { [Class] = plugin.ClassName, [key] = "" }) is []));
 
         var keys = documented.ToList();
 
@@ -163,7 +193,11 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     private static List<string> Check(Dictionary<string, string?> settings)
     {
         var connector = BuiltIn.FindConnector(settings[Class]!)!.Create<Connector>();
-        return [.. ConnectorKeys.Check(connector, settings, BuiltIn, new ConnectOptions().Settings).Select(warning => warning.Message)];
+        return
+        [
+            .. ConnectorKeys.Check(connector, settings, BuiltIn, new ConnectOptions().Settings)
+                .Select(warning => warning.Message),
+        ];
     }
 
     private static IEnumerable<string?> WarningsOf(JsonElement response) =>

@@ -20,13 +20,15 @@ public sealed class DistributedWorkerTests
 
         await connect.StopWorkerAsync(second);
 
-        await connect.WhenStatusAsync("shared", status => WorkersOf(status).SetEquals([connect.Worker.Address.Authority]));
+        await connect.WhenStatusAsync(
+            "shared", status => WorkersOf(status).SetEquals([connect.Worker.Address.Authority]));
         await connect.WhenStateAsync("shared", "RUNNING", tasks: 4);
         await connect.DoAsync("PATCH", "/connectors/shared/config", """{"count":"7"}""");
         var records = await connect.ReadAsync("shared", 28);
         Assert.All(
             records.GroupBy(record => record.Key),
-            task => Assert.Equal(Enumerable.Range(1, 7).Select(number => $"{number}"), task.Select(record => record.Value)));
+            task => Assert.Equal(
+                Enumerable.Range(1, 7).Select(number => $"{number}"), task.Select(record => record.Value)));
     }
 
     [Fact]
@@ -38,7 +40,8 @@ public sealed class DistributedWorkerTests
 
         await second.LeaveAsync();
 
-        await connect.WhenStatusAsync("shared", status => WorkersOf(status).SetEquals([connect.Worker.Address.Authority]));
+        await connect.WhenStatusAsync(
+            "shared", status => WorkersOf(status).SetEquals([connect.Worker.Address.Authority]));
         using var http = new HttpClient { BaseAddress = second.Address };
         Assert.Equal("""["shared"]""", await http.GetStringAsync(new Uri("/connectors", UriKind.Relative)));
         await connect.StopWorkerAsync(second);
@@ -54,11 +57,18 @@ public sealed class DistributedWorkerTests
         Assert.Equal("[]", $"{await connect.DoAsync("GET", "/connectors")}");
         Assert.Equal("healthy", (await connect.DoAsync("GET", "/health")).GetProperty("status").GetString());
         Assert.Equal(HttpStatusCode.NotFound, (await connect.SendAsync("GET", "/connectors/none/status")).Status);
-        Assert.Empty((await connect.DoAsync("GET", "/connectors/none/topics")).GetProperty("none").GetProperty("topics").EnumerateArray());
+        Assert.Empty(
+            (await connect.DoAsync("GET", "/connectors/none/topics"))
+                .GetProperty("none")
+                .GetProperty("topics")
+                .EnumerateArray());
         await connect.DoAsync("GET", "/connector-plugins");
-        Assert.DoesNotContain(await connect.Client.Admin.ListTopicsAsync(), topic => topic.Name.StartsWith("connect-", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            await connect.Client.Admin.ListTopicsAsync(),
+            topic => topic.Name.StartsWith("connect-", StringComparison.Ordinal));
 
-        await connect.CreateAsync("first", ("connector.class", "CountingSource"), ("topic", "first"), ("count", "1"), ("tasks.max", "8"));
+        await connect.CreateAsync(
+            "first", ("connector.class", "CountingSource"), ("topic", "first"), ("count", "1"), ("tasks.max", "8"));
         using var http = new HttpClient { BaseAddress = second.Address };
         Assert.Equal("""["first"]""", await http.GetStringAsync(new Uri("/connectors", UriKind.Relative)));
         await connect.WhenStatusAsync("first", status => WorkersOf(status).Count == 2);
@@ -77,8 +87,14 @@ public sealed class DistributedWorkerTests
             var name = $"twice-{round}";
             var responses = await Task.WhenAll(workers.Select(async (worker, index) =>
             {
-                var settings = new Dictionary<string, string> { ["connector.class"] = "CountingSource", ["topic"] = $"of-{index}", ["count"] = "1" };
-                using var response = await http.PostAsJsonAsync(new Uri(worker, "/connectors"), new { name, config = settings });
+                var settings = new Dictionary<string, string>
+                {
+                    ["connector.class"] = "CountingSource",
+                    ["topic"] = $"of-{index}",
+                    ["count"] = "1",
+                };
+                using var response =
+                    await http.PostAsJsonAsync(new Uri(worker, "/connectors"), new { name, config = settings });
                 return response.StatusCode;
             }));
             Assert.Equal([HttpStatusCode.Created, HttpStatusCode.Conflict], responses.Order());
@@ -98,10 +114,12 @@ public sealed class DistributedWorkerTests
         await connect.DoAsync("GET", "/connectors/shared/offsets");
         for (var task = 0; task < 4; task++)
         {
-            await connect.Client.SendAsync("connect-status", $"status-task-shared-{task}", """{"state":"RUNNING","worker_id":"killed:8083"}""");
+            await connect.Client.SendAsync(
+                "connect-status", $"status-task-shared-{task}", """{"state":"RUNNING","worker_id":"killed:8083"}""");
         }
 
-        // A request makes its worker read these statuses, and a change of the configuration makes both compare them with their jobs.
+        // A request makes its worker read these statuses, and a change of the configuration makes both compare them
+        // with their jobs.
         using var http = new HttpClient();
         await http.GetStringAsync(new Uri(second.Address, "/connectors"));
         await connect.DoAsync("PUT", "/connectors/shared/stop");
@@ -125,13 +143,16 @@ public sealed class DistributedWorkerTests
         Assert.Null(Assert.Single(RatesOf(await connect.DoAsync("GET", "/connectors?expand=status"), "fresh")));
 
         const string Described = "\"title\":\"Fives\",\"description\":\"Counts in fives.\"";
-        Assert.Contains(Described, $"{await connect.DoAsync("GET", "/connector-plugins?describe=true")}", StringComparison.Ordinal);
-        Assert.DoesNotContain(Described, $"{await connect.DoAsync("GET", "/connector-plugins")}", StringComparison.Ordinal);
+        Assert.Contains(
+            Described, $"{await connect.DoAsync("GET", "/connector-plugins?describe=true")}", StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            Described, $"{await connect.DoAsync("GET", "/connector-plugins")}", StringComparison.Ordinal);
 
         static double?[] RatesOf(JsonElement all, string name) =>
         [
             .. all.GetProperty(name).GetProperty("status").GetProperty("tasks").EnumerateArray()
-                .Select(task => task.TryGetProperty("recordsPerSecond", out var rate) ? rate.GetDouble() : (double?)null),
+                .Select(
+                    task => task.TryGetProperty("recordsPerSecond", out var rate) ? rate.GetDouble() : (double?)null),
         ];
     }
 
@@ -139,16 +160,25 @@ public sealed class DistributedWorkerTests
     /// <returns>The second worker.</returns>
     private static async Task<ConnectServer> StartSharedConnectorAsync(ConnectInTest connect)
     {
-        await connect.CreateAsync("shared", ("connector.class", "CountingSource"), ("topic", "shared"), ("count", "5"), ("tasks.max", "4"));
+        await connect.CreateAsync(
+            "shared", ("connector.class", "CountingSource"), ("topic", "shared"), ("count", "5"), ("tasks.max", "4"));
         var second = await connect.StartWorkerAsync();
         await connect.WhenStatusAsync(
             "shared",
             status =>
-                WorkersOf(status).Count == 2 && status.GetProperty("tasks").EnumerateArray().All(task => ConnectInTest.StateOf(task) == "RUNNING"));
+                WorkersOf(status).Count == 2
+                    && status.GetProperty("tasks")
+                        .EnumerateArray()
+                        .All(task => ConnectInTest.StateOf(task) == "RUNNING"));
         return second;
     }
 
     /// <summary>A task that has not run yet has an empty worker id.</summary>
     private static HashSet<string> WorkersOf(JsonElement status) =>
-        [.. status.GetProperty("tasks").EnumerateArray().Select(task => task.GetProperty("worker_id").GetString()!).Where(id => id.Length > 0)];
+        [
+            .. status.GetProperty("tasks")
+                .EnumerateArray()
+                .Select(task => task.GetProperty("worker_id").GetString()!)
+                .Where(id => id.Length > 0),
+        ];
 }

@@ -53,25 +53,31 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
         Assert.Equal(values.Length, ofSink.GetProperty("recentRead").GetInt32());
         Assert.Equal(
             ("TASK_PUT: 14 does not fit.", "mixed", Broken + 2),
-            (last.GetProperty("cause").GetString(), last.GetProperty("topic").GetString(), last.GetProperty("offset").GetInt32()));
+            (last.GetProperty("cause").GetString(), last.GetProperty("topic").GetString(),
+                last.GetProperty("offset").GetInt32()));
         Assert.Matches("sourceOffset=.*10", ofSource.GetProperty("last").GetProperty("position").GetString());
         var statuses = await connect.Client.Admin.ListOffsetsAsync("connect-status", OffsetSpec.Latest);
         Assert.InRange(statuses.Sum(end => end.Value.Offset ?? 0), 1, 100);
-        await connect.WhenLoggedAsync("dropping-0 drops records, 512 so far. The last: topic mixed, partition 0, offset 511: VALUE_CONVERTER");
+        await connect.WhenLoggedAsync(
+            "dropping-0 drops records, 512 so far. The last: topic mixed, partition 0, offset 511: VALUE_CONVERTER");
 
         await connect.DoAsync("POST", "/connectors/dropping-source/tasks/0/restart");
-        await connect.WhenStatusAsync("dropping-source", status => FindDroppedRecords(status)?.GetProperty("recent").GetInt32() == 0);
+        await connect.WhenStatusAsync(
+            "dropping-source", status => FindDroppedRecords(status)?.GetProperty("recent").GetInt32() == 0);
     }
 
     [Fact]
     public async Task Records_that_are_deleted_before_a_sink_reads_them_are_counted()
     {
-        await Task.WhenAll(Enumerable.Range(0, 100).Select(async number => await connect.Client.SendAsync("expired", "1", $"{number}")));
+        await Task.WhenAll(
+            Enumerable.Range(0, 100)
+                .Select(async number => await connect.Client.SendAsync("expired", "1", $"{number}")));
         var partition = new TopicPartition("expired", 0);
         var offsets = new Dictionary<TopicPartition, long> { [partition] = 5 };
         (await connect.Client.Admin.AlterGroupOffsetsAsync("connect-overtaken", offsets)).ThrowIfFailed();
         await connect.Client.Admin.DeleteRecordsAsync(partition, 90);
-        await connect.CreateAsync("overtaken", ("connector.class", typeof(KeepingSink).FullName!), ("topics", "expired"));
+        await connect.CreateAsync(
+            "overtaken", ("connector.class", typeof(KeepingSink).FullName!), ("topics", "expired"));
 
         var last = (await WhenDroppedAsync("overtaken", 85, recent: 85)).GetProperty("last");
         Assert.Equal(
@@ -82,21 +88,28 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
     [Fact]
     public async Task A_sink_that_seeks_counts_only_the_deleted_records_that_its_group_had_not_passed()
     {
-        await Task.WhenAll(Enumerable.Range(0, 100).Select(async number => await connect.Client.SendAsync("filtered", "1", $"{number}")));
+        await Task.WhenAll(
+            Enumerable.Range(0, 100)
+                .Select(async number => await connect.Client.SendAsync("filtered", "1", $"{number}")));
         var partition = new TopicPartition("filtered", 0);
-        (await connect.Client.Admin.AlterGroupOffsetsAsync("connect-seeking", new Dictionary<TopicPartition, long> { [partition] = 80 }))
+        (await connect.Client.Admin.AlterGroupOffsetsAsync(
+            "connect-seeking", new Dictionary<TopicPartition, long> { [partition] = 80 }))
             .ThrowIfFailed();
         await connect.Client.Admin.DeleteRecordsAsync(partition, 90);
         KeepingSink.StoredOffsets["seeking"] = 5;
-        await connect.CreateAsync("seeking", ("connector.class", typeof(KeepingSink).FullName!), ("topics", "filtered"));
+        await connect.CreateAsync(
+            "seeking", ("connector.class", typeof(KeepingSink).FullName!), ("topics", "filtered"));
 
-        Assert.Equal(80, (await WhenDroppedAsync("seeking", 10, recent: 10)).GetProperty("last").GetProperty("offset").GetInt32());
+        Assert.Equal(
+            80,
+            (await WhenDroppedAsync("seeking", 10, recent: 10)).GetProperty("last").GetProperty("offset").GetInt32());
     }
 
     [Fact]
     public async Task A_gap_that_a_sink_meets_twice_is_counted_once()
     {
-        await Task.WhenAll(Enumerable.Range(0, 11).Select(async number => await connect.Client.SendAsync("twice", "1", $"{number}")));
+        await Task.WhenAll(
+            Enumerable.Range(0, 11).Select(async number => await connect.Client.SendAsync("twice", "1", $"{number}")));
         await connect.Client.Admin.DeleteRecordsAsync(new TopicPartition("twice", 0), 10);
         var puts = 0;
         KeepingSink.StoredOffsets["twice"] = 0;
@@ -133,8 +146,10 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
             : null;
     }
 
-    private async Task<JsonElement> WhenDroppedAsync(string connector, int total, int recent) => FindDroppedRecords(await connect.WhenStatusAsync(
-        connector,
-        status => FindDroppedRecords(status) is { } dropped
-            && (dropped.GetProperty("total").GetInt32(), dropped.GetProperty("recent").GetInt32()) == (total, recent)))!.Value;
+    private async Task<JsonElement> WhenDroppedAsync(string connector, int total, int recent) =>
+        FindDroppedRecords(await connect.WhenStatusAsync(
+            connector,
+            status => FindDroppedRecords(status) is { } dropped
+                && (dropped.GetProperty("total").GetInt32(), dropped.GetProperty("recent").GetInt32())
+                    == (total, recent)))!.Value;
 }

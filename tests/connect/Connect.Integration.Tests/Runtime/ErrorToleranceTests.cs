@@ -26,7 +26,8 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     {
         var cause = new ConnectException("It has failed.", (Exception)Activator.CreateInstance(type)!);
 
-        Assert.Equal(inTransform, ErrorClassifier.IsRecordError(new RecordFailure(ErrorStage.Transformation, "", cause)));
+        Assert.Equal(
+            inTransform, ErrorClassifier.IsRecordError(new RecordFailure(ErrorStage.Transformation, "", cause)));
         Assert.Equal(whenSinkRejects, ErrorClassifier.IsRecordError(new RecordFailure(ErrorStage.Put, "", cause)));
     }
 
@@ -38,7 +39,9 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     [InlineData(ErrorCode.PolicyViolation, false)]
     [InlineData(ErrorCode.OutOfOrderSequenceNumber, false)]
     public void A_source_skips_only_what_the_broker_refuses_for_its_data(ErrorCode code, bool isSkipped) =>
-        Assert.Equal(isSkipped, ErrorClassifier.IsRecordError(new RecordFailure(ErrorStage.Produce, "", new ClientException(code, ""))));
+        Assert.Equal(
+            isSkipped,
+            ErrorClassifier.IsRecordError(new RecordFailure(ErrorStage.Produce, "", new ClientException(code, ""))));
 
     [Theory]
     [InlineData(404, 40403, true)]
@@ -55,9 +58,12 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
             return context.Response.WriteAsync($$"""{"error_code": {{code}}, "message": "No."}""");
         });
         using var converter = new AvroConverter();
-        converter.Start(converter.Config.Parse(new Dictionary<string, string?> { ["schema.registry.url"] = $"{registry.Address}" }), isKey: false);
+        converter.Start(
+            converter.Config.Parse(new Dictionary<string, string?> { ["schema.registry.url"] = $"{registry.Address}" }),
+            isKey: false);
 
-        var error = await Assert.ThrowsAnyAsync<ConnectException>(async () => await converter.ReadAsync("orders", [], [0, 0, 0, 0, 1, 0], default));
+        var error = await Assert.ThrowsAnyAsync<ConnectException>(
+            async () => await converter.ReadAsync("orders", [], [0, 0, 0, 0, 1, 0], default));
 
         Assert.Equal(isSkipped, ErrorClassifier.IsRecordError(new RecordFailure(ErrorStage.ValueConverter, "", error)));
     }
@@ -72,13 +78,25 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
         Throwing.Errors[name] = kind == "disk" ? new IOException("It is away.") : new RetriableException("It is away.");
         KeepingSink.Hooks[name] = (context, records) =>
             records.Count == 0 ? default : context.RejectAsync(records[0], new IOException("It is away."), default);
-        (string, string)[] transform = kind == "rejected" ? [] : [("transforms", "fail"), ("transforms.fail.type", "Throwing")];
+        (string, string)[] transform = kind == "rejected"
+            ? []
+            : [("transforms", "fail"), ("transforms.fail.type", "Throwing")];
         await connect.Client.SendAsync(name, "1", "1");
 
         await connect.CreateAsync(
-            name, [("connector.class", "KeepingSink"), ("topics", name), ("errors.tolerance", "all"), ("errors.retry.timeout", "1"), .. transform]);
+            name,
+            [
+                ("connector.class", "KeepingSink"),
+                ("topics", name),
+                ("errors.tolerance", "all"),
+                ("errors.retry.timeout", "1"),
+                .. transform,
+            ]);
 
-        Assert.Contains("not known to be the cause. The task reads it again: It is away.", await WhenFailedAsync(name), StringComparison.Ordinal);
+        Assert.Contains(
+            "not known to be the cause. The task reads it again: It is away.",
+            await WhenFailedAsync(name),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -104,14 +122,21 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     [InlineData("unwritable", "\"")]
     public async Task A_sink_does_not_get_past_a_record_whose_dead_letter_is_not_written(string name, string quote)
     {
-        await connect.Client.Admin.CreateTopicAsync($"{name}-dead", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" });
+        await connect.Client.Admin.CreateTopicAsync(
+            $"{name}-dead", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" });
         await connect.Client.SendAsync(name, "1", $"{quote}{Guid.NewGuid()}{Guid.NewGuid()}{Guid.NewGuid()}{quote}");
         await connect.Client.SendAsync(name, "1", "2");
         KeepingSink.Hooks[name] = (context, records) =>
-            records is [{ Value: string } bad, ..] ? context.RejectAsync(bad, new DataException("It is no number."), default) : default;
+            records is [{ Value: string } bad, ..]
+                ? context.RejectAsync(bad, new DataException("It is no number."), default)
+                : default;
 
         await connect.CreateAsync(
-            name, ("connector.class", "KeepingSink"), ("topics", name), ("errors.tolerance", "all"), (DeadLetters.TopicName, $"{name}-dead"));
+            name,
+            ("connector.class", "KeepingSink"),
+            ("topics", name),
+            ("errors.tolerance", "all"),
+            (DeadLetters.TopicName, $"{name}-dead"));
 
         Assert.Contains($"{name}-dead", await WhenFailedAsync(name), StringComparison.Ordinal);
         Assert.Empty(KeepingSink.RecordsOf(name));

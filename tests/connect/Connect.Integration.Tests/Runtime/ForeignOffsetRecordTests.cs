@@ -12,7 +12,8 @@ public sealed class ForeignOffsetRecordTests(ConnectInTest connect) : IClassFixt
     public async Task A_key_that_names_no_partition_keeps_no_connector_from_running(string key)
     {
         var name = $"after-{key.Length}";
-        await connect.CreateAsync($"before-{key.Length}", ("connector.class", Source), ("topic", "before"), ("count", "3"));
+        await connect.CreateAsync(
+            $"before-{key.Length}", ("connector.class", Source), ("topic", "before"), ("count", "3"));
         await connect.ReadAsync("before", 3);
 
         // As a user writes it who wants a connector to restart. Kafka's worker leaves it out and logs that.

@@ -43,7 +43,8 @@ public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<Mil
         await topic.WriteAsync([new("c", [3])], _timeout);
 
         Assert.Equal(["a", "b", "c"], _applied);
-        Assert.Equal("compact", (await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(_name)))["cleanup.policy"].Value);
+        Assert.Equal(
+            "compact", (await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(_name)))["cleanup.policy"].Value);
     }
 
     [Fact]
@@ -62,7 +63,8 @@ public sealed class InternalTopicTests(MilenaFixture milena) : IClassFixture<Mil
 
     private async Task<CompactedTopic> OpenAsync()
     {
-        var topic = new CompactedTopic(Client, _name, 1, record => _applied.Enqueue(record.Key), null, new CapturedLogs());
+        var topic =
+            new CompactedTopic(Client, _name, 1, record => _applied.Enqueue(record.Key), null, new CapturedLogs());
         await topic.OpenAsync(_timeout);
         return topic;
     }

@@ -14,7 +14,8 @@ public sealed class NodeConnectorTests : IDisposable
 {
     private static readonly string[] Arguments =
     [
-        "--connect-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1",
+        "--connect-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0", "--set",
+        "offsets.topic.num.partitions=1",
         "--set", "connect.offset.flush.interval.ms=100",
         "--set", $"connect.consumer.session.timeout.ms={ConnectInTest.SessionTimeout.TotalMilliseconds}",
         "--set", "connect.value.converter=org.apache.kafka.connect.storage.StringConverter",
@@ -35,9 +36,16 @@ public sealed class NodeConnectorTests : IDisposable
         var from = Path.Combine(_folder, "from.txt");
         var to = Path.Combine(_folder, "to.txt");
         await File.WriteAllTextAsync(from, "1\n2\n");
-        await using var cluster = await InProcessCluster.StartedAsync([new SchemasModule(), new ConnectModule("Files")], nodes: 1, Arguments);
-        await PutAsync(cluster[1], "in/config", new() { ["connector.class"] = "FileStreamSource", ["file"] = from, ["topic"] = "lines" });
-        await PutAsync(cluster[1], "out/config", new() { ["connector.class"] = "FileStreamSink", ["file"] = to, ["topics"] = "lines" });
+        await using var cluster =
+            await InProcessCluster.StartedAsync([new SchemasModule(), new ConnectModule("Files")], nodes: 1, Arguments);
+        await PutAsync(
+            cluster[1],
+            "in/config",
+            new() { ["connector.class"] = "FileStreamSource", ["file"] = from, ["topic"] = "lines" });
+        await PutAsync(
+            cluster[1],
+            "out/config",
+            new() { ["connector.class"] = "FileStreamSink", ["file"] = to, ["topics"] = "lines" });
         await WhenCommittedAsync(cluster[1], "in", "position", 4);
         await WhenCommittedAsync(cluster[1], "out", "kafka_offset", 2);
 
@@ -45,7 +53,9 @@ public sealed class NodeConnectorTests : IDisposable
         await PutAsync(cluster[1], "out/stop");
         await using (var client = cluster[1].CreateClient())
         {
-            await Wait.WhenAsync(cluster.NextChange, async () => (await client.Admin.DescribeGroupAsync("connect-out")).Members.Count == 0);
+            await Wait.WhenAsync(
+                cluster.NextChange,
+                async () => (await client.Admin.DescribeGroupAsync("connect-out")).Members.Count == 0);
         }
 
         await cluster[1].KillAsync();
@@ -58,7 +68,8 @@ public sealed class NodeConnectorTests : IDisposable
         Assert.Equal(["1", "2", "3"], await File.ReadAllLinesAsync(to));
     }
 
-    private static Uri UrlOf(MilenaNode node, string path) => new(node.AddressOf(ConnectModule.Port)!, $"/connectors/{path}");
+    private static Uri UrlOf(MilenaNode node, string path) =>
+        new(node.AddressOf(ConnectModule.Port)!, $"/connectors/{path}");
 
     private async Task PutAsync(MilenaNode node, string path, Dictionary<string, string>? body = null)
     {
@@ -66,8 +77,11 @@ public sealed class NodeConnectorTests : IDisposable
         Assert.True(response.IsSuccessStatusCode, $"{path}: {await response.Content.ReadAsStringAsync()}");
     }
 
-    private Task<JsonElement> WhenCommittedAsync(MilenaNode node, string connector, string key, long offset) => Wait.WhenAsync(
-        node.Context.Get<ConnectService>().Server!.NextCommit,
-        () => _http.GetFromJsonAsync<JsonElement>(UrlOf(node, $"{connector}/offsets")),
-        body => body.GetProperty("offsets").EnumerateArray().Any(partition => partition.GetProperty("offset").GetProperty(key).GetInt64() >= offset));
+    private Task<JsonElement> WhenCommittedAsync(MilenaNode node, string connector, string key, long offset) =>
+        Wait.WhenAsync(
+            node.Context.Get<ConnectService>().Server!.NextCommit,
+            () => _http.GetFromJsonAsync<JsonElement>(UrlOf(node, $"{connector}/offsets")),
+            body => body.GetProperty("offsets")
+                .EnumerateArray()
+                .Any(partition => partition.GetProperty("offset").GetProperty(key).GetInt64() >= offset));
 }

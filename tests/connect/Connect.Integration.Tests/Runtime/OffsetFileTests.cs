@@ -5,7 +5,10 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 
 public sealed class OffsetFileTests : IDisposable
 {
-    /// <summary>What the standalone worker of Kafka 4.3.1 wrote for two FileStreamSource connectors, after the offsets of one were reset.</summary>
+    /// <summary>
+    /// What the standalone worker of Kafka 4.3.1 wrote for two FileStreamSource connectors, after the offsets of one
+    /// were reset.
+    /// </summary>
     private static readonly byte[] Kafkas = Convert.FromBase64String(
         "rO0ABXNyABFqYXZhLnV0aWwuSGFzaE1hcAUH2sHDFmDRAwACRgAKbG9hZEZhY3RvckkACXRocmVzaG9sZHhwP0AAAAAAAAx3CAAAABAAAAACdXIAAltCrPMX+AYIVOAC"
         + "AAB4cAAAABxbImluIix7ImZpbGVuYW1lIjoiaW4udHh0In1ddXEAfgACAAAADnsicG9zaXRpb24iOjl9dXEAfgACAAAAHlsiZ29uZSIseyJmaWxlbmFtZSI6ImluLnR4"
@@ -40,7 +43,10 @@ public sealed class OffsetFileTests : IDisposable
         {
             File.WriteAllBytes(Path, Kafkas[..length]);
 
-            Assert.Contains("damaged", Assert.Throws<ConfigException>(() => OffsetFile.Open(Path)).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "damaged",
+                Assert.Throws<ConfigException>(() => OffsetFile.Open(Path)).Message,
+                StringComparison.Ordinal);
             Assert.Equal(length, new FileInfo(Path).Length);
         }
     }
@@ -70,13 +76,18 @@ public sealed class OffsetFileTests : IDisposable
     {
         await using var first = OffsetFile.Open(Path);
 
-        Assert.Contains("connect.offsets.lock", Assert.Throws<ConfigException>(() => OffsetFile.Open(Path)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "connect.offsets.lock",
+            Assert.Throws<ConfigException>(() => OffsetFile.Open(Path)).Message,
+            StringComparison.Ordinal);
     }
 
     public void Dispose() => _folder.Delete(recursive: true);
 
     private static Task WriteAsync(OffsetFile file, string connector, long? position) => file.WriteAsync(
-        connector, [new(Partition, position is null ? null : new Dictionary<string, object?> { ["position"] = position })], CancellationToken.None);
+        connector,
+        [new(Partition, position is null ? null : new Dictionary<string, object?> { ["position"] = position })],
+        CancellationToken.None);
 
     private static async Task<List<long?>> PositionsAsync(OffsetFile file, params string[] connectors)
     {

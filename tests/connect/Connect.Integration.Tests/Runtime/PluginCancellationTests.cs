@@ -17,7 +17,9 @@ public sealed class PluginCancellationTests(ConnectInTest connect) : IClassFixtu
     }
 }
 
-/// <summary>Has nothing to give. What it does when it is cancelled fails, such as closing a connection that is closed.</summary>
+/// <summary>
+/// Has nothing to give. What it does when it is cancelled fails, such as closing a connection that is closed.
+/// </summary>
 public sealed class ObjectingSource : SourceConnector
 {
     /// <summary>The connector of each task that has started.</summary>
@@ -25,9 +27,11 @@ public sealed class ObjectingSource : SourceConnector
 
     public override ConfigDefinition Config { get; } = [];
 
-    public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation) => Task.CompletedTask;
+    public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation) =>
+        Task.CompletedTask;
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([new Dictionary<string, string?>()]);
 
     public override SourceTask CreateTask() => new ObjectingTask();

@@ -19,16 +19,21 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
         var config = await connect.DoAsync("GET", "/connectors/texts/config");
         Assert.Equal(
             ("3", "true", "x", "texts"),
-            (config.GetProperty("count").GetString(), config.GetProperty("extra").GetString(), config.GetProperty("other").GetString(),
+            (config.GetProperty("count").GetString(), config.GetProperty("extra").GetString(),
+                config.GetProperty("other").GetString(),
                 config.GetProperty("name").GetString()));
 
-        config = (await connect.DoAsync("PATCH", "/connectors/texts/config", """{"extra":null,"count":4}""")).GetProperty("config");
+        config = (await connect.DoAsync("PATCH", "/connectors/texts/config", """{"extra":null,"count":4}"""))
+            .GetProperty("config");
         Assert.Equal(("4", "x"), (config.GetProperty("count").GetString(), config.GetProperty("other").GetString()));
         Assert.False(config.TryGetProperty("extra", out _));
 
-        config = (await connect.DoAsync("PUT", "/connectors/texts/config", $$"""{"connector.class":"{{Source}}","topic":"texts"}"""))
+        config = (await connect.DoAsync(
+            "PUT", "/connectors/texts/config", $$"""{"connector.class":"{{Source}}","topic":"texts"}"""))
             .GetProperty("config");
-        Assert.Equal(["connector.class", "name", "topic"], config.EnumerateObject().Select(property => property.Name).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["connector.class", "name", "topic"],
+            config.EnumerateObject().Select(property => property.Name).Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -44,10 +49,16 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
             created.ToString(),
             (await connect.DoAsync("GET", "/connectors/secret")).ToString(),
             (await connect.DoAsync("GET", "/connectors/secret/tasks")).ToString(),
-            (await connect.DoAsync("PUT", "/connector-plugins/CountingSource/config/validate", $$"""{"connector.class":"{{Source}}","name":"secret","topic":"{{Reference}}","count":"{{Reference}}"}""")).ToString(),
+            (await connect.DoAsync(
+                "PUT",
+                "/connector-plugins/CountingSource/config/validate",
+                $$"""{"connector.class":"{{Source}}","name":"secret","topic":"{{Reference}}","count":"{{Reference}}"}""")).ToString(),
         };
 
-        Assert.All(responses, response => Assert.DoesNotContain(Environment.GetEnvironmentVariable("PATH")!, response, StringComparison.Ordinal));
+        Assert.All(
+            responses,
+            response =>
+                Assert.DoesNotContain(Environment.GetEnvironmentVariable("PATH")!, response, StringComparison.Ordinal));
         Assert.Contains(Reference, responses[0], StringComparison.Ordinal);
         Assert.Contains(Reference, responses[3], StringComparison.Ordinal);
     }
@@ -64,9 +75,11 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
         Assert.Equal(HttpStatusCode.Accepted, status);
         Assert.Equal(
             ("RESTARTING", "RESTARTING"),
-            (ConnectInTest.StateOf(body.GetProperty("connector")), ConnectInTest.StateOf(body.GetProperty("tasks")[0])));
+            (ConnectInTest.StateOf(body.GetProperty("connector")),
+                ConnectInTest.StateOf(body.GetProperty("tasks")[0])));
         await connect.WhenStateAsync("anew", "RUNNING");
-        Assert.Equal(HttpStatusCode.NoContent, (await connect.SendAsync("POST", "/connectors/anew/tasks/0/restart")).Status);
+        Assert.Equal(
+            HttpStatusCode.NoContent, (await connect.SendAsync("POST", "/connectors/anew/tasks/0/restart")).Status);
         await connect.WhenStateAsync("anew", "RUNNING");
     }
 
@@ -86,7 +99,12 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
         await slow.WhenStateAsync("failed", "RUNNING", tasks: 2);
 
         static string StatesOf(JsonElement status) =>
-            string.Join(' ', status.GetProperty("tasks").EnumerateArray().Prepend(status.GetProperty("connector")).Select(ConnectInTest.StateOf));
+            string.Join(
+                ' ',
+                status.GetProperty("tasks")
+                    .EnumerateArray()
+                    .Prepend(status.GetProperty("connector"))
+                    .Select(ConnectInTest.StateOf));
     }
 
     [Fact]
@@ -106,9 +124,13 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     [InlineData("predicates=p,p predicates.p.type=RecordIsTombstone", "predicates")]
     [InlineData("transforms=t transforms.t.type=NoSuch", "transforms.t.type")]
     [InlineData("transforms=t transforms.t.type=HoistField$Value", "transforms.t.field")]
-    [InlineData("transforms=t transforms.t.type=Cast$Value transforms.t.spec=a:nope", "transforms.t.spec", "not valid for spec")]
+    [InlineData(
+        "transforms=t transforms.t.type=Cast$Value transforms.t.spec=a:nope",
+        "transforms.t.spec",
+        "not valid for spec")]
     [InlineData("transforms=t transforms.t.type=Filter transforms.t.predicate=p", "transforms.t.predicate")]
-    [InlineData("transforms=t transforms.t.type=Filter transforms.t.negate=true", "transforms.t.type", "transforms.t.negate")]
+    [InlineData(
+        "transforms=t transforms.t.type=Filter transforms.t.negate=true", "transforms.t.type", "transforms.t.negate")]
     [InlineData("value.converter=NoSuch", "value.converter")]
     [InlineData("header.converter=NoSuch", "header.converter")]
     [InlineData("key.converter=JsonConverter key.converter.schemas.enable=x", "key.converter.schemas.enable")]
@@ -116,7 +138,8 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     [InlineData("errors.deadletterqueue.topic.name=a", "topics", "errors.deadletterqueue.topic.name")]
     [InlineData("errors.deadletterqueue.topic.name=a/b", "errors.deadletterqueue.topic.name")]
     [InlineData("consumer.override.max.poll.records=x", "consumer.override.max.poll.records")]
-    public async Task A_mistake_is_one_error_at_its_setting_and_names_it(string given, string setting, string? named = null)
+    public async Task A_mistake_is_one_error_at_its_setting_and_names_it(
+        string given, string setting, string? named = null)
     {
         var settings = JsonSerializer.Serialize(
             $"name=wrong connector.class=KeepingSink topics=a {given}".Split(' ').Select(text => text.Split('='))
@@ -130,31 +153,46 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
             select (config.GetProperty("value").GetProperty("name").GetString(), text.GetString()));
         Assert.Equal(setting, name);
         Assert.Contains(named ?? setting, error, StringComparison.Ordinal);
-        Assert.Equal(HttpStatusCode.BadRequest, (await connect.SendAsync("PUT", "/connectors/wrong/config", settings)).Status);
+        Assert.Equal(
+            HttpStatusCode.BadRequest, (await connect.SendAsync("PUT", "/connectors/wrong/config", settings)).Status);
     }
 
     [Theory]
     [InlineData("""{"name":"wrong","config":{"connector.class":"Nonsense"}}""", 400, "CountingSource")]
-    [InlineData("""{"name":"wrong","config":{"connector.class":"CountingSource"}}""", 400, "required setting \"topic\"")]
+    [InlineData(
+        """{"name":"wrong","config":{"connector.class":"CountingSource"}}""", 400, "required setting \"topic\"")]
     [InlineData(
         """{"name":"wrong","config":{"connector.class":"CountingSource","topic":"a","transforms":"t","transforms.t.type":"Nonsense"}}""",
         400,
         "Redirect")]
-    [InlineData("""{"name":"wrong","config":{"connector.class":"CountingSource","topic":"a","value.converter":"Nonsense"}}""", 400, "JsonConverter")]
-    [InlineData("""{"name":"wrong","config":{"connector.class":"CountingSource","topic":"a","producer.override.acks":"x"}}""", 400, "override.acks")]
-    [InlineData("""{"name":"wrong","config":{"connector.class":"KeepingSink"}}""", 400, "topics.regex")]
-    [InlineData("""{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a","topics.regex":"b"}}""", 400, "Remove one")]
     [InlineData(
-        """{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a","errors.deadletterqueue.topic.name":"a"}}""", 400,
+        """{"name":"wrong","config":{"connector.class":"CountingSource","topic":"a","value.converter":"Nonsense"}}""",
+        400,
+        "JsonConverter")]
+    [InlineData(
+        """{"name":"wrong","config":{"connector.class":"CountingSource","topic":"a","producer.override.acks":"x"}}""",
+        400,
+        "override.acks")]
+    [InlineData("""{"name":"wrong","config":{"connector.class":"KeepingSink"}}""", 400, "topics.regex")]
+    [InlineData(
+        """{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a","topics.regex":"b"}}""",
+        400,
+        "Remove one")]
+    [InlineData(
+        """{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a","errors.deadletterqueue.topic.name":"a"}}""",
+        400,
         "errors.deadletterqueue.topic.name")]
-    [InlineData("""{"name":"wrong","config":{"connector.class":"KeepingSink","topics.regex":"("}}""", 400, "topics.regex")]
+    [InlineData(
+        """{"name":"wrong","config":{"connector.class":"KeepingSink","topics.regex":"("}}""", 400, "topics.regex")]
     [InlineData("""{"name":"wrong","config":{"connector.class":"KeepingSink","topics":["a"]}}""", 400, "'topics'")]
     [InlineData(
         """{"name":"wrong","config":{"connector.class":"CountingSource","topic":"my topic"}}""",
         400,
         "The value 'my topic' is not valid for topic")]
     [InlineData(
-        """{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a,b c"}}""", 400, "'b c' is not valid for topics")]
+        """{"name":"wrong","config":{"connector.class":"KeepingSink","topics":"a,b c"}}""",
+        400,
+        "'b c' is not valid for topics")]
     [InlineData("""{"name":"wrong"}""", 400, "config")]
     [InlineData("""[]""", 400, "object")]
     public async Task A_wrong_configuration_is_refused_with_the_reason(string json, int status, string reason)
@@ -182,7 +220,8 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
 
     [Fact]
     public async Task An_unknown_connector_has_no_topics() =>
-        Assert.Equal("""{"nothing":{"topics":[]}}""", (await connect.DoAsync("GET", "/connectors/nothing/topics")).GetRawText());
+        Assert.Equal(
+            """{"nothing":{"topics":[]}}""", (await connect.DoAsync("GET", "/connectors/nothing/topics")).GetRawText());
 
     private sealed class WithoutOwnRestarts : ConnectInTest
     {

@@ -27,8 +27,10 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
 
         await connect.WhenCommittedAsync(name, 8);
         Assert.Equal(
-            Enumerable.Range(first, 8 - first).Select(offset => ((long)offset, (long)offset, offset < 4 ? offset : Shift + offset)),
-            KeepingSink.RecordsOf(name).Select(record => ((long)record.Value!, record.LogOffset, record.Origin.Offset)));
+            Enumerable.Range(first, 8 - first)
+                .Select(offset => ((long)offset, (long)offset, offset < 4 ? offset : Shift + offset)),
+            KeepingSink.RecordsOf(name)
+                .Select(record => ((long)record.Value!, record.LogOffset, record.Origin.Offset)));
         Assert.Equal(8, ConnectInTest.OffsetOf(await connect.DoAsync("GET", $"/connectors/{name}/offsets")));
     }
 
@@ -60,7 +62,8 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
 
         await StartAsync(Name);
 
-        await connect.WhenStatusAsync(Name, status => status.GetRawText().Contains("milena.forks", StringComparison.Ordinal));
+        await connect.WhenStatusAsync(
+            Name, status => status.GetRawText().Contains("milena.forks", StringComparison.Ordinal));
         Assert.Empty(KeepingSink.RecordsOf(Name));
     }
 
@@ -71,9 +74,12 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
         await WriteAsync(Name, 0, 1);
         await ForkAsync(Name, 0);
         KeepingSink.Hooks[Name] = (context, records) =>
-            records is [var record] ? context.RejectAsync(record, new DataException("It is bad."), default) : ValueTask.CompletedTask;
+            records is [var record]
+                ? context.RejectAsync(record, new DataException("It is bad."), default)
+                : ValueTask.CompletedTask;
 
-        await StartAsync(Name, ("errors.tolerance", "all"), ("errors.log.enable", "true"), ("errors.log.include.messages", "true"));
+        await StartAsync(
+            Name, ("errors.tolerance", "all"), ("errors.log.enable", "true"), ("errors.log.include.messages", "true"));
 
         await connect.WhenLoggedAsync($"topic='{Name}', partition=0, offset=0,");
     }

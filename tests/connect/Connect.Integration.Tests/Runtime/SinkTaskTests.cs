@@ -27,14 +27,20 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
 
         var records = await WaitForRecordsAsync("orders-sink", 2);
 
-        Assert.Equal(("alice", 2L), (records[0].Key, ((IReadOnlyDictionary<object, object?>)records[0].Value!)["apples"]));
+        Assert.Equal(
+            ("alice", 2L), (records[0].Key, ((IReadOnlyDictionary<object, object?>)records[0].Value!)["apples"]));
         Assert.Equal((sbyte)3, Assert.Single(records[0].Headers).Value);
         Assert.Equal(new RecordOrigin("orders", 0, 0), records[0].Origin);
         Assert.Equal(1_700_000_000_000, records[0].Timestamp!.Value.ToUnixTimeMilliseconds());
         Assert.True(records[1].IsTombstone);
         var offsets = await connect.WhenCommittedAsync("orders-sink", 2);
-        Assert.Equal("orders", offsets.GetProperty("offsets")[0].GetProperty("partition").GetProperty("kafka_topic").GetString());
-        Assert.Equal(2, (await connect.Client.Admin.ListGroupOffsetsAsync("connect-orders-sink"))[new TopicPartition("orders", 0)].Offset);
+        Assert.Equal(
+            "orders",
+            offsets.GetProperty("offsets")[0].GetProperty("partition").GetProperty("kafka_topic").GetString());
+        Assert.Equal(
+            2,
+            (await connect.Client.Admin.ListGroupOffsetsAsync("connect-orders-sink"))[new TopicPartition(
+                "orders", 0)].Offset);
         await connect.WhenTopicIsListedAsync("orders-sink", "orders");
     }
 
@@ -54,7 +60,11 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
             return ValueTask.CompletedTask;
         };
         await connect.CreateAsync(
-            "tries", ("connector.class", Sink), ("topics.regex", "tw."), ("tasks.max", "2"), ("errors.retry.delay.max.ms", "100"));
+            "tries",
+            ("connector.class", Sink),
+            ("topics.regex", "tw."),
+            ("tasks.max", "2"),
+            ("errors.retry.delay.max.ms", "100"));
         await connect.WhenStateAsync("tries", "RUNNING", tasks: 2);
         await connect.Client.SendAsync("two", "1", "0", partition: 0);
         await connect.Client.SendAsync("two", "2", "1", partition: 1);
@@ -85,7 +95,8 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
             return ValueTask.CompletedTask;
         };
         await connect.Client.SendAsync("paused", "1", "1");
-        await connect.CreateAsync("pauses", ("connector.class", Sink), ("topics", "paused"), ("errors.retry.delay.max.ms", "1"));
+        await connect.CreateAsync(
+            "pauses", ("connector.class", Sink), ("topics", "paused"), ("errors.retry.delay.max.ms", "1"));
 
         await WaitForRecordsAsync("pauses", 1);
 
@@ -129,7 +140,8 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
             ],
             new[]
             {
-                "topic", "partition", "offset", "connector.name", "task.id", "stage", "class.name", "exception.class.name"
+                "topic", "partition", "offset", "connector.name", "task.id", "stage", "class.name",
+                "exception.class.name"
             }.Select(name => HeaderOf(dead[0], $"__connect.errors.{name}")));
         Assert.Equal(
             ("TRANSFORMATION", "org.example.Refuse$Value", "13 is refused."),
@@ -152,7 +164,9 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.DoAsync("PUT", "/connectors/calm-sink/resume");
 
         Assert.Equal([1L, 2L], (await WaitForRecordsAsync("calm-sink", 2)).Select(record => record.Value));
-        Assert.Equal(["calm-sink open 1"], KeepingSink.Events.Where(text => text.StartsWith("calm-sink", StringComparison.Ordinal)));
+        Assert.Equal(
+            ["calm-sink open 1"],
+            KeepingSink.Events.Where(text => text.StartsWith("calm-sink", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -174,14 +188,16 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
             """{"offsets":[{"partition":{"kafka_topic":"nowhere","kafka_partition":0},"offset":{"kafka_offset":3}}]}""");
         Assert.Equal(
             (HttpStatusCode.BadRequest, true),
-            (unknown.Status, unknown.Body.GetProperty("message").GetString()!.Contains("nowhere", StringComparison.Ordinal)));
+            (unknown.Status,
+                unknown.Body.GetProperty("message").GetString()!.Contains("nowhere", StringComparison.Ordinal)));
         await connect.DoAsync(
             "PATCH",
             "/connectors/back-sink/offsets",
             """{"offsets":[{"partition":{"kafka_topic":"back","kafka_partition":0},"offset":{"kafka_offset":3}}]}""");
         await connect.DoAsync("PUT", "/connectors/back-sink/resume");
 
-        Assert.Equal([0L, 1L, 2L, 3L, 4L, 3L, 4L], (await WaitForRecordsAsync("back-sink", 7)).Select(record => record.Value));
+        Assert.Equal(
+            [0L, 1L, 2L, 3L, 4L, 3L, 4L], (await WaitForRecordsAsync("back-sink", 7)).Select(record => record.Value));
     }
 
     [Fact]
@@ -203,7 +219,8 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
 
             return ValueTask.CompletedTask;
         };
-        await connect.CreateAsync("jumps-sink", ("connector.class", Sink), ("topics", "jumps"), ("consumer.override.max.poll.records", "1"));
+        await connect.CreateAsync(
+            "jumps-sink", ("connector.class", Sink), ("topics", "jumps"), ("consumer.override.max.poll.records", "1"));
 
         Assert.Equal([0L, 2L, 3L], (await WaitForRecordsAsync("jumps-sink", 3)).Select(record => record.Value));
     }
@@ -229,7 +246,9 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.WhenStateAsync("flush-sink", "RUNNING");
     }
 
-    /// <remarks>The sink has dropped what it kept. Asked once more while its task ends, it has nothing against a commit.</remarks>
+    /// <remarks>
+    /// The sink has dropped what it kept. Asked once more while its task ends, it has nothing against a commit.
+    /// </remarks>
     [Fact]
     public async Task What_a_sink_could_not_write_is_given_to_it_again()
     {
@@ -247,7 +266,9 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         Assert.Equal([13L, 13L], (await WaitForRecordsAsync("drops", 2)).Select(record => record.Value));
     }
 
-    /// <remarks>Many sinks write what they have kept when there is enough of it. When that fails, they may have dropped it.</remarks>
+    /// <remarks>
+    /// Many sinks write what they have kept when there is enough of it. When that fails, they may have dropped it.
+    /// </remarks>
     [Fact]
     public async Task What_a_sink_kept_before_it_failed_is_given_to_it_again()
     {
@@ -271,15 +292,20 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
             await connect.Client.SendAsync("failing", "1", $"{number}");
         }
 
-        await connect.CreateAsync("fails", ("connector.class", Sink), ("topics", "failing"), ("consumer.override.max.poll.records", "1"));
+        await connect.CreateAsync(
+            "fails", ("connector.class", Sink), ("topics", "failing"), ("consumer.override.max.poll.records", "1"));
 
-        Assert.Equal(2, (await WaitForRecordsAsync("fails", Count + 1)).Count(record => record.Value is long number && number == dropped));
+        Assert.Equal(
+            2,
+            (await WaitForRecordsAsync("fails", Count + 1))
+                .Count(record => record.Value is long number && number == dropped));
     }
 
     [Fact]
     public async Task No_offset_is_committed_behind_a_dead_letter_that_was_not_written()
     {
-        await connect.Client.Admin.CreateTopicAsync("small-letters", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" });
+        await connect.Client.Admin.CreateTopicAsync(
+            "small-letters", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "100" });
         await connect.Client.SendAsync("lost", "1", "1");
         await connect.Client.SendAsync("lost", "1", $"{{{new string('x', 1000)}");
         await connect.Client.SendAsync("lost", "1", "2");
@@ -291,12 +317,14 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
             ("errors.deadletterqueue.topic.name", "small-letters"));
         await connect.WhenStatusAsync(
             "lost-letters",
-            status => status.GetProperty("tasks").EnumerateArray().Any(task => ConnectInTest.StateOf(task) == "FAILED"));
+            status =>
+                status.GetProperty("tasks").EnumerateArray().Any(task => ConnectInTest.StateOf(task) == "FAILED"));
 
         await connect.DoAsync("PUT", "/connectors/lost-letters/stop");
         await connect.WhenStateAsync("lost-letters", "STOPPED", tasks: 0);
 
-        Assert.Empty((await connect.DoAsync("GET", "/connectors/lost-letters/offsets")).GetProperty("offsets").EnumerateArray());
+        Assert.Empty(
+            (await connect.DoAsync("GET", "/connectors/lost-letters/offsets")).GetProperty("offsets").EnumerateArray());
     }
 
     [Fact]
@@ -304,7 +332,8 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     {
         var ending = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var putting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        KeepingSink.Hooks["lingers"] = (_, records) => new ValueTask(records.Count > 0 && putting.TrySetResult() ? ending.Task : Task.CompletedTask);
+        KeepingSink.Hooks["lingers"] = (_, records) =>
+            new ValueTask(records.Count > 0 && putting.TrySetResult() ? ending.Task : Task.CompletedTask);
         await connect.Client.SendAsync("lingering", "1", "1");
         await connect.CreateAsync("lingers", ("connector.class", Sink), ("topics", "lingering"));
         await connect.WhenStateAsync("lingers", "RUNNING");
@@ -319,7 +348,9 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     private static string? HeaderOf(ConsumedRecord<string, string> record, string name) =>
-        record.Headers.Where(header => header.Key == name).Select(header => Encoding.UTF8.GetString(header.Value!)).SingleOrDefault();
+        record.Headers.Where(header => header.Key == name)
+            .Select(header => Encoding.UTF8.GetString(header.Value!))
+            .SingleOrDefault();
 
     private async Task<List<SinkRecord>> WaitForRecordsAsync(string connector, int count)
     {
@@ -329,7 +360,8 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         }
         catch (TimeoutException)
         {
-            Assert.Fail($"{connector} has got {KeepingSink.RecordsOf(connector).Count} records, and {count} are expected.\n{connect.Logs}");
+            Assert.Fail(
+                $"{connector} has got {KeepingSink.RecordsOf(connector).Count} records, and {count} are expected.\n{connect.Logs}");
         }
 
         return [.. KeepingSink.RecordsOf(connector)];

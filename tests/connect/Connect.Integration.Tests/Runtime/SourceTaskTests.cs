@@ -29,8 +29,10 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         Assert.Equal("9", Encoding.UTF8.GetString(Assert.Single(records[2].Headers).Value!));
         Assert.Equal(1_700_000_000_003, records[2].Timestamp.ToUnixTimeMilliseconds());
         var status = await connect.WhenStateAsync("count", "RUNNING");
-        Assert.Equal(connect.Worker.Address.Authority, status.GetProperty("tasks")[0].GetProperty("worker_id").GetString());
-        Assert.Equal("It begins after 0.", status.GetProperty("tasks")[0].GetProperty("notes").GetProperty("start").GetString());
+        Assert.Equal(
+            connect.Worker.Address.Authority, status.GetProperty("tasks")[0].GetProperty("worker_id").GetString());
+        Assert.Equal(
+            "It begins after 0.", status.GetProperty("tasks")[0].GetProperty("notes").GetProperty("start").GetString());
         await CountingSource.WhenStoredAsync("count-0", 50);
         await connect.WhenTopicIsListedAsync("count", "numbers");
     }
@@ -47,7 +49,8 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
                 throw new RetriableException("Not yet.") { RetryAfter = TimeSpan.FromSeconds(1.5) };
             }
         };
-        await connect.CreateAsync("busy", ("connector.class", Source), ("topic", "busy"), ("count", "1"), ("errors.retry.delay.max.ms", "1"));
+        await connect.CreateAsync(
+            "busy", ("connector.class", Source), ("topic", "busy"), ("count", "1"), ("errors.retry.delay.max.ms", "1"));
 
         await connect.ReadAsync("busy", 1);
 
@@ -64,7 +67,9 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
 
         await connect.CreateAsync("again", ("connector.class", Source), ("topic", "again"), ("count", "15"));
 
-        Assert.Equal(Enumerable.Range(1, 15).Select(number => $"{number}"), (await connect.ReadAsync("again", 15)).Select(record => record.Value));
+        Assert.Equal(
+            Enumerable.Range(1, 15).Select(number => $"{number}"),
+            (await connect.ReadAsync("again", 15)).Select(record => record.Value));
     }
 
     [Fact]
@@ -76,7 +81,8 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         await connect.WhenStateAsync("rests", "PAUSED");
 
         // A change does not wake it.
-        await connect.DoAsync("PUT", "/connectors/rests/config", $$"""{"connector.class":"{{Source}}","topic":"rests","count":"9"}""");
+        await connect.DoAsync(
+            "PUT", "/connectors/rests/config", $$"""{"connector.class":"{{Source}}","topic":"rests","count":"9"}""");
         await connect.WhenDividedAsync("rests");
         await connect.WhenStateAsync("rests", "PAUSED");
         Assert.Equal(202, (int)(await connect.SendAsync("PUT", "/connectors/rests/resume")).Status);
@@ -92,7 +98,8 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
     public async Task A_failed_task_shows_its_trace_and_restarts_while_its_sibling_goes_on()
     {
         CountingSource.Faults["half-1"] = "The second one is broken.";
-        await connect.CreateAsync("half", ("connector.class", Source), ("topic", "half"), ("count", "5"), ("tasks.max", "2"));
+        await connect.CreateAsync(
+            "half", ("connector.class", Source), ("topic", "half"), ("count", "5"), ("tasks.max", "2"));
 
         var status = await connect.WhenStatusAsync(
             "half",
@@ -104,7 +111,10 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
                     && ConnectInTest.StateOf(status.GetProperty("connector")) == "RUNNING";
             });
 
-        Assert.Contains("The second one is broken.", status.GetProperty("tasks")[1].GetProperty("trace").GetString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "The second one is broken.",
+            status.GetProperty("tasks")[1].GetProperty("trace").GetString(),
+            StringComparison.Ordinal);
         Assert.All(await connect.ReadAsync("half", 5), record => Assert.Equal("\"half-0\"", record.Key));
         CountingSource.Faults.TryRemove("half-1", out _);
         await connect.WhenStateAsync("half", "RUNNING", tasks: 2);
@@ -118,7 +128,8 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
             {"name":"moved","initial_state":"STOPPED","config":{"connector.class":"{{{Source}}}","topic":"moved","count":"5"}}
             """);
         await connect.WhenStateAsync("moved", "STOPPED", tasks: 0);
-        await connect.DoAsync("PATCH", "/connectors/moved/offsets", """{"offsets":[{"partition":{"task":0},"offset":{"number":3}}]}""");
+        await connect.DoAsync(
+            "PATCH", "/connectors/moved/offsets", """{"offsets":[{"partition":{"task":0},"offset":{"number":3}}]}""");
         await connect.DoAsync("PUT", "/connectors/moved/resume");
         Assert.Equal(["4", "5"], (await connect.ReadAsync("moved", 2)).Select(record => record.Value));
         await connect.WhenCommittedAsync("moved", 5);
@@ -132,9 +143,11 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         await connect.DoAsync("PUT", "/connectors/moved/stop");
         await connect.WhenStateAsync("moved", "STOPPED", tasks: 0);
         await connect.DoAsync("DELETE", "/connectors/moved/offsets");
-        Assert.Equal(0, (await connect.DoAsync("GET", "/connectors/moved/offsets")).GetProperty("offsets").GetArrayLength());
+        Assert.Equal(
+            0, (await connect.DoAsync("GET", "/connectors/moved/offsets")).GetProperty("offsets").GetArrayLength());
         await connect.DoAsync("PUT", "/connectors/moved/resume");
-        Assert.Equal(["4", "5", "1", "2", "3", "4", "5"], (await connect.ReadAsync("moved", 7)).Select(record => record.Value));
+        Assert.Equal(
+            ["4", "5", "1", "2", "3", "4", "5"], (await connect.ReadAsync("moved", 7)).Select(record => record.Value));
     }
 
     [Fact]
@@ -171,7 +184,11 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
     {
         (string, string)[] settings =
         [
-            ("connector.class", Source), ("topic", "bad"), ("count", "5"), ("transforms", "no"), ("transforms.no.type", "org.example.Refuse$Value"),
+            ("connector.class", Source),
+            ("topic", "bad"),
+            ("count", "5"),
+            ("transforms", "no"),
+            ("transforms.no.type", "org.example.Refuse$Value"),
             ("transforms.no.value", "3"),
         ];
         await connect.CreateAsync("bad", settings);
@@ -182,7 +199,8 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
                 var tasks = status.GetProperty("tasks");
                 return tasks.GetArrayLength() == 1 && ConnectInTest.StateOf(tasks[0]) == "FAILED";
             });
-        Assert.Contains("3 is refused.", status.GetProperty("tasks")[0].GetProperty("trace").GetString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "3 is refused.", status.GetProperty("tasks")[0].GetProperty("trace").GetString(), StringComparison.Ordinal);
 
         await connect.DoAsync("PATCH", "/connectors/bad/config", """{"errors.tolerance":"all"}""");
 
@@ -216,7 +234,8 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
     public async Task What_may_work_later_is_tried_again()
     {
         await connect.CreateAsync(
-            "later", ("connector.class", Source), ("topic", "later"), ("count", "3"), ("transforms", "t"), ("transforms.t.type", "SecondTry"),
+            "later", ("connector.class", Source), ("topic", "later"), ("count", "3"), ("transforms", "t"),
+            ("transforms.t.type", "SecondTry"),
             ("errors.retry.timeout", "60000"), ("errors.retry.delay.max.ms", "1"));
 
         Assert.Equal(["1", "2", "3"], (await connect.ReadAsync("later", 3)).Select(record => record.Value));
@@ -245,9 +264,14 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
     {
         const string Variable = "MILENA_TEST_COUNT";
         Environment.SetEnvironmentVariable(Variable, "2");
-        await connect.CreateAsync("rotated", ("connector.class", Source), ("topic", "rotated"), ("count", $"${{env:{Variable}}}"));
         await connect.CreateAsync(
-            "kept", ("connector.class", Source), ("topic", "kept"), ("count", $"${{env:{Variable}}}"), ("config.action.reload", "none"));
+            "rotated", ("connector.class", Source), ("topic", "rotated"), ("count", $"${{env:{Variable}}}"));
+        await connect.CreateAsync(
+            "kept",
+            ("connector.class", Source),
+            ("topic", "kept"),
+            ("count", $"${{env:{Variable}}}"),
+            ("config.action.reload", "none"));
         await connect.ReadAsync("rotated", 2);
         await connect.ReadAsync("kept", 2);
 

@@ -13,7 +13,10 @@ public sealed class StalledSourceTests(ConnectInTest connect) : IClassFixture<Co
     {
         Skip.IfNot(TestProfile.IsNightly, "it waits for a minute; PROFILE=nightly has it");
         var acknowledgement = new TaskCompletionSource();
-        var transport = new WatchedTransport { Responded = (_, request) => IsHeld(request) ? acknowledgement.Task : Task.CompletedTask };
+        var transport = new WatchedTransport
+        {
+            Responded = (_, request) => IsHeld(request) ? acknowledgement.Task : Task.CompletedTask,
+        };
         await using var client = MilenaClient.Connect(transport, connect.BrokerAddress);
         await connect.StopWorkerAsync(connect.Worker);
         var worker = await connect.StartWorkerAsync(client);
@@ -36,5 +39,6 @@ public sealed class StalledSourceTests(ConnectInTest connect) : IClassFixture<Co
         status.GetProperty("tasks").EnumerateArray().Any(task => task.TryGetProperty("retrying", out _));
 
     private Task<JsonElement> CreateSourceAsync(string name) =>
-        connect.CreateAsync(name, ("connector.class", typeof(CountingSource).FullName!), ("topic", name), ("count", "3"));
+        connect.CreateAsync(
+            name, ("connector.class", typeof(CountingSource).FullName!), ("topic", name), ("count", "3"));
 }

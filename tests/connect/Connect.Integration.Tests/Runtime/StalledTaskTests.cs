@@ -22,15 +22,21 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
         foreach (var name in names)
         {
             await connect.CreateAsync(
-                name, ("connector.class", typeof(KeepingSink).FullName!), ("topics", "held"), ("errors.retry.delay.max.ms", "100"));
+                name,
+                ("connector.class", typeof(KeepingSink).FullName!),
+                ("topics", "held"),
+                ("errors.retry.delay.max.ms", "100"));
         }
 
         foreach (var name in names)
         {
             var task = (await connect.WhenStatusAsync(name, IsRetrying)).GetProperty("tasks")[0];
             var retrying = task.GetProperty("retrying");
-            Assert.Equal(("RUNNING", "The shop is closed."), (ConnectInTest.StateOf(task), retrying.GetProperty("reason").GetString()));
-            Assert.InRange(retrying.GetProperty("since").GetInt64(), began, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            Assert.Equal(
+                ("RUNNING", "The shop is closed."),
+                (ConnectInTest.StateOf(task), retrying.GetProperty("reason").GetString()));
+            Assert.InRange(
+                retrying.GetProperty("since").GetInt64(), began, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             KeepingSink.Hooks.TryRemove(name, out _);
         }
 
@@ -42,7 +48,9 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
             status =>
             {
                 var task = status.GetProperty("tasks")[0];
-                return ConnectInTest.StateOf(task) == "RUNNING" && !IsRetrying(status) && !task.TryGetProperty("notes", out _);
+                return ConnectInTest.StateOf(task) == "RUNNING"
+                    && !IsRetrying(status)
+                    && !task.TryGetProperty("notes", out _);
             });
     }
 
@@ -56,7 +64,8 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
             ("topics", "no-numbers"),
             ("value.converter", "org.apache.kafka.connect.converters.LongConverter"),
             ("errors.tolerance", "all"));
-        await connect.WhenStatusAsync("skips", status => $"{status}".Contains("\"droppedRecords\":{\"total\":1,", StringComparison.Ordinal));
+        await connect.WhenStatusAsync(
+            "skips", status => $"{status}".Contains("\"droppedRecords\":{\"total\":1,", StringComparison.Ordinal));
     }
 
     private static bool IsRetrying(JsonElement status) =>

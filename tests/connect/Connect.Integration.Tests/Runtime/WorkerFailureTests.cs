@@ -15,7 +15,8 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
     [Fact]
     public async Task A_tolerant_source_passes_over_nothing_for_a_lack_of_memory()
     {
-        await connect.CreateAsync("hungry-source", [("connector.class", "CountingSource"), ("topic", "made"), ("count", "3"), .. Tolerant]);
+        await connect.CreateAsync(
+            "hungry-source", [("connector.class", "CountingSource"), ("topic", "made"), ("count", "3"), .. Tolerant]);
 
         Assert.Equal("1", (await connect.ReadAsync("made", 1))[0].Value);
     }
@@ -25,7 +26,8 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
     {
         await connect.Client.SendAsync("taken", "1", "1");
         await connect.Client.SendAsync("taken", "2", "2");
-        (string, string)[] sink = [("connector.class", "KeepingSink"), ("topics", "taken"), ("errors.deadletterqueue.topic.name", "dead")];
+        (string, string)[] sink =
+            [("connector.class", "KeepingSink"), ("topics", "taken"), ("errors.deadletterqueue.topic.name", "dead")];
         await connect.CreateAsync("hungry-sink", [.. sink, .. Tolerant]);
 
         await KeepingSink.RecordsOf("hungry-sink").WhenCountAsync(1);
@@ -58,13 +60,16 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
         }
     }
 
-    /// <param name="failing">The first such request fails: while the worker looks for its topics, or while it opens them.</param>
+    /// <param name="failing">
+    /// The first such request fails: while the worker looks for its topics, or while it opens them.
+    /// </param>
     [Theory]
     [InlineData(ApiKey.Metadata)]
     [InlineData(ApiKey.DescribeConfigs)]
     public async Task A_worker_whose_start_fails_says_so_and_starts_again(ApiKey failing)
     {
-        await connect.CreateAsync($"before-{failing}", ("connector.class", "CountingSource"), ("topic", "before"), ("count", "1"));
+        await connect.CreateAsync(
+            $"before-{failing}", ("connector.class", "CountingSource"), ("topic", "before"), ("count", "1"));
         var failures = 0;
         var transport = new WatchedTransport { Asking = FailOnce };
         await using var client = MilenaClient.Connect(transport, connect.BrokerAddress, new ClientOptions());
@@ -72,7 +77,10 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
         var worker = await connect.StartWorkerAsync(client);
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
-        Assert.Contains($"before-{failing}", await http.GetStringAsync(new Uri(worker.Address, "/connectors")), StringComparison.Ordinal);
+        Assert.Contains(
+            $"before-{failing}",
+            await http.GetStringAsync(new Uri(worker.Address, "/connectors")),
+            StringComparison.Ordinal);
         await connect.WhenLoggedAsync($"and tries again: No {failing}");
         await connect.StopWorkerAsync(worker);
 

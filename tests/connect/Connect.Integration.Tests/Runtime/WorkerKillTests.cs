@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
-/// <summary>Three nodes share the tasks of a source and of a sink, and are killed again and again while lines come.</summary>
+/// <summary>
+/// Three nodes share the tasks of a source and of a sink, and are killed again and again while lines come.
+/// </summary>
 /// <remarks>The table has no key that would hide a line that was read or written twice.</remarks>
 [Trait("Set", "Full")]
 public sealed class WorkerKillTests : IDisposable
@@ -89,17 +91,23 @@ public sealed class WorkerKillTests : IDisposable
             var rest = $"127.0.0.1:{FreePorts.One()}";
             string[] settings =
             [
-                "default.replication.factor=3", "min.insync.replicas=2", "offsets.topic.replication.factor=3", "num.partitions=3",
+                "default.replication.factor=3",
+                "min.insync.replicas=2",
+                "offsets.topic.replication.factor=3",
+                "num.partitions=3",
                 "group.initial.rebalance.delay.ms=0",
-                "connect.offset.flush.interval.ms=500", "connect.exactly.once.source.support=enabled",
+                "connect.offset.flush.interval.ms=500",
+                "connect.exactly.once.source.support=enabled",
             ];
             string[] options =
             [
-                "--node-id", $"{index + 1}", "--cluster-listen", cluster, "--join", string.Join(',', clusters), "--connect-listen", rest,
+                "--node-id", $"{index + 1}", "--cluster-listen", cluster, "--join", string.Join(',', clusters),
+                "--connect-listen", rest,
                 .. settings.SelectMany(setting => new[] { "--set", setting })
             ];
             _nodes.Add(
-                (new NodeProcess(), options, new HttpClient { BaseAddress = new Uri($"http://{rest}"), Timeout = Wait.Timeout }));
+                (new NodeProcess(), options,
+                    new HttpClient { BaseAddress = new Uri($"http://{rest}"), Timeout = Wait.Timeout }));
         }
 
         await Task.WhenAll(_nodes.Select(node => Task.Run(() => node.Node.Start(node.Options))));
@@ -107,25 +115,33 @@ public sealed class WorkerKillTests : IDisposable
 
     private async Task CreateAsync(string name, Dictionary<string, string> config)
     {
-        using var created = await _nodes[0].Http.PostAsJsonAsync(new Uri("/connectors", UriKind.Relative), new { name, config });
+        using var created =
+            await _nodes[0].Http.PostAsJsonAsync(new Uri("/connectors", UriKind.Relative), new { name, config });
         Assert.True(created.IsSuccessStatusCode, $"{name}: {await created.Content.ReadAsStringAsync()}");
     }
 
-    private void AppendLines() => File.AppendAllLines(Path.Combine(_folder, "lines.txt"), Enumerable.Range(0, Lines).Select(_ => $"{_written++}"));
+    private void AppendLines() =>
+        File.AppendAllLines(
+            Path.Combine(_folder, "lines.txt"), Enumerable.Range(0, Lines).Select(_ => $"{_written++}"));
 
     /// <summary>Waits until so many different lines are in the table.</summary>
     private async Task WaitForLinesAsync(int lines, int seed)
     {
         try
         {
-            await Wait.UntilAsync(() => Count() == $"{lines}", () => $"Seed {seed}: {lines} lines were written, and the table has {Count()}.");
+            await Wait.UntilAsync(
+                () => Count() == $"{lines}",
+                () => $"Seed {seed}: {lines} lines were written, and the table has {Count()}.");
         }
         catch (TimeoutException e)
         {
             Assert.Fail($"{e.Message}\n{await StatusAsync()}");
         }
 
-        string Count() => File.Exists(Database) ? Query("SELECT COUNT(DISTINCT line) FROM lines").FirstOrDefault("no table") : "no database";
+        string Count() =>
+            File.Exists(Database)
+                ? Query("SELECT COUNT(DISTINCT line) FROM lines").FirstOrDefault("no table")
+                : "no database";
     }
 
     private async Task<string> StatusAsync()
@@ -134,7 +150,9 @@ public sealed class WorkerKillTests : IDisposable
         return await rest.GetStringAsync(new Uri("/connectors?expand=status", UriKind.Relative));
     }
 
-    /// <remarks>Not read-only: a killed node may have left a journal, which the next one to open the file has to roll back.</remarks>
+    /// <remarks>
+    /// Not read-only: a killed node may have left a journal, which the next one to open the file has to roll back.
+    /// </remarks>
     /// <returns>The first column; nothing where there is no such table yet.</returns>
     private List<string> Query(string sql)
     {

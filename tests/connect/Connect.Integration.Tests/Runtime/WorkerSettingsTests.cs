@@ -25,7 +25,8 @@ public sealed class WorkerSettingsTests
             ["producer.compression.type"] = "zstd",
             ["consumer.max.poll.records"] = "9"
         };
-        var producer = ClientSettings.ReadProducerOptions(new Dictionary<string, string?> { ["producer.override.linger.ms"] = "7" }, worker);
+        var producer = ClientSettings.ReadProducerOptions(
+            new Dictionary<string, string?> { ["producer.override.linger.ms"] = "7" }, worker);
         Assert.Equal((TimeSpan.FromMilliseconds(7), CompressionCodec.Zstd), (producer.Linger, producer.Compression));
         Assert.Equal(9, ClientSettings.ReadConsumerOptions(new Dictionary<string, string?>(), worker).MaxBatchRecords);
     }
@@ -45,13 +46,17 @@ public sealed class WorkerSettingsTests
         };
         var problems = OverridePolicy.Of(worker).FindProblems(Connector);
         Assert.Equal(
-            rejected, string.Join(", ", problems.Select(problem => problem.Name["producer.override.".Length..]).Order(StringComparer.Ordinal)));
+            rejected,
+            string.Join(
+                ", ",
+                problems.Select(problem => problem.Name["producer.override.".Length..]).Order(StringComparer.Ordinal)));
     }
 
     [Fact]
     public void A_policy_that_there_is_not_is_refused() =>
         Assert.Throws<ConfigException>(
-            () => OverridePolicy.Of(new Dictionary<string, string?> { ["connector.client.config.override.policy"] = "Some" }));
+            () => OverridePolicy.Of(
+                new Dictionary<string, string?> { ["connector.client.config.override.policy"] = "Some" }));
 
     [Fact]
     public void The_encoding_of_a_secret_is_not_guessed_and_the_cause_is_reported()
@@ -59,11 +64,18 @@ public sealed class WorkerSettingsTests
         var file = Path.GetTempFileName();
         var warnings = new List<string>();
         var providers = new ConfigProviders(
-            new Dictionary<string, string?> { ["config.providers"] = "file", ["config.providers.file.class"] = "FileConfigProvider" }, warnings.Add);
+            new Dictionary<string, string?>
+            {
+                ["config.providers"] = "file",
+                ["config.providers.file.class"] = "FileConfigProvider",
+            },
+            warnings.Add);
         try
         {
             File.WriteAllText(file, "# für\r\npassword=Jürgen\r\n", System.Text.Encoding.Latin1);
-            Assert.Equal("J\uFFFDrgen", providers.Resolve(new Dictionary<string, string?> { ["key"] = $"${{file:{file}:password}}" })["key"]);
+            Assert.Equal(
+                "J\uFFFDrgen",
+                providers.Resolve(new Dictionary<string, string?> { ["key"] = $"${{file:{file}:password}}" })["key"]);
             Assert.StartsWith($"{file}: Line 2 is not in UTF-8.", Assert.Single(warnings), StringComparison.Ordinal);
         }
         finally
@@ -87,9 +99,16 @@ public sealed class WorkerSettingsTests
         File.WriteAllText(name, "password=hammer");
         try
         {
-            foreach (var reference in new[] { $"${{directory:{name}}}", $"${{directory::{name}}}", $"${{file:{name}}}", "${file:\0:password}" })
+            foreach (var reference in new[]
             {
-                Assert.Throws<ConfigException>(() => providers.Resolve(new Dictionary<string, string?> { ["password"] = reference }));
+                $"${{directory:{name}}}",
+                $"${{directory::{name}}}",
+                $"${{file:{name}}}",
+                "${file:\0:password}",
+            })
+            {
+                Assert.Throws<ConfigException>(
+                    () => providers.Resolve(new Dictionary<string, string?> { ["password"] = reference }));
             }
         }
         finally

@@ -6,17 +6,19 @@ namespace Milena.Connectors.Tests.Changes;
 
 public sealed class ChunkTests
 {
-    private static readonly ChangeSettings Settings = new CaptureSettings(new PostgresConnector().Config.Parse(new Dictionary<string, string?>
-    {
-        ["database.hostname"] = "x",
-        ["database.user"] = "x",
-        ["database.dbname"] = "x",
-        ["topic.prefix"] = "x",
-    }));
+    private static readonly ChangeSettings Settings = new CaptureSettings(
+        new PostgresConnector().Config.Parse(new Dictionary<string, string?>
+        {
+            ["database.hostname"] = "x",
+            ["database.user"] = "x",
+            ["database.dbname"] = "x",
+            ["topic.prefix"] = "x",
+        }));
 
     private static readonly CapturedTable Table = TableOf("t", "id", "a", "b");
 
-    private readonly Chunk _chunk = new([.. Enumerable.Range(1, 4).Select(id => new SnapshotRow(Table, [$"{id}", "a", "b"]))]);
+    private readonly Chunk _chunk =
+        new([.. Enumerable.Range(1, 4).Select(id => new SnapshotRow(Table, [$"{id}", "a", "b"]))]);
 
     private IEnumerable<string> Rows => _chunk.Rows.Select(row => string.Join(' ', row.Values));
 
@@ -62,13 +64,19 @@ public sealed class ChunkTests
         "snapshot_tables",
         Assert.Throws<ConnectException>(() => new PostgresConnector().CheckOffset(
             new Dictionary<string, object?> { ["server"] = "x" },
-            new Dictionary<string, object?> { ["lsn"] = 1L, ["snapshot_tables"] = tables, ["chunk_after"] = after })).Message,
+            new Dictionary<string, object?>
+            {
+                ["lsn"] = 1L,
+                ["snapshot_tables"] = tables,
+                ["chunk_after"] = after,
+            })).Message,
         StringComparison.Ordinal);
 
     private static CapturedTable TableOf(string name, params string[] columns)
     {
         var type = new ColumnType(Schema.String, text => text, "");
-        var all = columns.Select((column, index) => new CapturedColumn(column, index, type, IsOptional: true, null)).ToList();
+        var all = columns.Select((column, index) => new CapturedColumn(column, index, type, IsOptional: true, null))
+            .ToList();
         return new CapturedTable(Settings, Envelope.SourceSchemaOf("test"), "public", name, all, [all[0]]);
     }
 }

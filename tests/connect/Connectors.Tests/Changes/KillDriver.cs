@@ -2,11 +2,17 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Changes;
 
-/// <summary>Polls a started source into a <see cref="TopicReplay"/>, and kills it as a crash of its worker would.</summary>
-/// <param name="isExactlyOnce">Whether the offset of the last record that arrived is stored. Otherwise an earlier one may be.</param>
+/// <summary>
+/// Polls a started source into a <see cref="TopicReplay"/>, and kills it as a crash of its worker would.
+/// </summary>
+/// <param name="isExactlyOnce">
+/// Whether the offset of the last record that arrived is stored. Otherwise an earlier one may be.
+/// </param>
 internal sealed class KillDriver(Capture capture, Random random, bool isExactlyOnce)
 {
-    /// <summary>The offsets from which the next run may start: the last one that the task knows as stored, and those after it.</summary>
+    /// <summary>
+    /// The offsets from which the next run may start: the last one that the task knows as stored, and those after it.
+    /// </summary>
     private readonly List<IReadOnlyDictionary<string, object?>?> _offsets = [capture.Offset];
 
     public TopicReplay Topics { get; } = new();
@@ -28,7 +34,9 @@ internal sealed class KillDriver(Capture capture, Random random, bool isExactlyO
         return records;
     }
 
-    /// <summary>Polls once, lets only some of the records arrive, and starts a new task with the capture's current settings.</summary>
+    /// <summary>
+    /// Polls once, lets only some of the records arrive, and starts a new task with the capture's current settings.
+    /// </summary>
     public async Task KillAsync()
     {
         var records = await TakeAsync();
@@ -41,11 +49,13 @@ internal sealed class KillDriver(Capture capture, Random random, bool isExactlyO
         await capture.StartAsync();
     }
 
-    public Task PollUntilAsync(Func<bool> condition) => PollLoop.RunAsync(PollAsync, _ => condition(), () => capture.Notes.Values);
+    public Task PollUntilAsync(Func<bool> condition) =>
+        PollLoop.RunAsync(PollAsync, _ => condition(), () => capture.Notes.Values);
 
     /// <summary>Polls until the topics equal the tables. The timeout's message has the first differences.</summary>
     public Task PollUntilEqualAsync(Func<IEnumerable<string>> findDifferences) =>
-        PollLoop.RunAsync(PollAsync, _ => !findDifferences().Any(), () => capture.Notes.Values.Concat(findDifferences().Take(5)));
+        PollLoop.RunAsync(
+            PollAsync, _ => !findDifferences().Any(), () => capture.Notes.Values.Concat(findDifferences().Take(5)));
 
     /// <summary>An idle task would wait much longer, and a test with many steps would spend its time there.</summary>
     private async Task<IReadOnlyList<SourceRecord>> TakeAsync()

@@ -3,7 +3,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Changes;
 
-/// <summary>The tables that a consumer builds from the records of a source of changes. Values are kept as texts.</summary>
+/// <summary>
+/// The tables that a consumer builds from the records of a source of changes. Values are kept as texts.
+/// </summary>
 internal sealed class TopicReplay
 {
     private const string Unavailable = "__debezium_unavailable_value";
@@ -12,7 +14,8 @@ internal sealed class TopicReplay
     private int _rowsWithoutKey;
 
     /// <summary>The fields of each row of a topic.</summary>
-    public IReadOnlyCollection<Dictionary<string, string>> RowsOf(string topic) => _topics.GetValueOrDefault(topic)?.Values.ToList() ?? [];
+    public IReadOnlyCollection<Dictionary<string, string>> RowsOf(string topic) =>
+        _topics.GetValueOrDefault(topic)?.Values.ToList() ?? [];
 
     public void Apply(SourceRecord record)
     {
@@ -30,19 +33,26 @@ internal sealed class TopicReplay
         }
 
         // A key counts by its values, so that a row stays the same when a column is renamed or widened.
-        var key = record.Key is Struct fields ? string.Join('\0', FieldsOf(fields).Values) : FindRow(rows, (Struct?)change["before"]);
+        var key = record.Key is Struct fields
+            ? string.Join('\0', FieldsOf(fields).Values)
+            : FindRow(rows, (Struct?)change["before"]);
         rows.Remove(key, out var old);
         if (change["after"] is Struct after)
         {
             rows[key] = FieldsOf(after).ToDictionary(
-                field => field.Key, field => field.Value == Unavailable ? old?.GetValueOrDefault(field.Key) ?? Unavailable : field.Value);
+                field => field.Key,
+                field => field.Value == Unavailable ? old?.GetValueOrDefault(field.Key) ?? Unavailable : field.Value);
         }
     }
 
-    /// <summary>Compares a topic with its table. Only columns that a row's last record has are compared, because DDL writes no records.</summary>
+    /// <summary>
+    /// Compares a topic with its table. Only columns that a row's last record has are compared, because DDL writes no
+    /// records.
+    /// </summary>
     /// <param name="table">Its rows, with the values as <see cref="TextOf"/> writes them.</param>
     /// <param name="identity">Columns that tell rows apart, and that the table has always had.</param>
-    public IEnumerable<string> FindDifferences(string topic, IEnumerable<Dictionary<string, string>> table, params string[] identity)
+    public IEnumerable<string> FindDifferences(
+        string topic, IEnumerable<Dictionary<string, string>> table, params string[] identity)
     {
         var expected = table.ToLookup(IdentityOf);
         var actual = RowsOf(topic).ToLookup(IdentityOf);
@@ -79,7 +89,8 @@ internal sealed class TopicReplay
     {
         var old = before is null ? null : FieldsOf(before);
         var found = rows.FirstOrDefault(
-            row => old is not null && row.Value.All(field => old.GetValueOrDefault(field.Key, field.Value) == field.Value));
+            row => old is not null
+                && row.Value.All(field => old.GetValueOrDefault(field.Key, field.Value) == field.Value));
         return found.Key ?? $"#{++_rowsWithoutKey}";
     }
 

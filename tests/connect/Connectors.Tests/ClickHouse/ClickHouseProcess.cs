@@ -7,7 +7,11 @@ namespace Milena.Connectors.Tests.ClickHouse;
 /// <summary>A server of these tests, in a folder of its own. It is started when it is first needed.</summary>
 public sealed class ClickHouseProcess : IDisposable
 {
-    private static readonly string? Program = new[] { "/usr/sbin/clickhouse-server", "/usr/bin/clickhouse-server" }.FirstOrDefault(File.Exists);
+    private static readonly string? Program = new[]
+    {
+        "/usr/sbin/clickhouse-server",
+        "/usr/bin/clickhouse-server",
+    }.FirstOrDefault(File.Exists);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-clickhouse-").FullName;
     private readonly HttpClient _http = new();
@@ -22,11 +26,18 @@ public sealed class ClickHouseProcess : IDisposable
             return;
         }
 
-        Assert.True(Program is not null || Environment.GetEnvironmentVariable("CI") is null, "The package clickhouse-server is missing.");
+        Assert.True(
+            Program is not null || Environment.GetEnvironmentVariable("CI") is null,
+            "The package clickhouse-server is missing.");
         Skip.If(Program is null, "the package clickhouse-server is missing");
-        Write("users.xml", "<yandex><profiles><default><allow_experimental_low_cardinality_type>1</allow_experimental_low_cardinality_type></default></profiles><quotas><default/></quotas><users><default><password></password><networks><ip>127.0.0.1</ip></networks><profile>default</profile><quota>default</quota></default></users></yandex>");
-        Write("config.xml", $"<yandex><logger><level>warning</level><log>{_folder}/log</log></logger><http_port>{Port}</http_port><listen_host>127.0.0.1</listen_host><path>{_folder}/data/</path><tmp_path>{_folder}/tmp/</tmp_path><users_config>{_folder}/users.xml</users_config><default_profile>default</default_profile><default_database>default</default_database><mark_cache_size>5368709</mark_cache_size><timezone>Asia/Tokyo</timezone></yandex>");
-        _process = Process.Start(new ProcessStartInfo(Program!, [$"--config-file={_folder}/config.xml"]) { WorkingDirectory = _folder })!;
+        Write(
+            "users.xml",
+            "<yandex><profiles><default><allow_experimental_low_cardinality_type>1</allow_experimental_low_cardinality_type></default></profiles><quotas><default/></quotas><users><default><password></password><networks><ip>127.0.0.1</ip></networks><profile>default</profile><quota>default</quota></default></users></yandex>");
+        Write(
+            "config.xml",
+            $"<yandex><logger><level>warning</level><log>{_folder}/log</log></logger><http_port>{Port}</http_port><listen_host>127.0.0.1</listen_host><path>{_folder}/data/</path><tmp_path>{_folder}/tmp/</tmp_path><users_config>{_folder}/users.xml</users_config><default_profile>default</default_profile><default_database>default</default_database><mark_cache_size>5368709</mark_cache_size><timezone>Asia/Tokyo</timezone></yandex>");
+        _process = Process.Start(
+            new ProcessStartInfo(Program!, [$"--config-file={_folder}/config.xml"]) { WorkingDirectory = _folder })!;
         Wait.Until(
             () => ServerProcess.Responds($"http://127.0.0.1:{Port}/ping"),
             () => $"ClickHouse responds: {(File.Exists($"{_folder}/log") ? File.ReadAllText($"{_folder}/log") : "it has no log")}");
@@ -40,7 +51,8 @@ public sealed class ClickHouseProcess : IDisposable
         _process = null;
     }
 
-    public async Task<string> RunAsync(string statement) => Encoding.UTF8.GetString(await ReadAsync(statement)).TrimEnd('\n');
+    public async Task<string> RunAsync(string statement) =>
+        Encoding.UTF8.GetString(await ReadAsync(statement)).TrimEnd('\n');
 
     public async Task<byte[]> ReadAsync(string statement)
     {

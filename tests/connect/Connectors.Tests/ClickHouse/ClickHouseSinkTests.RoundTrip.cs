@@ -5,7 +5,10 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.ClickHouse;
 
-/// <summary>Random tables and rows. The server returns each value bit for bit, and rows with a value that does not fit are rejected.</summary>
+/// <summary>
+/// Random tables and rows. The server returns each value bit for bit, and rows with a value that does not fit are
+/// rejected.
+/// </summary>
 public sealed partial class ClickHouseSinkTests
 {
     private static readonly Kind[] Kinds =
@@ -45,7 +48,8 @@ public sealed partial class ClickHouseSinkTests
         {
             var high = ~random.NextInt64();
             var low = random.NextInt64();
-            return (Guid.Parse($"{high:x16}{low:x16}").ToString(), [.. ToLittleEndian(high, 64), .. ToLittleEndian(low, 64)]);
+            return (Guid.Parse($"{high:x16}{low:x16}").ToString(),
+                [.. ToLittleEndian(high, 64), .. ToLittleEndian(low, 64)]);
         }, ["zzf0c404-5cb3-11e7-907b-a6006ad3dba0", "1"]),
         new("Enum8('a' = 1, 'b' = 2)", random => random.Next(2) == 0 ? ("a", [1]) : ("b", [2]), ["c"]),
         new("Date", random =>
@@ -69,7 +73,9 @@ public sealed partial class ClickHouseSinkTests
     {
         var random = new Random(seed);
         var table = $"random{seed}";
-        var columns = Kinds.Select((kind, index) => (Name: $"c{index}", Kind: Pick(random, kind, kind, Nullable(kind), ArrayOf(kind)))).ToList();
+        var columns = Kinds.Select(
+            (kind, index) =>
+                (Name: $"c{index}", Kind: Pick(random, kind, kind, Nullable(kind), ArrayOf(kind)))).ToList();
         await using var sink = await StartAsync();
         await server.RunAsync(
             $"CREATE TABLE {table} (id Int64, {string.Join(", ", columns.Select(column => $"{column.Name} {column.Kind.Type}"))}) ENGINE = Memory");
@@ -90,7 +96,8 @@ public sealed partial class ClickHouseSinkTests
                 expected.Add(cells);
             }
 
-            records.Add(Record(table, [("id", id), .. columns.Zip(cells, (column, cell) => (column.Name, cell.Value))]));
+            records.Add(
+                Record(table, [("id", id), .. columns.Zip(cells, (column, cell) => (column.Name, cell.Value))]));
         }
 
         await sink.PutAsync([.. records]);
@@ -118,7 +125,8 @@ public sealed partial class ClickHouseSinkTests
 
     private static Kind Decimal(int digits, int scale, int bits) => new($"Decimal({digits}, {scale})", random =>
     {
-        var unscaled = Pick(random, BigInteger.Pow(10, digits) - 1, 0, 1, random.Next(999_999_999)) * Pick(random, 1, -1);
+        var unscaled = Pick(random, BigInteger.Pow(10, digits) - 1, 0, 1, random.Next(999_999_999))
+            * Pick(random, 1, -1);
         return (new BigDecimal(unscaled, scale), ToLittleEndian(unscaled, bits));
     }, [new BigDecimal(BigInteger.Pow(10, digits), scale), new BigDecimal(1, scale + 1)]);
 

@@ -17,13 +17,23 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
     public async Task Values_become_those_of_their_columns()
     {
         await using var sink = await StartAsync();
-        await server.RunAsync("CREATE TABLE `all` (u UInt64, i Nullable(Int32), a Array(Nullable(String)), t DateTime, d Date, m Decimal(18, 4), g UUID, e Enum8('x' = 1, 'y' = 2), l LowCardinality(String), f Float64, p Tuple(Int32, String), b String, o Int8 DEFAULT 5, c String MATERIALIZED 'made') ENGINE = Memory");
+        await server.RunAsync(
+            "CREATE TABLE `all` (u UInt64, i Nullable(Int32), a Array(Nullable(String)), t DateTime, d Date, m Decimal(18, 4), g UUID, e Enum8('x' = 1, 'y' = 2), l LowCardinality(String), f Float64, p Tuple(Int32, String), b String, o Int8 DEFAULT 5, c String MATERIALIZED 'made') ENGINE = Memory");
 
         await sink.PutAsync(Record("all",
-            ("u", "18446744073709551615"), ("i", null), ("a", new object?[] { "ä\"", null }),
-            ("t", new DateTime(2024, 5, 1, 12, 0, 0, DateTimeKind.Utc)), ("d", new DateOnly(2024, 5, 1)), ("m", BigDecimal.Parse("-12.50")),
-            ("g", "61f0c404-5cb3-11e7-907b-a6006ad3dba0"), ("e", "y"), ("l", "low"), ("f", 1.5e300), ("p", new object?[] { 7L, "seven" }),
-            ("b", new byte[] { 0xFF, 0, 0x22 }), ("o", null)));
+            ("u", "18446744073709551615"),
+            ("i", null),
+            ("a", new object?[] { "ä\"", null }),
+            ("t", new DateTime(2024, 5, 1, 12, 0, 0, DateTimeKind.Utc)),
+            ("d", new DateOnly(2024, 5, 1)),
+            ("m", BigDecimal.Parse("-12.50")),
+            ("g", "61f0c404-5cb3-11e7-907b-a6006ad3dba0"),
+            ("e", "y"),
+            ("l", "low"),
+            ("f", 1.5e300),
+            ("p", new object?[] { 7L, "seven" }),
+            ("b", new byte[] { 0xFF, 0, 0x22 }),
+            ("o", null)));
 
         Assert.Empty(sink.Rejected);
         Assert.Equal(
@@ -36,11 +46,15 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
     public async Task The_last_record_of_a_key_wins_whichever_fields_the_records_have()
     {
         await using var sink = await StartAsync();
-        await server.RunAsync("CREATE TABLE latest (id Int64, n Int64, note String DEFAULT 'none') ENGINE = ReplacingMergeTree() ORDER BY id");
+        await server.RunAsync(
+            "CREATE TABLE latest (id Int64, n Int64, note String DEFAULT 'none') ENGINE = ReplacingMergeTree() ORDER BY id");
         var random = new Random(1);
-        var changes = Enumerable.Range(0, 40).Select(n => (Id: random.NextInt64(8), N: (long)n, Note: random.Next(2) == 0 ? null : "set")).ToList();
+        var changes = Enumerable.Range(0, 40)
+            .Select(n => (Id: random.NextInt64(8), N: (long)n, Note: random.Next(2) == 0 ? null : "set"))
+            .ToList();
 
-        await sink.PutAsync([.. changes.Select(change => Record("latest", ("id", change.Id), ("n", change.N), ("note", change.Note)))]);
+        await sink.PutAsync(
+            [.. changes.Select(change => Record("latest", ("id", change.Id), ("n", change.N), ("note", change.Note)))]);
 
         var latest = changes.GroupBy(change => change.Id).Select(key => key.Last()).OrderBy(change => change.Id);
         Assert.Equal(
@@ -53,14 +67,19 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
     public async Task A_server_that_fills_in_defaults_gets_rows_with_different_fields_in_one_statement()
     {
         await using var service = await TestService.StartAsync(request => new TestResponse(
-            request.Body.Contains("system.settings", StringComparison.Ordinal) ? """{"data":[["input_format_defaults_for_omitted_fields","1"]]}"""
+            request.Body.Contains("system.settings", StringComparison.Ordinal)
+                ? """{"data":[["input_format_defaults_for_omitted_fields","1"]]}"""
             : """{"data":[["a","Int64"],["b","Int64"]]}"""));
         await using var sink = await RunningSink.StartAsync(
-            new ClickHouseSinkConnector(), ("hostname", "127.0.0.1"), ("port", $"{service.Address.Port}"), ("ssl", "false"));
+            new ClickHouseSinkConnector(),
+            ("hostname", "127.0.0.1"),
+            ("port", $"{service.Address.Port}"),
+            ("ssl", "false"));
 
         await sink.PutAsync(Record("t", ("a", 1L)), Record("t", ("b", 2L)), Record("t", ("a", 3L)));
 
-        var insert = Assert.Single(service.Requests, request => request.Body.StartsWith("INSERT", StringComparison.Ordinal));
+        var insert = Assert.Single(
+            service.Requests, request => request.Body.StartsWith("INSERT", StringComparison.Ordinal));
         Assert.Equal("INSERT INTO `t` (`a`, `b`) FORMAT JSONEachRow\n{\"a\":1}\n{\"b\":2}\n{\"a\":3}\n", insert.Body);
     }
 
@@ -72,14 +91,18 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
         await server.RunAsync("CREATE TABLE `\\`odd\\` name\\\\` (id UInt8, kind Enum8('x' = 1)) ENGINE = Memory");
 
         await sink.PutAsync(
-            Record("orders", ("id", 1L), ("kind", "x"), ("colour", "red")), Record("orders", ("id", 256L), ("kind", "x")),
-            Record("orders", ("id", 3L), ("kind", "unheard of")), Record("orders", ("id", 4L), ("kind", "x")), Record("orders", ("other", 4L)));
+            Record("orders", ("id", 1L), ("kind", "x"), ("colour", "red")),
+            Record("orders", ("id", 256L), ("kind", "x")),
+            Record("orders", ("id", 3L), ("kind", "unheard of")),
+            Record("orders", ("id", 4L), ("kind", "x")),
+            Record("orders", ("other", 4L)));
 
         Assert.Equal("1\n4", await server.RunAsync("SELECT id FROM `\\`odd\\` name\\\\` ORDER BY id"));
         Assert.Equal([1L, 2L, 4L], sink.Rejected.Select(entry => entry.Offset).Order());
         Assert.Contains(
             sink.Rejected,
-            entry => entry.Cause.Contains("The column 'id' is of the type UInt8: 256 is not between 0 and 255.", StringComparison.Ordinal));
+            entry => entry.Cause.Contains(
+                "The column 'id' is of the type UInt8: 256 is not between 0 and 255.", StringComparison.Ordinal));
         Assert.Contains(sink.Rejected, entry => entry.Cause.Contains("Unknown element", StringComparison.Ordinal));
         Assert.EndsWith("left out: colour, other", sink.Reported["columns of `odd` name\\"], StringComparison.Ordinal);
     }
@@ -93,15 +116,21 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
         await server.RunAsync("CREATE TABLE far (id Int64, d Date, t DateTime) ENGINE = Memory");
         (string, object?)[] values =
         [
-            ("d", new DateOnly(9999, 12, 31)), ("d", "2200-01-01"), ("d", -7305L), ("t", new DateTime(2200, 1, 1)), ("t", "1950-01-01 00:00:00"),
+            ("d", new DateOnly(9999, 12, 31)),
+            ("d", "2200-01-01"),
+            ("d", -7305L),
+            ("t", new DateTime(2200, 1, 1)),
+            ("t", "1950-01-01 00:00:00"),
         ];
         SinkRecord[] records = [.. values.Select((value, id) => Record("far", ("id", (long)id), value))];
 
-        await sink.PutAsync([.. records, Record("far", ("id", 5L), ("d", "2105-12-31"), ("t", "2105-12-31T00:00:00Z"))]);
+        await sink.PutAsync(
+            [.. records, Record("far", ("id", 5L), ("d", "2105-12-31"), ("t", "2105-12-31T00:00:00Z"))]);
         Assert.Equal("2105-12-31\t4291660800", await server.RunAsync("SELECT d, toUInt32(t) FROM far"));
         Assert.Equal(
             ["9999-12-31", "2200-01-01", "1950-01-01", "2200-01-01", "1950-01-01"],
-            sink.Rejected.Select(entry => Regex.Match(entry.Cause, @"(\d{4}-\d\d-\d\d).*milena.clamp.times").Groups[1].Value));
+            sink.Rejected.Select(
+                entry => Regex.Match(entry.Cause, @"(\d{4}-\d\d-\d\d).*milena.clamp.times").Groups[1].Value));
 
         await clamping.PutAsync(records);
         Assert.Equal(
@@ -160,13 +189,17 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
         await using (var strict = await StartAsync())
         {
             Assert.Contains(
-                "has no table 'made'", (await Assert.ThrowsAsync<ConnectException>(() => strict.PutAsync(record))).Message, StringComparison.Ordinal);
+                "has no table 'made'",
+                (await Assert.ThrowsAsync<ConnectException>(() => strict.PutAsync(record))).Message,
+                StringComparison.Ordinal);
         }
 
         await using var sink = await StartAsync(("auto.create", "true"));
         await sink.PutAsync(record);
 
-        Assert.Equal("1\t2.50\t1714564800\t['a']", await server.RunAsync("SELECT id, price, toUInt32(`sold at`), tags FROM made"));
+        Assert.Equal(
+            "1\t2.50\t1714564800\t['a']",
+            await server.RunAsync("SELECT id, price, toUInt32(`sold at`), tags FROM made"));
     }
 
     [SkippableFact]
@@ -223,10 +256,15 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
             }
 
             inserts.Enqueue(request.Query("insert_deduplication_token")!);
-            return inserts.Count == 1 ? new TestResponse("Code: 241. DB::Exception: Memory limit exceeded", 500) : new TestResponse("");
+            return inserts.Count == 1
+                ? new TestResponse("Code: 241. DB::Exception: Memory limit exceeded", 500)
+                : new TestResponse("");
         });
         await using var sink = await RunningSink.StartAsync(
-            new ClickHouseSinkConnector(), ("hostname", "127.0.0.1"), ("port", $"{service.Address.Port}"), ("ssl", "false"));
+            new ClickHouseSinkConnector(),
+            ("hostname", "127.0.0.1"),
+            ("port", $"{service.Address.Port}"),
+            ("ssl", "false"));
         var record = Record("orders", ("id", 1L));
 
         await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(record));
@@ -271,15 +309,18 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
     public void Times_may_come_as_numbers(string type, long value, string expected) =>
         Assert.Equal(
             $"{{\"x\":\"{expected}\"}}\n",
-            Encoding.UTF8.GetString(new ValueWriter(namesElements: false).Write([("x", ColumnType.Parse(type), value)])));
+            Encoding.UTF8.GetString(
+                new ValueWriter(namesElements: false).Write([("x", ColumnType.Parse(type), value)])));
 
     private async Task<RunningSink> StartAsync(params (string Name, string Value)[] settings)
     {
         server.Start();
         return await RunningSink.StartAsync(
-            new ClickHouseSinkConnector(), [("hostname", "127.0.0.1"), ("port", $"{server.Port}"), ("ssl", "false"), .. settings]);
+            new ClickHouseSinkConnector(),
+            [("hostname", "127.0.0.1"), ("port", $"{server.Port}"), ("ssl", "false"), .. settings]);
     }
 
     private SinkRecord Record(string topic, params (string Name, object? Value)[] fields) =>
-        new(new RecordOrigin(topic, 0, _offset++), null, null, null, fields.ToDictionary(field => (object)field.Name, field => field.Value));
+        new(new RecordOrigin(topic, 0, _offset++), null, null, null, fields.ToDictionary(
+            field => (object)field.Name, field => field.Value));
 }

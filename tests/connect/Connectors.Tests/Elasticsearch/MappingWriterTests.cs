@@ -11,15 +11,19 @@ public class MappingWriterTests
     [InlineData("""{"properties":{"a":{"properties":{"b":{}}},"s":{"properties":{"n":{}}}}}""",
         """{"properties":{"s":{"properties":{"day":{"type":"date"}}}}}""")]
     [InlineData("""{"properties":{"a":{"properties":{"b":{}}},"s":{"properties":{"day":{"type":"long"}}}}}""", null)]
-    [InlineData("""{"properties":{"s":{"dynamic":"false","properties":{}}}}""", """{"properties":{"a.b":{"type":"long"}}}""")]
+    [InlineData(
+        """{"properties":{"s":{"dynamic":"false","properties":{}}}}""", """{"properties":{"a.b":{"type":"long"}}}""")]
     [InlineData("""{"dynamic":"strict"}""", null)]
     [InlineData("""{"dynamic_templates":[{"mine":{}}]}""", null)]
     public void Only_fields_that_the_server_would_guess_are_added(string present, string? added)
     {
         var schema = Schema.OfStruct(
-            null, new Field("a.b", Schema.Int64), new Field("s", Schema.OfStruct(null, new Field("day", LogicalTypes.DateSchema))));
+            null,
+            new Field("a.b", Schema.Int64),
+            new Field("s", Schema.OfStruct(null, new Field("day", LogicalTypes.DateSchema))));
 
-        var missing = new MappingWriter(true, true).WriteMissing(schema, Encoding.UTF8.GetBytes($$"""{"orders": {"mappings": {{present}} } }"""));
+        var missing = new MappingWriter(true, true)
+            .WriteMissing(schema, Encoding.UTF8.GetBytes($$"""{"orders": {"mappings": {{present}} } }"""));
 
         Assert.Equal(added, missing is null ? null : Encoding.UTF8.GetString(missing));
     }

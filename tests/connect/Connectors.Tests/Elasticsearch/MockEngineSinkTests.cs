@@ -10,7 +10,9 @@ public sealed class MockEngineSinkTests : SearchSinkTests
         ((MockSearchEngine)Engine).ItemFaults.Enqueue((429, "es_rejected_execution_exception"));
         await using var sink = await StartAsync(("write.method", "upsert"));
         await sink.PutAsync(
-            Record("orders", 2, "a", ("n", 5L), ("old", true)), Record("orders", 3, "b", ("m", 6L)), Record("orders", 4, "a", ("n", 7L)));
+            Record("orders", 2, "a", ("n", 5L), ("old", true)),
+            Record("orders", 3, "b", ("m", 6L)),
+            Record("orders", 4, "a", ("n", 7L)));
         await sink.FlushAsync();
 
         Assert.Equal("""{"n":7,"old":true}""", Engine.SourceOf("orders", "a"));

@@ -5,7 +5,8 @@ using Milena.Connectors.Tests.Http;
 namespace Milena.Connectors.Tests.Elasticsearch;
 
 /// <summary>
-/// Stands for Elasticsearch and OpenSearch: keeps documents with their versions, and serves each operation of a bulk request as they do.
+/// Stands for Elasticsearch and OpenSearch: keeps documents with their versions, and serves each operation of a bulk
+/// request as they do.
 /// </summary>
 internal sealed class MockSearchEngine : SearchEngine
 {
@@ -41,7 +42,8 @@ internal sealed class MockSearchEngine : SearchEngine
         {
             return
             [
-                .. _documents.Where(document => document.Key.Index == index && document.Value.Source is not null).Select(document => document.Key.Id)
+                .. _documents.Where(document => document.Key.Index == index && document.Value.Source is not null)
+                    .Select(document => document.Key.Id)
                     .Order(StringComparer.Ordinal)
             ];
         }
@@ -70,12 +72,20 @@ internal sealed class MockSearchEngine : SearchEngine
             {
                 ("HEAD", _) => new TestResponse("", _mappings.ContainsKey(index) ? 200 : 404),
                 ("GET", [_, "_mapping"]) =>
-                    new TestResponse(new JsonObject { [index] = new JsonObject { ["mappings"] = _mappings[index].DeepClone() } }.ToJsonString()),
+                    new TestResponse(
+                        new JsonObject { [index] = new JsonObject { ["mappings"] = _mappings[index].DeepClone() } }
+                            .ToJsonString()),
                 ("PUT", [_, "_mapping"]) => Put(() => _mappings[index] = JsonNode.Parse(request.Body)!.AsObject()),
-                ("PUT", ["_index_template", _]) => Put(() => _templates.Add((string)JsonNode.Parse(request.Body)!["index_patterns"]![0]!)),
-                ("PUT", ["_data_stream", _]) when !_templates.Contains(index) && !index.StartsWith("logs-", StringComparison.Ordinal) =>
-                    Error(400, "illegal_argument_exception", $"no matching index template found for data stream [{index}]"),
-                ("PUT", _) when _mappings.ContainsKey(index) => Error(400, "resource_already_exists_exception", $"index [{index}] already exists"),
+                ("PUT", ["_index_template", _]) =>
+                    Put(() => _templates.Add((string)JsonNode.Parse(request.Body)!["index_patterns"]![0]!)),
+                ("PUT", ["_data_stream", _])
+                    when !_templates.Contains(index) && !index.StartsWith("logs-", StringComparison.Ordinal) =>
+                    Error(
+                        400,
+                        "illegal_argument_exception",
+                        $"no matching index template found for data stream [{index}]"),
+                ("PUT", _) when _mappings.ContainsKey(index) =>
+                    Error(400, "resource_already_exists_exception", $"index [{index}] already exists"),
                 ("PUT", _) => Put(() => _mappings[index] = []),
                 _ => Error(405, "unsupported", request.Path),
             };
@@ -99,7 +109,9 @@ internal sealed class MockSearchEngine : SearchEngine
         {
             var (action, about) = JsonNode.Parse(line)!.AsObject().Single();
             var source = action == "delete" ? null : JsonNode.Parse(lines.Dequeue())!.AsObject();
-            var (status, error) = ItemFaults.TryDequeue(out var fault) && fault is { } known ? known : ApplyOperation(action, about!.AsObject(), source);
+            var (status, error) = ItemFaults.TryDequeue(out var fault) && fault is { } known
+                ? known
+                : ApplyOperation(action, about!.AsObject(), source);
             var result = new JsonObject { ["status"] = status };
             if (error is not null)
             {

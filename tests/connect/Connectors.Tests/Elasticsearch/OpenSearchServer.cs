@@ -49,7 +49,10 @@ public sealed class OpenSearchServer : IDisposable
         using var request = new HttpRequestMessage(new HttpMethod(method), $"http://127.0.0.1:{_port}{path}");
         if (body.Length > 0)
         {
-            request.Content = new ByteArrayContent(body) { Headers = { ContentType = MediaTypeHeaderValue.Parse(type!) } };
+            request.Content = new ByteArrayContent(body)
+            {
+                Headers = { ContentType = MediaTypeHeaderValue.Parse(type!) },
+            };
         }
 
         using var response = _http.Send(request);
@@ -58,7 +61,10 @@ public sealed class OpenSearchServer : IDisposable
         return new TestResponse(bytes.ToArray(), (int)response.StatusCode);
     }
 
-    /// <summary>The node's home is the temporary folder, because it writes there. Of the modules it has only that for the network.</summary>
+    /// <summary>
+    /// The node's home is the temporary folder, because it writes there. Of the modules it has only that for the
+    /// network.
+    /// </summary>
     private void Start()
     {
         var installed = Path.Combine(Installation!, "libexec", "opensearch");
@@ -81,7 +87,8 @@ public sealed class OpenSearchServer : IDisposable
             Directory.CreateDirectory(Path.Combine(home, folder));
         }
 
-        PostgreSqlServer.Run("cp", "-R", Path.Combine(installed, "modules", "transport-netty4"), Path.Combine(home, "modules"));
+        PostgreSqlServer.Run(
+            "cp", "-R", Path.Combine(installed, "modules", "transport-netty4"), Path.Combine(home, "modules"));
         string[] asUser = [];
         if (Environment.IsPrivilegedProcess)
         {
@@ -92,17 +99,27 @@ public sealed class OpenSearchServer : IDisposable
 
         _server.Start(
             [
-                .. asUser, Path.Combine(Installation!, "lib", "jvm", "bin", "java"), "-Xmx512m", .. QuickJava.Options,
-                $"-javaagent:{installed}/agent/opensearch-agent.jar", $"-Djava.io.tmpdir={home}/tmp", "-Dlog4j2.disable.jmx=true",
-                $"-Dopensearch.path.home={home}", $"-Dopensearch.path.conf={home}/config", "-Dopensearch.distribution.type=tar",
-                "-cp", $"{installed}/lib/*", "org.opensearch.bootstrap.OpenSearch",
+                .. asUser,
+                Path.Combine(Installation!, "lib", "jvm", "bin", "java"),
+                "-Xmx512m",
+                .. QuickJava.Options,
+                $"-javaagent:{installed}/agent/opensearch-agent.jar",
+                $"-Djava.io.tmpdir={home}/tmp",
+                "-Dlog4j2.disable.jmx=true",
+                $"-Dopensearch.path.home={home}",
+                $"-Dopensearch.path.conf={home}/config",
+                "-Dopensearch.distribution.type=tar",
+                "-cp",
+                $"{installed}/lib/*",
+                "org.opensearch.bootstrap.OpenSearch",
             ],
             () => ServerProcess.Responds($"http://127.0.0.1:{_port}/_cluster/health", "\"green\""));
     }
 
     private sealed class Engine(OpenSearchServer server) : SearchEngine
     {
-        public override void Create(string index, string mapping) => server.Run("PUT", $"/{index}", $$"""{"mappings": {{mapping}}}""");
+        public override void Create(string index, string mapping) =>
+            server.Run("PUT", $"/{index}", $$"""{"mappings": {{mapping}}}""");
 
         public override string? SourceOf(string index, string id) =>
             DocumentsOf(index).SingleOrDefault(document => (string?)document!["_id"] == id)?["_source"]!.ToJsonString();

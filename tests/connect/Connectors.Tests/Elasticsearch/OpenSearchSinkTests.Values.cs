@@ -20,20 +20,25 @@ public sealed partial class OpenSearchSinkTests
     {
         foreach (var seed in TestProfile.Seeds(1, 3))
         {
-            var types = SampleValues.OfEachType(seed).ConvertAll(type => type with { Values = [.. NearTheEpoch(type.Schema, seed), .. type.Values] });
-            var samples = types.SelectMany((type, index) => type.Values.Select(value => (Name: $"f{index}", type.Schema, Value: value))).ToList();
+            var types = SampleValues.OfEachType(seed)
+                .ConvertAll(type => type with { Values = [.. NearTheEpoch(type.Schema, seed), .. type.Values] });
+            var samples = types.SelectMany(
+                (type, index) => type.Values.Select(value => (Name: $"f{index}", type.Schema, Value: value))).ToList();
             // A field has one default.
             samples = place == "a default" ? [.. samples.DistinctBy(sample => sample.Name)] : samples;
             var topic = $"t{seed}";
-            var first = Schema.OfStruct(null, new Field("s", Schema.OfStruct(null, new Field("n", Schema.Int8)).Optional()));
-            var all = Schema.OfStruct(null, [.. samples.DistinctBy(sample => sample.Name).Select(sample => new Field(sample.Name, place switch
-            {
-                "in a list" => Schema.OfArray(sample.Schema).Optional(),
-                "in a map" => Schema.OfMap(Schema.String, sample.Schema).Optional(),
-                "a default" => sample.Schema.WithDefault(sample.Value),
-                _ => sample.Schema,
-            }))]);
-            await using var sink = await StartAsync([.. Tolerant, ("write.method", place == "upsert" ? place : "insert")]);
+            var first = Schema.OfStruct(
+                null, new Field("s", Schema.OfStruct(null, new Field("n", Schema.Int8)).Optional()));
+            var all = Schema.OfStruct(
+                null, [.. samples.DistinctBy(sample => sample.Name).Select(sample => new Field(sample.Name, place switch
+                {
+                    "in a list" => Schema.OfArray(sample.Schema).Optional(),
+                    "in a map" => Schema.OfMap(Schema.String, sample.Schema).Optional(),
+                    "a default" => sample.Schema.WithDefault(sample.Value),
+                    _ => sample.Schema,
+                }))]);
+            await using var sink =
+                await StartAsync([.. Tolerant, ("write.method", place == "upsert" ? place : "insert")]);
             if (place is "added later" or "in a struct")
             {
                 await sink.PutAsync(new SinkRecord(new RecordOrigin(topic, 1, 0), null, -1, first, new Struct(first)));
@@ -50,7 +55,9 @@ public sealed partial class OpenSearchSinkTests
                         _ => sample.Value,
                     },
                 };
-                value = place == "in a struct" ? new Struct(Schema.OfStruct(null, new Field("s", all))) { ["s"] = value } : value;
+                value = place == "in a struct"
+                    ? new Struct(Schema.OfStruct(null, new Field("s", all))) { ["s"] = value }
+                    : value;
                 return new SinkRecord(new RecordOrigin(topic, 0, offset), null, offset, value.Schema, value);
             })]);
             await sink.FlushAsync();
@@ -59,7 +66,8 @@ public sealed partial class OpenSearchSinkTests
             var prefix = place == "in a struct" ? "s." : "";
             var suffix = place == "in a map" ? ".k.k" : "";
             var indexed = samples.Select(sample => $"{prefix}{sample.Name}{suffix}");
-            var faults = FindFaults(topic, [.. samples.Zip(indexed, (sample, path) => (path, sample.Schema, sample.Value))], sink.Rejected);
+            var faults = FindFaults(
+                topic, [.. samples.Zip(indexed, (sample, path) => (path, sample.Schema, sample.Value))], sink.Rejected);
             Assert.True(faults.Count == 0, $"Seed {seed}:\n{string.Join('\n', faults.Take(20))}");
         }
     }
@@ -72,7 +80,8 @@ public sealed partial class OpenSearchSinkTests
     {
         Engine.Create("orders", $$"""{"properties": {"at": {{mapping}} } }""");
         Schema[] types = [LogicalTypes.DateSchema, LogicalTypes.TimeSchema, LogicalTypes.TimestampSchema];
-        var samples = types.SelectMany(type => NearTheEpoch(type, 1).Select(value => (Path: "at", Schema: type, Value: value))).ToList();
+        var samples = types.SelectMany(
+            type => NearTheEpoch(type, 1).Select(value => (Path: "at", Schema: type, Value: value))).ToList();
         await using var sink = await StartAsync();
 
         await sink.PutAsync([.. samples.Select((sample, offset) =>
@@ -90,19 +99,25 @@ public sealed partial class OpenSearchSinkTests
     {
         var random = new Random(seed);
         var powers = Enumerable.Range(0, 13).Select(digits => (long)Math.Pow(10, digits));
-        var numbers = powers.SelectMany(power => new[] { power - 1, power, random.NextInt64(power, 10 * power) }).Prepend(5000).ToList();
+        var numbers = powers.SelectMany(power => new[] { power - 1, power, random.NextInt64(power, 10 * power) })
+            .Prepend(5000)
+            .ToList();
         return schema.Name switch
         {
             LogicalTypes.Date => Enumerable.Range(-120, 125).Prepend(-7).Select(day => WideTime.OfDays(day).ToDate()),
-            LogicalTypes.Time => numbers.Where(ms => ms < TimeSpan.MillisecondsPerDay).Select(ms => (object)new TimeOnly(ms * 10_000)),
-            LogicalTypes.Timestamp => numbers.SelectMany(ms => new[] { -ms, ms }).Select(ms => WideTime.OfMilliseconds(ms).ToTimestamp()),
+            LogicalTypes.Time =>
+                numbers.Where(ms => ms < TimeSpan.MillisecondsPerDay).Select(ms => (object)new TimeOnly(ms * 10_000)),
+            LogicalTypes.Timestamp =>
+                numbers.SelectMany(ms => new[] { -ms, ms }).Select(ms => WideTime.OfMilliseconds(ms).ToTimestamp()),
             _ => schema.Type == SchemaType.String ? ["2025-01-31"] : [],
         };
     }
 
     /// <param name="samples">Each is in the document whose id is its index.</param>
     private List<string> FindFaults(
-        string index, List<(string Path, Schema Schema, object Value)> samples, List<(long Offset, string Cause)> rejected)
+        string index,
+        List<(string Path, Schema Schema, object Value)> samples,
+        List<(long Offset, string Cause)> rejected)
     {
         server.Run("POST", $"/{index}/_refresh");
         var faults = new List<string>();
@@ -114,11 +129,14 @@ public sealed partial class OpenSearchSinkTests
             // The values of a sort are the indexed numbers, without the format of a date between.
             var query = isBytes ? $$"""{"fields": ["{{name}}"]}""" : $$"""{"_source": false, "sort": ["{{name}}"]}""";
             var hits = server.Run("GET", $"/{index}/_search?size=10000", query)["hits"]!["hits"]!.AsArray()
-                .ToDictionary(hit => (string)hit!["_id"]!, hit => isBytes ? hit!["fields"]?[name]?[0] : hit!["sort"]![0]);
+                .ToDictionary(
+                    hit => (string)hit!["_id"]!, hit => isBytes ? hit!["fields"]?[name]?[0] : hit!["sort"]![0]);
             foreach (var (id, (_, _, value)) in field)
             {
                 var cause = rejected.Find(rejection => rejection.Offset == id).Cause;
-                var isCorrect = cause is null ? IsSame(schema, value, $"{hits[$"{id}"]}") : MayBeRejected(schema, value);
+                var isCorrect = cause is null
+                    ? IsSame(schema, value, $"{hits[$"{id}"]}")
+                    : MayBeRejected(schema, value);
                 if (!isCorrect)
                 {
                     faults.Add($"{path}, {schema} {value}: {cause ?? $"{hits[$"{id}"]}"}");
@@ -139,7 +157,8 @@ public sealed partial class OpenSearchSinkTests
         TimeOnly time => indexed == $"{time.Ticks / TimeSpan.TicksPerMillisecond}",
         bool flag => indexed == (flag ? "1" : "0"),
         float number => float.Parse(indexed, CultureInfo.InvariantCulture) == number,
-        double or BigDecimal => double.Parse(indexed, CultureInfo.InvariantCulture) == double.Parse($"{value}", CultureInfo.InvariantCulture),
+        double or BigDecimal => double.Parse(indexed, CultureInfo.InvariantCulture)
+            == double.Parse($"{value}", CultureInfo.InvariantCulture),
         byte[] bytes => indexed == Convert.ToBase64String(bytes),
         _ => indexed == Encoding.UTF8.GetString(Encoding.UTF8.GetBytes($"{value}")),
     };

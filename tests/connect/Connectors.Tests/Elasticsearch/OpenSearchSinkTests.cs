@@ -4,36 +4,64 @@ namespace Milena.Connectors.Tests.Elasticsearch;
 
 /// <summary>Adds what only a real engine can judge.</summary>
 [Trait("Set", "Full")]
-public sealed partial class OpenSearchSinkTests(OpenSearchServer server) : SearchSinkTests, IClassFixture<OpenSearchServer>
+public sealed partial class OpenSearchSinkTests(OpenSearchServer server)
+    : SearchSinkTests, IClassFixture<OpenSearchServer>
 {
     private static readonly (string, string)[] Tolerant =
-        [("behavior.on.malformed.documents", "ignore"), ("drop.invalid.message", "true"), ("errors.log.enable", "true")];
+        [
+            ("behavior.on.malformed.documents", "ignore"),
+            ("drop.invalid.message", "true"),
+            ("errors.log.enable", "true"),
+        ];
 
     [SkippableTheory]
     [InlineData("orders", "NONE", "")]
     [InlineData("logs-shop-orders", "LOGS", "shop")]
-    public async Task The_mapping_of_every_type_and_default_is_accepted_and_so_are_the_values(string target, string streamType, string dataset)
+    public async Task The_mapping_of_every_type_and_default_is_accepted_and_so_are_the_values(
+        string target, string streamType, string dataset)
     {
         (Schema Schema, object Value)[] samples =
         [
-            (Schema.Int8, sbyte.MinValue), (Schema.Int16, short.MinValue), (Schema.Int32, int.MinValue), (Schema.Int64, long.MinValue),
-            (Schema.Float32, float.MaxValue), (Schema.Float64, double.MinValue), (Schema.Boolean, true), (Schema.String, "Köln 😀"),
-            (Schema.Bytes, new byte[] { 0, 255 }), (LogicalTypes.DecimalSchema(2), BigDecimal.Parse("-123456789012345678901234567890.25")),
-            (LogicalTypes.DateSchema, new DateOnly(1960, 2, 3)), (LogicalTypes.TimeSchema, new TimeOnly(0, 0, 1, 999)),
+            (Schema.Int8, sbyte.MinValue),
+            (Schema.Int16, short.MinValue),
+            (Schema.Int32, int.MinValue),
+            (Schema.Int64, long.MinValue),
+            (Schema.Float32, float.MaxValue),
+            (Schema.Float64, double.MinValue),
+            (Schema.Boolean, true),
+            (Schema.String, "Köln 😀"),
+            (Schema.Bytes, new byte[] { 0, 255 }),
+            (LogicalTypes.DecimalSchema(2), BigDecimal.Parse("-123456789012345678901234567890.25")),
+            (LogicalTypes.DateSchema, new DateOnly(1960, 2, 3)),
+            (LogicalTypes.TimeSchema, new TimeOnly(0, 0, 1, 999)),
             (LogicalTypes.TimestampSchema, new DateTime(2024, 5, 1, 12, 0, 0, DateTimeKind.Utc)),
         ];
         var schema = Schema.OfStruct(
-            "All", [.. samples.Select((sample, at) => new Field($"f{at}", sample.Schema.Optional().WithDefault(sample.Value)))]);
+            "All",
+            [
+                .. samples.Select(
+                    (sample, at) => new Field($"f{at}", sample.Schema.Optional().WithDefault(sample.Value))),
+            ]);
         await using var sink = await StartAsync(("data.stream.type", streamType), ("data.stream.dataset", dataset));
 
-        await sink.PutAsync(new SinkRecord(new RecordOrigin("orders", 0, 0), Schema.Int32, 7, schema, new Struct(schema), DateTimeOffset.UnixEpoch));
+        await sink.PutAsync(
+            new SinkRecord(
+                new RecordOrigin("orders", 0, 0),
+                Schema.Int32,
+                7,
+                schema,
+                new Struct(schema),
+                DateTimeOffset.UnixEpoch));
         await sink.FlushAsync();
 
         Assert.Null(sink.Reported[$"mapping of {target}"]);
         Assert.Single(Engine.IdsOf(target));
         // A time of day counts milliseconds, although 1999 looks like a year.
-        var found = server.Run("GET", $"/{target}/_search", """{"docvalue_fields": ["f10", "f11", "f12"]}""")["hits"]!["hits"]![0]!["fields"]!;
-        AssertJson("""{"f10":["1960-02-03T00:00:00.000Z"],"f11":["1970-01-01T00:00:01.999Z"],"f12":["2024-05-01T12:00:00.000Z"]}""", $"{found}");
+        var found = server.Run(
+            "GET", $"/{target}/_search", """{"docvalue_fields": ["f10", "f11", "f12"]}""")["hits"]!["hits"]![0]!["fields"]!;
+        AssertJson(
+            """{"f10":["1960-02-03T00:00:00.000Z"],"f11":["1970-01-01T00:00:01.999Z"],"f12":["2024-05-01T12:00:00.000Z"]}""",
+            $"{found}");
     }
 
     [SkippableFact]
@@ -42,10 +70,13 @@ public sealed partial class OpenSearchSinkTests(OpenSearchServer server) : Searc
         server.Run("PUT", "/_index_template/shop", """{"index_patterns": ["logs-shop-orders"], "data_stream": {}}""");
         server.Run("PUT", "/_data_stream/logs-shop-orders");
         server.Run("PUT", "/logs-shop-orders/_mapping", """{"properties": {"opens": {"type": "date"}}}""");
-        var schema = Schema.OfStruct("Shop", new Field("opens", LogicalTypes.TimeSchema.Optional()), new Field("doors", Schema.Int8.Optional()));
+        var schema = Schema.OfStruct(
+            "Shop", new Field("opens", LogicalTypes.TimeSchema.Optional()), new Field("doors", Schema.Int8.Optional()));
         await using var sink = await StartAsync(("data.stream.type", "logs"), ("data.stream.dataset", "shop"));
 
-        await sink.PutAsync(new SinkRecord(new RecordOrigin("orders", 0, 0), null, null, schema, new Struct(schema), DateTimeOffset.UnixEpoch));
+        await sink.PutAsync(
+            new SinkRecord(
+                new RecordOrigin("orders", 0, 0), null, null, schema, new Struct(schema), DateTimeOffset.UnixEpoch));
         await sink.FlushAsync();
 
         Assert.Null(sink.Reported["mapping of logs-shop-orders"]);

@@ -16,13 +16,17 @@ internal abstract class SearchEngine : IAsyncDisposable
 
     public IEnumerable<TestRequest> Bulks => Requests.Where(IsBulk);
 
-    /// <summary>Each makes the response to one bulk request. Its argument does the operations, and gives the engine's response.</summary>
+    /// <summary>
+    /// Each makes the response to one bulk request. Its argument does the operations, and gives the engine's response.
+    /// </summary>
     public ConcurrentQueue<Func<Func<TestResponse>, TestResponse>> Faults { get; } = [];
 
     public async Task<SearchEngine> StartAsync(X509Certificate2? certificate = null)
     {
         _service = await TestService.StartAsync(
-            request => IsBulk(request) && Faults.TryDequeue(out var fault) ? fault(() => Respond(request)) : Respond(request), certificate);
+            request =>
+                IsBulk(request) && Faults.TryDequeue(out var fault) ? fault(() => Respond(request)) : Respond(request),
+            certificate);
         return this;
     }
 

@@ -23,10 +23,16 @@ public abstract class SearchSinkTests : IAsyncLifetime
     {
         var place = Schema.OfStruct("Place", new Field("city", Schema.String));
         var schema = Schema.OfStruct(
-            "Sale", new Field("id", Schema.Int64), new Field("price", LogicalTypes.DecimalSchema(2)), new Field("day", LogicalTypes.DateSchema),
-            new Field("at", LogicalTypes.TimestampSchema), new Field("place", place),
-            new Field("tags", Schema.OfArray(Schema.String)), new Field("stock", Schema.OfMap(Schema.String, Schema.Int32)),
-            new Field("sizes", Schema.OfMap(Schema.Int32, Schema.Boolean)), new Field("note", Schema.String.Optional()),
+            "Sale",
+            new Field("id", Schema.Int64),
+            new Field("price", LogicalTypes.DecimalSchema(2)),
+            new Field("day", LogicalTypes.DateSchema),
+            new Field("at", LogicalTypes.TimestampSchema),
+            new Field("place", place),
+            new Field("tags", Schema.OfArray(Schema.String)),
+            new Field("stock", Schema.OfMap(Schema.String, Schema.Int32)),
+            new Field("sizes", Schema.OfMap(Schema.Int32, Schema.Boolean)),
+            new Field("note", Schema.String.Optional()),
             new Field("tries", Schema.Int16.WithDefault((short)3)));
         var value = new Struct(schema)
         {
@@ -44,14 +50,17 @@ public abstract class SearchSinkTests : IAsyncLifetime
         await sink.PutAsync(new SinkRecord(new RecordOrigin("Sales", 0, 0), Schema.Int32, 7, schema, value));
         await sink.FlushAsync();
 
-        AssertJson("""{"id":7,"price":12.50,"day":1714521600000,"at":1714564800000,"place":{"city":"Köln \"West\""},"tags":["a","b"],"stock":{"x":1},"sizes":[{"key":5,"value":true}],"note":null,"tries":3}""", Engine.SourceOf("sales", "7"));
+        AssertJson(
+            """{"id":7,"price":12.50,"day":1714521600000,"at":1714564800000,"place":{"city":"Köln \"West\""},"tags":["a","b"],"stock":{"x":1},"sizes":[{"key":5,"value":true}],"note":null,"tries":3}""",
+            Engine.SourceOf("sales", "7"));
         var request = Assert.Single(Engine.Requests, request => request is { Method: "PUT", Path: "/sales/_mapping" });
         const string Text = """{"type":"text","fields":{"keyword":{"type":"keyword","ignore_above":256}}}""";
         AssertJson(
             ("""{"properties":{"id":{"type":"long"},"price":{"type":"double"},"day":{"type":"date"},"at":{"type":"date"},"place":{"properties":{"city":TEXT}},"tags":TEXT,"stock":{"type":"object"}"""
             + ""","sizes":{"properties":{"key":{"type":"integer"},"value":{"type":"boolean"}}},"note":TEXT,"tries":{"type":"short","null_value":3}}}""").Replace("TEXT", Text, StringComparison.Ordinal),
             request.Body);
-        AssertJson("""{"type":"short","null_value":3}""", Engine.MappingOf("sales")["properties"]!["tries"]!.ToJsonString());
+        AssertJson(
+            """{"type":"short","null_value":3}""", Engine.MappingOf("sales")["properties"]!["tries"]!.ToJsonString());
     }
 
     [SkippableFact]
@@ -61,7 +70,8 @@ public abstract class SearchSinkTests : IAsyncLifetime
         var first = Record("orders", 0, "a", ("n", 1L));
         var second = Record("orders", 1, "a", ("n", 2L));
         var gone = new SinkRecord(new RecordOrigin("orders", 0, 3), null, "b", null, null);
-        await sink.PutAsync(first, second, Record("orders", 2, "b", ("n", 3L)), gone, Record("log", 4, null, ("n", 4L)));
+        await sink.PutAsync(
+            first, second, Record("orders", 2, "b", ("n", 3L)), gone, Record("log", 4, null, ("n", 4L)));
         await sink.FlushAsync();
 
         await using var next = await StartAsync(("behavior.on.null.values", "delete"), ("topic.key.ignore", "log"));
@@ -77,7 +87,9 @@ public abstract class SearchSinkTests : IAsyncLifetime
     public async Task Topics_that_a_transform_brings_together_keep_all_their_documents()
     {
         await using var sink = await StartAsync(("topic.key.ignore", "eu,us"));
-        await sink.PutAsync(Record("eu", 0, "a", ("n", 1L)) with { Topic = "orders" }, Record("us", 0, "a", ("n", 2L)) with { Topic = "orders" });
+        await sink.PutAsync(
+            Record("eu", 0, "a", ("n", 1L)) with { Topic = "orders" },
+            Record("us", 0, "a", ("n", 2L)) with { Topic = "orders" });
         await sink.FlushAsync();
 
         Assert.Equal(["eu+0+0", "us+0+0"], Engine.IdsOf("orders"));
@@ -89,7 +101,8 @@ public abstract class SearchSinkTests : IAsyncLifetime
         await using var sink = await StartAsync(("data.stream.type", "logs"), ("data.stream.dataset", "shop"));
         var time = DateTimeOffset.UnixEpoch;
         await sink.PutAsync(
-            Record("orders", 0, "a", ("n", 1L)) with { Timestamp = time }, Record("orders", 1, "a", ("n", 2L)) with { Timestamp = time });
+            Record("orders", 0, "a", ("n", 1L)) with { Timestamp = time },
+            Record("orders", 1, "a", ("n", 2L)) with { Timestamp = time });
         await sink.FlushAsync();
 
         Assert.Equal(["orders+0+0", "orders+0+1"], Engine.IdsOf("logs-shop-orders"));
@@ -118,8 +131,11 @@ public abstract class SearchSinkTests : IAsyncLifetime
     {
         await using var sink = await StartAsync(("write.method", "upsert"), ("behavior.on.null.values", "delete"));
         await sink.PutAsync(
-            Record("orders", 0, "a", ("n", 1L), ("old", true)), Record("orders", 1, "b", ("n", 2L)), Record("orders", 2, "a", ("n", 3L)),
-            Record("orders", 3, "b") with { Value = null }, Record("orders", 4, "unknown") with { Value = null });
+            Record("orders", 0, "a", ("n", 1L), ("old", true)),
+            Record("orders", 1, "b", ("n", 2L)),
+            Record("orders", 2, "a", ("n", 3L)),
+            Record("orders", 3, "b") with { Value = null },
+            Record("orders", 4, "unknown") with { Value = null });
         await sink.FlushAsync();
 
         Assert.Equal(["a"], Engine.IdsOf("orders"));
@@ -133,7 +149,8 @@ public abstract class SearchSinkTests : IAsyncLifetime
         await sink.PutAsync(Record("orders", 0, "a", ("price", 12.0), ("weight", 3f), ("count", 4L)));
         await sink.FlushAsync();
 
-        Assert.Contains("""{"price":12.0,"weight":3.0,"count":4}""", Assert.Single(Engine.Bulks).Body, StringComparison.Ordinal);
+        Assert.Contains(
+            """{"price":12.0,"weight":3.0,"count":4}""", Assert.Single(Engine.Bulks).Body, StringComparison.Ordinal);
     }
 
     [SkippableFact]
@@ -154,7 +171,8 @@ public abstract class SearchSinkTests : IAsyncLifetime
                 await strict.PutAsync(records[0]);
                 await strict.FlushAsync();
             });
-            Assert.Matches("refuses the document of the record at orders-0@0: (document|mapper)_parsing_exception", error.Message);
+            Assert.Matches(
+                "refuses the document of the record at orders-0@0: (document|mapper)_parsing_exception", error.Message);
             Assert.Contains(
                 "drop.invalid.message",
                 (await Assert.ThrowsAsync<ConnectException>(() => strict.PutAsync(records[2]))).Message,
@@ -176,7 +194,9 @@ public abstract class SearchSinkTests : IAsyncLifetime
     [SkippableFact]
     public async Task No_record_is_passed_over_because_of_its_index()
     {
-        Engine.Faults.Enqueue(_ => new TestResponse("""{"errors":true,"items":[{"index":{"status":400,"error":{"type":"illegal_argument_exception","reason":"no write index is defined for alias [orders]."}}}]}"""));
+        Engine.Faults.Enqueue(
+            _ => new TestResponse(
+                """{"errors":true,"items":[{"index":{"status":400,"error":{"type":"illegal_argument_exception","reason":"no write index is defined for alias [orders]."}}}]}"""));
         await using var sink = await StartAsync(("behavior.on.malformed.documents", "ignore"));
         var error = await Assert.ThrowsAsync<ConnectException>(async () =>
         {
@@ -197,7 +217,8 @@ public abstract class SearchSinkTests : IAsyncLifetime
             ("linger.ms", "60000"),
             ("key.ignore", "true"),
             ("connection.compression", "false"));
-        await sink.PutAsync([.. Enumerable.Range(0, 10).Select(offset => Record("orders", offset, null, ("n", (long)offset)))]);
+        await sink.PutAsync(
+            [.. Enumerable.Range(0, 10).Select(offset => Record("orders", offset, null, ("n", (long)offset)))]);
         await sink.FlushAsync();
 
         Assert.Equal(10, Engine.IdsOf("orders").Length);
@@ -206,7 +227,8 @@ public abstract class SearchSinkTests : IAsyncLifetime
         // Larger ones than the server takes are divided.
         Engine.Faults.Enqueue(_ => new TestResponse("", 413));
         await using var large = await StartAsync(("key.ignore", "true"));
-        await large.PutAsync([.. Enumerable.Range(10, 4).Select(offset => Record("orders", offset, null, ("n", (long)offset)))]);
+        await large.PutAsync(
+            [.. Enumerable.Range(10, 4).Select(offset => Record("orders", offset, null, ("n", (long)offset)))]);
         await large.FlushAsync();
         Assert.Equal(14, Engine.IdsOf("orders").Length);
     }
@@ -215,13 +237,17 @@ public abstract class SearchSinkTests : IAsyncLifetime
     public async Task Data_streams_get_a_time_and_take_each_record_once()
     {
         await using var sink = await StartAsync(
-            ("data.stream.type", "logs"), ("data.stream.dataset", "shop"), ("data.stream.timestamp.field", "made,at"), ("key.ignore", "true"));
+            ("data.stream.type", "logs"),
+            ("data.stream.dataset", "shop"),
+            ("data.stream.timestamp.field", "made,at"),
+            ("key.ignore", "true"));
         var record = Record("Orders", 0, null, ("at", 5L), ("@timestamp", "wrong"));
         await sink.PutAsync(record, record);
         await sink.FlushAsync();
 
         Assert.Equal("""{"at":5,"@timestamp":5}""", Engine.SourceOf("logs-shop-orders", "Orders+0+0"));
-        Assert.Contains(Engine.Requests, request => request is { Method: "PUT", Path: "/_data_stream/logs-shop-orders" });
+        Assert.Contains(
+            Engine.Requests, request => request is { Method: "PUT", Path: "/_data_stream/logs-shop-orders" });
     }
 
     [SkippableFact]
@@ -252,7 +278,9 @@ public abstract class SearchSinkTests : IAsyncLifetime
         SinkRecord Version(long offset, object version) =>
             Record("orders", offset, "a", ("n", offset)) with { Headers = [new Header("v", null, version)] };
         Assert.Contains(
-            "has no 'shop'", (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Version(0, 9L)))).Message, StringComparison.Ordinal);
+            "has no 'shop'",
+            (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Version(0, 9L)))).Message,
+            StringComparison.Ordinal);
         Engine.Create("shop", "{}");
         await sink.PutAsync(Version(0, 9L), Version(1, "8"), Version(2, "new"), Record("orders", 3, "a", ("n", 3L)));
         await sink.FlushAsync();
@@ -267,9 +295,15 @@ public abstract class SearchSinkTests : IAsyncLifetime
     public async Task Configurations_of_Aivens_connector_work()
     {
         await using var sink = await RunningSink.StartAsync(
-            new OpenSearchSinkConnector(), ("connection.url", $"{Engine.Address}"), ("data.stream.enabled", "true"), ("data.stream.prefix", "shop"),
-            ("key.ignore", "true"), ("read.timeout.ms", "60000"), ("connection.timeout.ms", "60000"),
-            ("behavior.on.malformed.documents", "report"), ("errors.log.enable", "true"));
+            new OpenSearchSinkConnector(),
+            ("connection.url", $"{Engine.Address}"),
+            ("data.stream.enabled", "true"),
+            ("data.stream.prefix", "shop"),
+            ("key.ignore", "true"),
+            ("read.timeout.ms", "60000"),
+            ("connection.timeout.ms", "60000"),
+            ("behavior.on.malformed.documents", "report"),
+            ("errors.log.enable", "true"));
         await sink.PutAsync(
             Record("Orders", 0, null, ("@timestamp", 5L), ("number", 1L)),
             Record("Orders", 1, null, ("number", "none")) with { Timestamp = DateTimeOffset.UnixEpoch },
@@ -288,16 +322,23 @@ public abstract class SearchSinkTests : IAsyncLifetime
         using var certificate = certificates.IssueForTls("CN=search");
         await using var engine = await CreateEngine().StartAsync(certificate);
         await using var sink = await RunningSink.StartAsync(
-            new ElasticsearchSinkConnector(), ("connection.url", $"https://127.0.0.1:{FreePorts.One()},{engine.Address}"),
-            ("connection.username", "elastic"), ("connection.password", "sécret"), ("connection.compression", "true"),
-            ("elastic.security.protocol", "SSL"), ("elastic.https.ssl.truststore.location", certificates.Authority), ("retry.backoff.ms", "1"),
-            ("read.timeout.ms", "60000"), ("connection.timeout.ms", "60000"));
+            new ElasticsearchSinkConnector(),
+            ("connection.url", $"https://127.0.0.1:{FreePorts.One()},{engine.Address}"),
+            ("connection.username", "elastic"),
+            ("connection.password", "sécret"),
+            ("connection.compression", "true"),
+            ("elastic.security.protocol", "SSL"),
+            ("elastic.https.ssl.truststore.location", certificates.Authority),
+            ("retry.backoff.ms", "1"),
+            ("read.timeout.ms", "60000"),
+            ("connection.timeout.ms", "60000"));
 
         await sink.PutAsync(Record("orders", 0, "a", ("n", 1L)));
         await sink.FlushAsync();
 
         Assert.Equal(["a"], engine.IdsOf("orders"));
-        Assert.All(engine.Requests, request => Assert.Equal("Basic ZWxhc3RpYzpzw6ljcmV0", request.Headers["Authorization"]));
+        Assert.All(
+            engine.Requests, request => Assert.Equal("Basic ZWxhc3RpYzpzw6ljcmV0", request.Headers["Authorization"]));
     }
 
     [SkippableFact]
@@ -318,11 +359,15 @@ public abstract class SearchSinkTests : IAsyncLifetime
         Assert.Equal("Basic bWU6c2VjcmV0", Engine.Bulks.Last().Headers["Proxy-Authorization"]);
     }
 
-    private protected static SinkRecord Record(string topic, long offset, string? key, params (string Name, object? Value)[] fields) =>
-        new(new RecordOrigin(topic, 0, offset), null, key, null, fields.ToDictionary(field => (object)field.Name, field => field.Value));
+    private protected static SinkRecord Record(
+        string topic, long offset, string? key, params (string Name, object? Value)[] fields) =>
+        new(new RecordOrigin(topic, 0, offset), null, key, null, fields.ToDictionary(
+            field => (object)field.Name, field => field.Value));
 
     private protected static void AssertJson(string expected, string? actual) =>
-        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(expected), JsonNode.Parse(actual!)), $"Expected: {expected}\nActual:   {actual}");
+        Assert.True(
+            JsonNode.DeepEquals(JsonNode.Parse(expected), JsonNode.Parse(actual!)),
+            $"Expected: {expected}\nActual:   {actual}");
 
     private protected abstract SearchEngine CreateEngine();
 
@@ -330,9 +375,13 @@ public abstract class SearchSinkTests : IAsyncLifetime
     {
         (string Name, string Value)[] usual =
         [
-            ("connection.url", $"{Engine.Address}"), ("retry.backoff.ms", "1"), ("read.timeout.ms", "60000"), ("connection.timeout.ms", "60000")
+            ("connection.url", $"{Engine.Address}"),
+            ("retry.backoff.ms", "1"),
+            ("read.timeout.ms", "60000"),
+            ("connection.timeout.ms", "60000")
         ];
         return RunningSink.StartAsync(
-            new ElasticsearchSinkConnector(), [.. usual.ExceptBy(settings.Select(setting => setting.Name), entry => entry.Name), .. settings]);
+            new ElasticsearchSinkConnector(),
+            [.. usual.ExceptBy(settings.Select(setting => setting.Name), entry => entry.Name), .. settings]);
     }
 }

@@ -4,9 +4,15 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Failover;
 
-/// <summary>The partition <c>orders-0</c> through several fail-overs. It runs tasks of a sink as a worker does.</summary>
-/// <remarks>Each record has an id of its own. All have the same timestamp, and keys repeat, so that only offsets tell them apart.</remarks>
-internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Name, string Value)> settings) : ISinkTaskContext
+/// <summary>
+/// The partition <c>orders-0</c> through several fail-overs. It runs tasks of a sink as a worker does.
+/// </summary>
+/// <remarks>
+/// Each record has an id of its own. All have the same timestamp, and keys repeat, so that only offsets tell them
+/// apart.
+/// </remarks>
+internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Name, string Value)> settings)
+    : ISinkTaskContext
 {
     public const int Keys = 7;
 
@@ -33,7 +39,8 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
     public void Fork(int start)
     {
         _ids.RemoveRange(start, _ids.Count - start);
-        _history = new PartitionHistory([.. _history.Forks, new PartitionFork(start, (1_800_000_000L + _history.Forks.Count) * 100_000_000)]);
+        _history = new PartitionHistory(
+            [.. _history.Forks, new PartitionFork(start, (1_800_000_000L + _history.Forks.Count) * 100_000_000)]);
     }
 
     /// <summary>Moves to a cluster that has the same records, and does not know the forks.</summary>
@@ -42,7 +49,8 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
     /// <summary>Runs a new task from the committed offset, or from the one that it seeks, to the end.</summary>
     public async Task RunTaskAsync(int committed)
     {
-        var config = connector.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value));
+        var config = connector.Config.Parse(
+            settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value));
         await using var task = connector.CreateTask();
         _sought = null;
         await task.StartAsync(this, config, default);
@@ -51,7 +59,8 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
         {
             var origin = new RecordOrigin("orders", 0, _history.ToSinkOffset(offset));
             var value = new Struct(Order) { ["id"] = (long)_ids[offset] };
-            var record = new SinkRecord(origin, Schema.String, $"{_ids[offset] % Keys}", Order, value, DateTimeOffset.UnixEpoch);
+            var record =
+                new SinkRecord(origin, Schema.String, $"{_ids[offset] % Keys}", Order, value, DateTimeOffset.UnixEpoch);
             await task.PutAsync([record with { History = _history }], default);
         }
 

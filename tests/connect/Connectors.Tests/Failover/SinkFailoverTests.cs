@@ -17,14 +17,16 @@ namespace Milena.Connectors.Tests.Failover;
 /// <summary>Sinks that keep offsets outside the cluster, and were ahead of the mirror at each forced switch.</summary>
 [Collection(TestStores.Name)]
 [Trait("Set", "Full")]
-public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSearch) : IClassFixture<OpenSearchServer>, IAsyncLifetime
+public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSearch)
+    : IClassFixture<OpenSearchServer>, IAsyncLifetime
 {
     private const int FlushSize = 5;
 
     private static readonly Dictionary<string, Func<SinkFailoverTests, Task<Target>>> Targets = new()
     {
         ["JDBC, stored offsets"] = test => test.CreateDatabaseTargetAsync(("milena.exactly.once", "true")),
-        ["JDBC, offsets as keys"] = test => test.CreateDatabaseTargetAsync(("pk.mode", "kafka"), ("insert.mode", "upsert")),
+        ["JDBC, offsets as keys"] = test =>
+            test.CreateDatabaseTargetAsync(("pk.mode", "kafka"), ("insert.mode", "upsert")),
         ["objects by count"] = test => test.CreateObjectStoreTargetAsync(isByClock: false),
         ["objects by clock"] = test => test.CreateObjectStoreTargetAsync(isByClock: true),
         ["Iceberg"] = test => test.CreateIcebergTargetAsync(),
@@ -123,7 +125,10 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
         var file = Path.Combine(_folder, "shop.db");
         File.WriteAllBytes(file, []);
         return Task.FromResult(
-            new Target(new JdbcSinkConnector(), [("connection.url", $"jdbc:sqlite:{file}"), ("auto.create", "true"), .. settings], ReadAsync));
+            new Target(
+                new JdbcSinkConnector(),
+                [("connection.url", $"jdbc:sqlite:{file}"), ("auto.create", "true"), .. settings],
+                ReadAsync));
 
         async Task<IEnumerable<int>> ReadAsync()
         {
@@ -134,12 +139,14 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
         }
     }
 
-    private Task<TestStore> CreateStoreAsync() => stores.CreateAsync(TestProfile.IsNightly ? TestStores.Amazon : TestStores.Google);
+    private Task<TestStore> CreateStoreAsync() =>
+        stores.CreateAsync(TestProfile.IsNightly ? TestStores.Amazon : TestStores.Google);
 
     private async Task<Target> CreateObjectStoreTargetAsync(bool isByClock)
     {
         var store = await CreateStoreAsync();
-        var settings = SettingsOf(store, ("format.class", "JsonFormat"), ("rotate.interval.ms", isByClock ? "86400000" : "-1"));
+        var settings = SettingsOf(
+            store, ("format.class", "JsonFormat"), ("rotate.interval.ms", isByClock ? "86400000" : "-1"));
         return new Target(store.Sink, settings, ReadAsync, isByClock ? Promise.AtLeastOnce : Promise.ExactlyOnce);
 
         async Task<IEnumerable<int>> ReadAsync()
@@ -154,11 +161,14 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
     private async Task<Target> CreateIcebergTargetAsync()
     {
         var store = await CreateStoreAsync();
-        return new Target(store.Sink, SettingsOf(store, ("format.class", "ParquetFormat"), ("milena.iceberg.enabled", "true")), async () =>
-        {
-            using var bucket = store.Open("");
-            return (await new IcebergReader(bucket).IdsAsync()).Select(id => (int)id);
-        });
+        return new Target(
+            store.Sink,
+            SettingsOf(store, ("format.class", "ParquetFormat"), ("milena.iceberg.enabled", "true")),
+            async () =>
+            {
+                using var bucket = store.Open("");
+                return (await new IcebergReader(bucket).IdsAsync()).Select(id => (int)id);
+            });
     }
 
     private async Task<Target> CreateSearchTargetAsync(bool hasKeys)
@@ -192,7 +202,12 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
         _servers.Add(service);
         return new Target(
             new ClickHouseSinkConnector(),
-            [("hostname", "127.0.0.1"), ("port", $"{service.Address.Port}"), ("ssl", "false"), ("timeoutSeconds", "600")],
+            [
+                ("hostname", "127.0.0.1"),
+                ("port", $"{service.Address.Port}"),
+                ("ssl", "false"),
+                ("timeoutSeconds", "600"),
+            ],
             () => Task.FromResult<IEnumerable<int>>(ids.Values));
     }
 
@@ -209,5 +224,8 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
 
     /// <param name="ReadIdsAsync">The ids that the server has, each as often as it has it.</param>
     private sealed record Target(
-        SinkConnector Connector, (string, string)[] Settings, Func<Task<IEnumerable<int>>> ReadIdsAsync, Promise Promise = Promise.ExactlyOnce);
+        SinkConnector Connector,
+        (string, string)[] Settings,
+        Func<Task<IEnumerable<int>>> ReadIdsAsync,
+        Promise Promise = Promise.ExactlyOnce);
 }

@@ -3,15 +3,21 @@ using Milena.Connectors.Files;
 
 namespace Milena.Connectors.Tests.Files;
 
-/// <summary>The likelier reading is taken and reported. A file whose data would be shifted or lost is refused.</summary>
-/// <remarks>Records are written one behind the other with bars between them. An empty notice means that there must be none.</remarks>
+/// <summary>
+/// The likelier reading is taken and reported. A file whose data would be shifted or lost is refused.
+/// </summary>
+/// <remarks>
+/// Records are written one behind the other with bars between them. An empty notice means that there must be none.
+/// </remarks>
 public class AmbiguousFileTests
 {
     private const string Date = "INT32\", \"name\": \"org.apache.kafka.connect.data.Date";
-    private const string Decimal = "BYTES\", \"parameters\": {\"scale\": \"3\"}, \"name\": \"org.apache.kafka.connect.data.Decimal";
+    private const string Decimal =
+        "BYTES\", \"parameters\": {\"scale\": \"3\"}, \"name\": \"org.apache.kafka.connect.data.Decimal";
 
     [Theory]
-    [InlineData("id;n\n1;1,250\n2;2,500\n", "FLOAT64", "n=1.25|n=2.5", "'1,250' in line 2*as decimals: csv.decimal.char")]
+    [InlineData(
+        "id;n\n1;1,250\n2;2,500\n", "FLOAT64", "n=1.25|n=2.5", "'1,250' in line 2*as decimals: csv.decimal.char")]
     [InlineData("id;n\n1;1,250\n", Decimal, "n=1.250", "as decimals: csv.decimal.char")]
     [InlineData("id;n\n1;1.250\n", "FLOAT64", "n=1.25", "as decimals: csv.decimal.char")]
     [InlineData("id;n\n1;1.250\n", "INT64", "n=1250", "as thousands: csv.decimal.char")]
@@ -30,13 +36,17 @@ public class AmbiguousFileTests
         "1 bad record");
 
     [Theory]
-    [InlineData("id,item,price\n1,Tea,3,50\n2,Cake,4,20\n", "", "line 2: the row has 4 cells*'50' would be in column 4. Put quotes")]
+    [InlineData(
+        "id,item,price\n1,Tea,3,50\n2,Cake,4,20\n",
+        "",
+        "line 2: the row has 4 cells*'50' would be in column 4. Put quotes")]
     [InlineData("id,net,tax\n1,3,50,0,70\n2,4,20,0,84\n", "", "line 2: the row has 5 cells")]
     [InlineData("net,tax\n3,50,0,70\n4,20,0,84\n", "", "line 2: the row has 4 cells")]
     [InlineData("x\ty\na\t1\t2\nb\t3\t4\n", "column01=a x=1 y=2|column01=b x=3 y=4", "more cells than the header")]
     [InlineData("id,n,note\n1,3,a\n2,4,20,\n", "id=1 n=3 note=a|id=2 n=4 note=20", "Line 3 has more cells")]
     [InlineData("price\n3,50\n4,20\n", "price=3.5|price=4.2", "one column*csv.separator.char")]
-    [InlineData("id,tags\n1,a;b;c;d\n2,e;f;g;h\n3,i;j;k;l\n", "id=1 tags=a;b;c;d|id=2 tags=e;f;g;h|id=3 tags=i;j;k;l", "")]
+    [InlineData(
+        "id,tags\n1,a;b;c;d\n2,e;f;g;h\n3,i;j;k;l\n", "id=1 tags=a;b;c;d|id=2 tags=e;f;g;h|id=3 tags=i;j;k;l", "")]
     public Task Cells_are_not_shifted_silently(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(("errors.tolerance", "all")), text, records, notice);
 
@@ -44,7 +54,10 @@ public class AmbiguousFileTests
     [InlineData("id,name,amount\n1,Anna,5\n2,name,6\n", "id=1 name=Anna amount=5|id=2 name=name amount=6", "")]
     [InlineData("nr,who,sum\n1,Anna,5\n2,who,6\n", "nr=1 who=Anna sum=5|nr=2 who=who sum=6", "")]
     [InlineData("product,2025-01-01,2025-02-01\nTea,5,7\n", "product=Tea 2025-01-01=5 2025-02-01=7", "")]
-    [InlineData("product,36,38,40\nShirt,5,0,7\n", "product=Shirt 36=5 38=0 40=7", "taken for the names*csv.first.row.as.header")]
+    [InlineData(
+        "product,36,38,40\nShirt,5,0,7\n",
+        "product=Shirt 36=5 38=0 40=7",
+        "taken for the names*csv.first.row.as.header")]
     [InlineData("name,city\nAnna,Oslo\n", "name=Anna city=Oslo", "")]
     [InlineData("Anna,Oslo,\nBen,Rome,5\n", "Anna=Ben Oslo=Rome column03=5", "csv.first.row.as.header")]
     [InlineData("1,Oslo\n2,Lima\n", "column01=1 column02=Oslo|column01=2 column02=Lima", "")]
@@ -66,7 +79,8 @@ public class AmbiguousFileTests
     [InlineData("id,qty\n1,#DIV/0!\n2,5\n", "id=1 qty=#DIV/0!|id=2 qty=5", "'qty'*'#DIV/0!' in line 2")]
     [InlineData("id,qty\n,kg\n1,5\n", "qty=kg|id=1 qty=5", "'qty'*'kg' in line 2")]
     [InlineData("id,qty\n1,$5.00\n", "id=1 qty=$5.00", "'qty'*'$5.00' in line 2")]
-    [InlineData("id,day\n1,2025-01-02\n2,3.1.2025\n", "id=1 day=2025-01-02|id=2 day=3.1.2025", "'day'*'3.1.2025' in line 3")]
+    [InlineData(
+        "id,day\n1,2025-01-02\n2,3.1.2025\n", "id=1 day=2025-01-02|id=2 day=3.1.2025", "'day'*'3.1.2025' in line 3")]
     [InlineData("item,qty\nTea,5\nTotal,5\n", "item=Tea qty=5|item=Total qty=5", "Line 3 looks like a row of totals")]
     [InlineData("id;n\n1;850,00-\n2;\u22121,5\n", "id=1 n=-850|id=2 n=-1.5", "'n' is read as numbers*in line 3")]
     [InlineData("id;n\n1;5-\n", "id=1 n=-5", "'5-' in line 2*negative")]
@@ -89,10 +103,12 @@ public class AmbiguousFileTests
     [InlineData("[{\"id\":1} /* a */ ,\n{\"id\":2} // b\n]", 1)]
     [InlineData("{\"id\":1}\n{\"id\":2}\n// end", 3)]
     [InlineData("{\"id\":1}\n{\n\"id\": /* a */ 2}", 3)]
-    public Task Comments_may_stand_anywhere_in_json(string text, int line) => CheckAsync(OfJson(), text, "id=1|id=2", $"Comments*line {line}.");
+    public Task Comments_may_stand_anywhere_in_json(string text, int line) =>
+        CheckAsync(OfJson(), text, "id=1|id=2", $"Comments*line {line}.");
 
     [Theory]
-    [InlineData("""{"id": 1, "note": "", "Unit Price": 2.5}""", "id=1", "No object has 'unit_price'*'Unit Price' is not read")]
+    [InlineData(
+        """{"id": 1, "note": "", "Unit Price": 2.5}""", "id=1", "No object has 'unit_price'*'Unit Price' is not read")]
     [InlineData("""{"id": 1, "note": ""} {"unit_price": 2.5}""", "id=1|unit_price=2.5", "")]
     public Task A_field_that_no_json_object_has_is_named(string text, string records, string notice) =>
         CheckAsync(OfJson(SchemaOf(("id", "INT64"), ("unit_price", "FLOAT64"))), text, records, notice);
@@ -101,13 +117,16 @@ public class AmbiguousFileTests
     [Theory]
     [InlineData("product,36,38,40\nHat,5,0,7\nCap,1,1,2\n",
         "column01=Hat column02=5 column03=0 column04=7|column01=Cap column02=1 column03=1 column04=2")]
-    [InlineData("id,item,price\n1,Tea,3,50\n2,Cake,4,20\n3,Pie,5,10\n", "column01=2 id=Cake item=4 price=20|column01=3 id=Pie item=5 price=10")]
+    [InlineData(
+        "id,item,price\n1,Tea,3,50\n2,Cake,4,20\n3,Pie,5,10\n",
+        "column01=2 id=Cake item=4 price=20|column01=3 id=Pie item=5 price=10")]
     [InlineData("id;n\n1;1,00\n2;850,00-\n3;2,50\n", "id=2 n=850,00-|id=3 n=2,50")]
     [InlineData("n;p\n1;1,5\n974 760 673;2,5\n5;3,5\n", "n=974760673 p=2.5|n=5 p=3.5")]
     public async Task A_file_that_was_begun_before_an_upgrade_keeps_its_reading(string text, string rest)
     {
         await using var source = FolderSource.OfCsv(("batch.size", "1"));
-        var modified = new DateTimeOffset(File.GetLastWriteTimeUtc(source.Write("a.csv", text))).ToUnixTimeMilliseconds();
+        var modified = new DateTimeOffset(File.GetLastWriteTimeUtc(source.Write("a.csv", text)))
+            .ToUnixTimeMilliseconds();
         source.SetOffset(
             new Dictionary<string, object?> { ["fileName"] = "a.csv" },
             new Dictionary<string, object?>
@@ -141,7 +160,8 @@ public class AmbiguousFileTests
         "csv.first.row.as.header");
 
     [Theory]
-    [InlineData("Main Street,12a\nHigh Street,14\nPark Lane,7\n", "a=Main Street b=12a|a=High Street b=14|a=Park Lane b=7")]
+    [InlineData(
+        "Main Street,12a\nHigh Street,14\nPark Lane,7\n", "a=Main Street b=12a|a=High Street b=14|a=Park Lane b=7")]
     [InlineData("Anna,Oslo,\nBen,Rome,tbd\nCy,Lima,5\n", "a=Anna b=Oslo c=|a=Ben b=Rome c=tbd|a=Cy b=Lima c=5")]
     public Task A_first_row_that_fits_the_schema_and_has_none_of_its_names_is_data(string text, string records) =>
         CheckAsync(FolderSource.OfCsv(SchemaOf(("a", "STRING"), ("b", "STRING"), ("c", "STRING"))), text, records, "*");
@@ -168,9 +188,18 @@ public class AmbiguousFileTests
         "taken for the names*csv.first.row.as.header");
 
     [Theory]
-    [InlineData("customer,Anna\ncustomer,Ben\n", "column01=customer column02=Anna|column01=customer column02=Ben", "taken for data")]
-    [InlineData("customer,name\ncustomer,city\n", "column01=customer column02=name|column01=customer column02=city", "taken for data")]
-    [InlineData("Kunde,Ort,\nAnna,Oslo,tbd\nBen,Rom,5\n", "Kunde=Anna Ort=Oslo column03=tbd|Kunde=Ben Ort=Rom column03=5", "'tbd' in line 2")]
+    [InlineData(
+        "customer,Anna\ncustomer,Ben\n",
+        "column01=customer column02=Anna|column01=customer column02=Ben",
+        "taken for data")]
+    [InlineData(
+        "customer,name\ncustomer,city\n",
+        "column01=customer column02=name|column01=customer column02=city",
+        "taken for data")]
+    [InlineData(
+        "Kunde,Ort,\nAnna,Oslo,tbd\nBen,Rom,5\n",
+        "Kunde=Anna Ort=Oslo column03=tbd|Kunde=Ben Ort=Rom column03=5",
+        "'tbd' in line 2")]
     [InlineData("name,city\nname,Oslo\n", "name=name city=Oslo", "taken for the names")]
     public Task One_odd_cell_does_not_cost_a_row_silently(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
@@ -196,23 +225,38 @@ public class AmbiguousFileTests
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
     [Theory]
-    [InlineData("id,n\n1,4006381333931\n2,4.00638E+12\n", "id=1 n=4006381333931|id=2 n=4.00638E+12", "'n' stays*'4.00638E+12' in line 3*rounded")]
-    [InlineData("id;n\n1;4,00638E+12\n2;4006381333931\n", "id=1 n=4,00638E+12|id=2 n=4006381333931", "'n' stays*'4,00638E+12' in line 2*rounded")]
+    [InlineData(
+        "id,n\n1,4006381333931\n2,4.00638E+12\n",
+        "id=1 n=4006381333931|id=2 n=4.00638E+12",
+        "'n' stays*'4.00638E+12' in line 3*rounded")]
+    [InlineData(
+        "id;n\n1;4,00638E+12\n2;4006381333931\n",
+        "id=1 n=4,00638E+12|id=2 n=4006381333931",
+        "'n' stays*'4,00638E+12' in line 2*rounded")]
     [InlineData("id,n\n1,5\n2,1.5E+12\n", "id=1 n=5|id=2 n=1500000000000", "")]
-    public Task A_rounded_code_does_not_make_floating_point_numbers_of_the_others(string text, string records, string notice) =>
+    public Task A_rounded_code_does_not_make_floating_point_numbers_of_the_others(
+        string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
     [Theory]
-    [InlineData("id,a\n1,TV 42\" black\n2,\"Pipe 3/4\" long\"\n", "id=1 a=TV 42\" black|id=2 a=Pipe 3/4\" long", "in line 3*not doubled")]
+    [InlineData(
+        "id,a\n1,TV 42\" black\n2,\"Pipe 3/4\" long\"\n",
+        "id=1 a=TV 42\" black|id=2 a=Pipe 3/4\" long",
+        "in line 3*not doubled")]
     [InlineData("id,a\n1,\"say \"hi\" now\"\n", "id=1 a=say \"hi\" now", "in line 2*not doubled")]
     [InlineData("id,a\n1,\"Big\" Joe\n2,\"\"\"a\"\"\"\"\"\n", "id=1 a=\"Big\" Joe|id=2 a=\"a\"\"", "")]
     public Task A_quote_that_is_not_doubled_stays_in_its_place(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
 
     [Theory]
-    [InlineData("id,who,n\n--,---,-\n1,a,2.5\n\n(1 rows affected)\n", "id=1 who=a n=2.5", "dashes are left out, from line 2")]
-    [InlineData("List\n------\n|Nr|Werk|n|\n------\n|1|A|5|\n------\n|2|B|6|\n------\n", "Nr=1 Werk=A n=5|Nr=2 Werk=B n=6", "dashes*line 4")]
-    [InlineData("\uFEFFid,who,n\n1,a,5\n\uFEFFid,who,n\n2,b,6\n", "id=1 who=a n=5|id=2 who=b n=6", "repeat the header*line 3")]
+    [InlineData(
+        "id,who,n\n--,---,-\n1,a,2.5\n\n(1 rows affected)\n", "id=1 who=a n=2.5", "dashes are left out, from line 2")]
+    [InlineData(
+        "List\n------\n|Nr|Werk|n|\n------\n|1|A|5|\n------\n|2|B|6|\n------\n",
+        "Nr=1 Werk=A n=5|Nr=2 Werk=B n=6",
+        "dashes*line 4")]
+    [InlineData(
+        "\uFEFFid,who,n\n1,a,5\n\uFEFFid,who,n\n2,b,6\n", "id=1 who=a n=5|id=2 who=b n=6", "repeat the header*line 3")]
     [InlineData("id,who\n-,-\n1,a\n---,---\n", "id=- who=-|id=1 who=a|id=--- who=---", "'-' in line 2")]
     public Task Rules_and_repeated_headers_are_no_records(string text, string records, string notice) =>
         CheckAsync(FolderSource.OfCsv(), text, records, notice);
@@ -238,8 +282,11 @@ public class AmbiguousFileTests
         }
 
         var reported = source.Reported.GetValueOrDefault("a.csv", "");
-        Assert.True(records == string.Join('|', Rows.Of(read)), $"Read: {string.Join('|', Rows.Of(read))}. Notice: {reported}");
+        Assert.True(
+            records == string.Join('|', Rows.Of(read)), $"Read: {string.Join('|', Rows.Of(read))}. Notice: {reported}");
         Assert.Equal(records.Length == 0, source.Files("error").Count > 0);
-        Assert.True(notice.Length == 0 ? reported.Length == 0 : notice.Split('*').All(reported.Contains), $"Notice: {reported}");
+        Assert.True(
+            notice.Length == 0 ? reported.Length == 0 : notice.Split('*').All(reported.Contains),
+            $"Notice: {reported}");
     }
 }

@@ -51,7 +51,8 @@ public class AvroFileTests
     [InlineData("all")]
     public async Task Nothing_is_sent_of_a_file_that_is_cut_off(string tolerance)
     {
-        await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>(("errors.tolerance", tolerance), ("batch.size", "1"))
+        await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>(
+            ("errors.tolerance", tolerance), ("batch.size", "1"))
             .StartAsync();
         source.Write("a.avro", CreateAvroFile(Codec.Type.Null)[..^20]);
         source.Write("b.avro", CreateAvroFile(Codec.Type.Null));
@@ -64,13 +65,17 @@ public class AvroFileTests
     [Fact]
     public async Task A_damaged_value_takes_the_rest_of_its_block_where_that_is_tolerated()
     {
-        await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>(("errors.tolerance", "all")).StartAsync();
+        await using var source =
+            await FolderSource.Of<SpoolDirAvroSourceConnector>(("errors.tolerance", "all")).StartAsync();
         var file = CreateAvroFile(Codec.Type.Null);
         file[file.AsSpan().IndexOf("user 3"u8)] = 0xFF;
         source.Write("a.avro", file);
 
         Assert.Equal(Expected(1, 2, 5, 6), Rows.Of(await source.ReadAsync(4)));
-        Assert.StartsWith("2 bad records are left out. The first: a.avro, record 3: ", source.Reported["a.avro"], StringComparison.Ordinal);
+        Assert.StartsWith(
+            "2 bad records are left out. The first: a.avro, record 3: ",
+            source.Reported["a.avro"],
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -87,13 +92,15 @@ public class AvroFileTests
         Assert.Equal(["a.avro"], source.Files("error"));
     }
 
-    private static IEnumerable<string> Expected(params int[] ids) => ids.Select(id => $"id={id} name=user {id} at=1970-01-01T00:00:0{id}Z");
+    private static IEnumerable<string> Expected(params int[] ids) =>
+        ids.Select(id => $"id={id} name=user {id} at=1970-01-01T00:00:0{id}Z");
 
     /// <summary>Six users in blocks of two, written by Apache's library.</summary>
     private static byte[] CreateAvroFile(Codec.Type codec)
     {
         var bytes = new MemoryStream();
-        using (var writer = DataFileWriter<GenericRecord>.OpenWriter(new GenericDatumWriter<GenericRecord>(User), bytes, Codec.CreateCodec(codec)))
+        using (var writer = DataFileWriter<GenericRecord>.OpenWriter(
+            new GenericDatumWriter<GenericRecord>(User), bytes, Codec.CreateCodec(codec)))
         {
             for (var id = 1L; id <= 6; id++)
             {

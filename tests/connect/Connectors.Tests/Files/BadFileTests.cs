@@ -17,7 +17,10 @@ public class BadFileTests
         Assert.Equal(["id=4 name=e"], Rows.Of(await source.ReadAsync(1)));
 
         Assert.Equal(["bad.csv"], source.Files("error"));
-        Assert.StartsWith("bad.csv, line 3: the row has 3 cells, and the table has 2 columns.", source.Reported["bad.csv"], StringComparison.Ordinal);
+        Assert.StartsWith(
+            "bad.csv, line 3: the row has 3 cells, and the table has 2 columns.",
+            source.Reported["bad.csv"],
+            StringComparison.Ordinal);
         source.Write("bad.csv", BadRow.Replace("b,c", "\"b,c\"", StringComparison.Ordinal));
         Assert.Equal(["id=1 name=a", "id=2 name=b,c", "id=3 name=d"], Rows.Of(await source.ReadAsync(3)));
     }
@@ -31,7 +34,10 @@ public class BadFileTests
         Assert.Equal(["id=1 name=a", "id=3 name=d"], Rows.Of(await source.ReadAsync(2)));
 
         Assert.Equal(["bad.csv"], source.Files("finished"));
-        Assert.StartsWith("1 bad record is left out. The first: bad.csv, line 3: ", source.Reported["bad.csv"], StringComparison.Ordinal);
+        Assert.StartsWith(
+            "1 bad record is left out. The first: bad.csv, line 3: ",
+            source.Reported["bad.csv"],
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -41,7 +47,8 @@ public class BadFileTests
         source.Write("quote.csv", "id,name\n1,\"a\n2,b\n3,\"c\"\n");
 
         Assert.Equal(["id=2 name=b", "id=3 name=c"], Rows.Of(await source.ReadAsync(2)));
-        Assert.Contains("line 2: a quote is opened and not closed", source.Reported["quote.csv"], StringComparison.Ordinal);
+        Assert.Contains(
+            "line 2: a quote is opened and not closed", source.Reported["quote.csv"], StringComparison.Ordinal);
     }
 
     [Fact]

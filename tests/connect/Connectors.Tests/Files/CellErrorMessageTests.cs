@@ -9,30 +9,43 @@ public sealed class CellErrorMessageTests
     private const string Float32 = """{"type": "FLOAT32"}""";
 
     [Theory]
-    [InlineData("id,n\n1,5%\n2,7%\n", "'5%' in line 2 is no plain number. Change such cells, or declare the column as STRING in value.schema.")]
+    [InlineData(
+        "id,n\n1,5%\n2,7%\n",
+        "'5%' in line 2 is no plain number. Change such cells, or declare the column as STRING in value.schema.")]
     [InlineData("id;n\n1;1.5\n2;2,5\n", "'2,5' in line 3 is spelled differently from the numbers above it.")]
-    [InlineData("id;n\n1;2025-01-31\n2;28.02.2025\n", "'28.02.2025' in line 3 is spelled differently from the dates above it.")]
+    [InlineData(
+        "id;n\n1;2025-01-31\n2;28.02.2025\n", "'28.02.2025' in line 3 is spelled differently from the dates above it.")]
     [InlineData("id,n\n1,5\n2,6\n3,'01234\n", "\"'01234\" in line 4 is no plain number.")]
     [InlineData("id,name,city\n1,'Smith, John','Paris'\n", "single quotes: set csv.quote.char to 39.")]
-    public Task A_doubtful_cell_is_explained(string text, string notice) => AssertReportedAsync(FolderSource.OfCsv(), "a.csv", text, notice);
+    public Task A_doubtful_cell_is_explained(string text, string notice) =>
+        AssertReportedAsync(FolderSource.OfCsv(), "a.csv", text, notice);
 
     [Theory]
     [InlineData(Float32, "1e300", "has '1e300', which is no float32")]
-    [InlineData("""{"type": "BYTES", "name": "org.apache.kafka.connect.data.Decimal", "parameters": {"scale": "2"}}""", "5%", "no decimal number")]
-    [InlineData("""{"type": "INT64", "name": "org.apache.kafka.connect.data.Timestamp"}""", "\"2022-11-25 09:00:10\"", "csv.ignore.quotations")]
+    [InlineData(
+        """{"type": "BYTES", "name": "org.apache.kafka.connect.data.Decimal", "parameters": {"scale": "2"}}""",
+        "5%",
+        "no decimal number")]
+    [InlineData(
+        """{"type": "INT64", "name": "org.apache.kafka.connect.data.Timestamp"}""",
+        "\"2022-11-25 09:00:10\"",
+        "csv.ignore.quotations")]
     public Task A_cell_that_does_not_fit_its_field_is_explained(string type, string cell, string notice) =>
-        AssertReportedAsync(FolderSource.OfCsv(SchemaOf(type), ("csv.ignore.quotations", "true")), "a.csv", $"n\n{cell}\n", notice);
+        AssertReportedAsync(
+            FolderSource.OfCsv(SchemaOf(type), ("csv.ignore.quotations", "true")), "a.csv", $"n\n{cell}\n", notice);
 
     [Theory]
     [InlineData(Float32, "1e300", "is 1e300, which is no float32")]
     [InlineData("""{"type": "FLOAT64"}""", "-1e999", "is -1e999, which is no float64")]
     public Task A_number_of_JSON_does_not_become_infinite(string type, string number, string notice) =>
-        AssertReportedAsync(FolderSource.Of<SpoolDirJsonSourceConnector>(SchemaOf(type)), "a.json", $$"""{"n": {{number}}}""", notice);
+        AssertReportedAsync(
+            FolderSource.Of<SpoolDirJsonSourceConnector>(SchemaOf(type)), "a.json", $$"""{"n": {{number}}}""", notice);
 
     [Fact]
     public async Task A_bad_object_is_reported_at_once_and_again_after_a_restart()
     {
-        var folder = FolderSource.Of<SpoolDirJsonSourceConnector>(SchemaOf(Float32), ("errors.tolerance", "all"), ("batch.size", "1"));
+        var folder = FolderSource.Of<SpoolDirJsonSourceConnector>(
+            SchemaOf(Float32), ("errors.tolerance", "all"), ("batch.size", "1"));
         await using var source = await folder.StartAsync();
         source.Write("a.json", """{"n": "x"} {"n": 1} {"n": 2} {"n": 3}""");
         Assert.Single(await source.PollAsync());
@@ -57,7 +70,8 @@ public sealed class CellErrorMessageTests
         Assert.Contains("ASCII", rejected.Message, StringComparison.Ordinal);
     }
 
-    private static (string, string) SchemaOf(string type) => ("value.schema", $$"""{"type": "STRUCT", "fieldSchemas": {"n": {{type}} } }""");
+    private static (string, string) SchemaOf(string type) =>
+        ("value.schema", $$"""{"type": "STRUCT", "fieldSchemas": {"n": {{type}} } }""");
 
     private static async Task AssertReportedAsync(FolderSource folder, string name, string text, string notice)
     {

@@ -13,14 +13,16 @@ public sealed class CodePageTests
         AssertReadAsync<SpoolDirCsvSourceConnector>("a.csv", "id,name\r\n1,Smith\r\n2,Zoë\r\n", 2, "csv.file.charset");
 
     [Fact]
-    public Task JSON_is_read_and_the_guess_is_reported() => AssertReadAsync<SpoolDirJsonSourceConnector>("a.json", """{"name":"Zoë"}""", 1);
+    public Task JSON_is_read_and_the_guess_is_reported() =>
+        AssertReadAsync<SpoolDirJsonSourceConnector>("a.json", """{"name":"Zoë"}""", 1);
 
     [Fact]
     public Task JSON_without_a_schema_is_read_and_the_guess_is_reported() =>
         AssertReadAsync<SpoolDirSchemaLessJsonSourceConnector>("a.json", """{"name":"Zoë"}""", 1);
 
     [Fact]
-    public Task Lines_are_read_and_the_guess_is_reported() => AssertReadAsync<SpoolDirLineDelimitedSourceConnector>("a.txt", "Zoë\n", 1);
+    public Task Lines_are_read_and_the_guess_is_reported() =>
+        AssertReadAsync<SpoolDirLineDelimitedSourceConnector>("a.txt", "Zoë\n", 1);
 
     [Fact]
     public async Task A_byte_order_mark_is_no_part_of_a_name_when_rows_in_a_code_page_follow()
@@ -39,7 +41,9 @@ public sealed class CodePageTests
 
         var rows = Rows.Of(await source.PollAsync());
 
-        Assert.Equal(["id=1 name=Jürgen", "id=2 name=Köln", "id=4 name=Zoë"], rows.Where(row => !row.StartsWith("id=3", StringComparison.Ordinal)));
+        Assert.Equal(
+            ["id=1 name=Jürgen", "id=2 name=Köln", "id=4 name=Zoë"],
+            rows.Where(row => !row.StartsWith("id=3", StringComparison.Ordinal)));
         Assert.Contains("ine 4", source.Reported["a.csv"], StringComparison.Ordinal);
     }
 
@@ -50,14 +54,16 @@ public sealed class CodePageTests
         source.Write("a.csv", Mixed);
 
         Assert.Empty(await source.PollAsync());
-        Assert.StartsWith("a.csv: Line 4 is not in UTF-8, and other lines are. Save the whole file as UTF-8. The file is in",
+        Assert.StartsWith(
+            "a.csv: Line 4 is not in UTF-8, and other lines are. Save the whole file as UTF-8. The file is in",
             source.Reported["a.csv"]);
     }
 
     [Theory]
     [InlineData("UTF-8", "id=3 name=B\uFFFDr", "not UTF-8, first in line 4")]
     [InlineData("windows-1252", "id=1 name=MÃ¼ller", "reads as 'MÃ¼ller': csv.file.charset decides")]
-    public async Task Letters_that_the_given_character_set_spoils_are_reported(string charset, string row, string notice)
+    public async Task Letters_that_the_given_character_set_spoils_are_reported(
+        string charset, string row, string notice)
     {
         await using var source = await FolderSource.OfCsv(("csv.file.charset", charset)).StartAsync();
         source.Write("a.csv", Mixed);
@@ -69,7 +75,8 @@ public sealed class CodePageTests
     [Fact]
     public async Task A_file_that_has_been_begun_is_read_on_behind_an_invalid_byte()
     {
-        await using var source = await FolderSource.Of<SpoolDirJsonSourceConnector>(("cleanup.policy", "NONE")).StartAsync();
+        await using var source =
+            await FolderSource.Of<SpoolDirJsonSourceConnector>(("cleanup.policy", "NONE")).StartAsync();
         source.Write("a.json", "{\"name\":\"Müller\"}\n");
         await source.ReadAsync(1);
 
@@ -80,8 +87,13 @@ public sealed class CodePageTests
     }
 
     [Theory]
-    [InlineData("macintosh", "Name;Ort\rMüller;Köln\rBär;Zürich\r", "Name=Bär Ort=Zürich", "(line 2), and is read as macintosh, with words such as")]
-    [InlineData("windows-1252", "Name;Ort\rMüller;Köln\rBär;Zürich\r", "Name=Bär Ort=Zürich", "is read as windows-1252")]
+    [InlineData(
+        "macintosh",
+        "Name;Ort\rMüller;Köln\rBär;Zürich\r",
+        "Name=Bär Ort=Zürich",
+        "(line 2), and is read as macintosh, with words such as")]
+    [InlineData(
+        "windows-1252", "Name;Ort\rMüller;Köln\rBär;Zürich\r", "Name=Bär Ort=Zürich", "is read as windows-1252")]
     [InlineData("windows-1252", "id;name\n1;Anna\n2;Zoë", "id=2 name=Zoë", "is read as windows-1252")]
     public async Task The_ends_of_lines_do_not_mislead_the_guess(string page, string text, string last, string notice)
     {
@@ -119,6 +131,9 @@ public sealed class CodePageTests
         source.Write(name, text, Encoding.Latin1);
 
         Assert.Contains("Zoë", Rows.Of(await source.ReadAsync(count)).Last(), StringComparison.Ordinal);
-        Assert.Contains($"is read as windows-1252, with words such as 'Zoë': {setting} decides.", source.Reported[name], StringComparison.Ordinal);
+        Assert.Contains(
+            $"is read as windows-1252, with words such as 'Zoë': {setting} decides.",
+            source.Reported[name],
+            StringComparison.Ordinal);
     }
 }

@@ -11,13 +11,22 @@ public class DroppedRecordTests
     [InlineData("a: b.csv", "n\n", "{0}\n", "'n'")]
     [InlineData("a.json", "", "{{\"n\": \"{0}\"}}\n", "'n'")]
     [InlineData("a.log", "#Fields: sc-bytes\n", "{0}\n", "'sc-bytes'")]
-    public async Task Each_bad_record_is_reported_once_while_its_file_grows_and_the_task_restarts(string name, string head, string line, string field)
+    public async Task Each_bad_record_is_reported_once_while_its_file_grows_and_the_task_restarts(
+        string name, string head, string line, string field)
     {
-        Skip.If(OperatingSystem.IsWindows() && name.Contains(':', StringComparison.Ordinal), "Windows permits no colon in a file name.");
+        Skip.If(
+            OperatingSystem.IsWindows() && name.Contains(':', StringComparison.Ordinal),
+            "Windows permits no colon in a file name.");
         foreach (var seed in TestProfile.Seeds(3, 100))
         {
             var random = new Random(seed);
-            (string, string)[] settings = [("errors.tolerance", "all"), ("cleanup.policy", "NONE"), ("batch.size", "2"), ("value.schema", Schema)];
+            (string, string)[] settings =
+            [
+                ("errors.tolerance", "all"),
+                ("cleanup.policy", "NONE"),
+                ("batch.size", "2"),
+                ("value.schema", Schema),
+            ];
             await using var source = await (Path.GetExtension(name) switch
             {
                 ".csv" => FolderSource.OfCsv([.. settings, ("csv.first.row.as.header", "true")]),

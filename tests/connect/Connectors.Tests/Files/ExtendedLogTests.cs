@@ -39,7 +39,8 @@ public class ExtendedLogTests
         source.Write("a.log", "#Fields: query user agent ip\n'tis ann dogs' 10.0.0.1\n'a b' ann curl 10.0.0.2\n");
 
         Assert.Equal(
-            ["query='tis user=ann agent=dogs' ip=10.0.0.1", "query='a b' user=ann agent=curl ip=10.0.0.2"], Rows.Of(await source.ReadAsync(2)));
+            ["query='tis user=ann agent=dogs' ip=10.0.0.1", "query='a b' user=ann agent=curl ip=10.0.0.2"],
+            Rows.Of(await source.ReadAsync(2)));
     }
 
     [Fact]
@@ -67,7 +68,8 @@ public class ExtendedLogTests
     {
         var text = $"#Fields: sc-status x\n1 a\n2 b\n{entry}\n3 c\n";
         await using var strict = await FolderSource.Of<SpoolDirElfSourceConnector>(("batch.size", "1")).StartAsync();
-        await using var tolerant = await FolderSource.Of<SpoolDirElfSourceConnector>(("errors.tolerance", "all")).StartAsync();
+        await using var tolerant =
+            await FolderSource.Of<SpoolDirElfSourceConnector>(("errors.tolerance", "all")).StartAsync();
         strict.Write("a.log", text);
         strict.Write("b.log", "#Fields: x\ngood\n");
         tolerant.Write("a.log", text);

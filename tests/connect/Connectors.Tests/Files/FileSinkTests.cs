@@ -24,7 +24,8 @@ public sealed class FileSinkTests : IDisposable
             }
         }));
 
-        Assert.Equal(expected.Order(StringComparer.Ordinal), (await File.ReadAllLinesAsync(Path)).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            expected.Order(StringComparer.Ordinal), (await File.ReadAllLinesAsync(Path)).Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -64,16 +65,21 @@ public sealed class FileSinkTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    private static IEnumerable<string> Lines(int task, int first, int count) => Enumerable.Range(first, count).Select(i => $"task {task} line {i}");
+    private static IEnumerable<string> Lines(int task, int first, int count) =>
+        Enumerable.Range(first, count).Select(i => $"task {task} line {i}");
 
     private static SinkRecord[] Records(params IEnumerable<string> lines) =>
-        [.. lines.Select((line, i) => new SinkRecord(new RecordOrigin("lines", 0, i), null, null, Schema.String, line))];
+        [
+            .. lines.Select(
+                (line, i) => new SinkRecord(new RecordOrigin("lines", 0, i), null, null, Schema.String, line)),
+        ];
 
     private async Task<SinkTask> StartAsync()
     {
         var connector = new FileStreamSinkConnector();
         var task = connector.CreateTask();
-        await task.StartAsync(new TestSink(task), connector.Config.Parse(new Dictionary<string, string?> { ["file"] = Path }), default);
+        await task.StartAsync(
+            new TestSink(task), connector.Config.Parse(new Dictionary<string, string?> { ["file"] = Path }), default);
         return task;
     }
 }

@@ -22,13 +22,16 @@ public sealed class FileSourceTests : IDisposable
         {
             for (var batch = 0; batch < Batches; batch++)
             {
-                await PutAsync(task, [.. Enumerable.Range(batch * Lines, Lines).Select(number => LineOf(index, number))]);
+                await PutAsync(
+                    task, [.. Enumerable.Range(batch * Lines, Lines).Select(number => LineOf(index, number))]);
             }
         })));
 
-        var expected = Enumerable.Range(0, Batches * Lines).SelectMany(number => new[] { LineOf(0, number), LineOf(1, number) });
+        var expected = Enumerable.Range(0, Batches * Lines)
+            .SelectMany(number => new[] { LineOf(0, number), LineOf(1, number) });
         var text = await SharedFile.ReadTextAsync(File);
-        Assert.Equal(expected.Order(StringComparer.Ordinal), text.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal));
+        Assert.Equal(
+            expected.Order(StringComparer.Ordinal), text.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal));
 
         // So long that a batch is larger than any buffer.
         static string LineOf(int task, int number) => $"{task}-{number}-{new string('x', 1000)}";
@@ -48,10 +51,15 @@ public sealed class FileSourceTests : IDisposable
     [Fact]
     public async Task A_byte_order_mark_is_no_part_of_the_first_record()
     {
-        await System.IO.File.WriteAllTextAsync(File, "a\r\nb\r\n", new UTF8Encoding(encoderShouldEmitUTF8Identifier: true));
-        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        await System.IO.File.WriteAllTextAsync(
+            File, "a\r\nb\r\n", new UTF8Encoding(encoderShouldEmitUTF8Identifier: true));
+        await using var source =
+            await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
 
-        Assert.Equal(["61", "62"], (await source.PollAsync()).Select(record => Convert.ToHexString(Encoding.UTF8.GetBytes((string)record.Value!))));
+        Assert.Equal(
+            ["61", "62"],
+            (await source.PollAsync())
+                .Select(record => Convert.ToHexString(Encoding.UTF8.GetBytes((string)record.Value!))));
         Assert.Empty(source.Reported);
     }
 
@@ -59,26 +67,32 @@ public sealed class FileSourceTests : IDisposable
     public async Task UTF_16_is_refused_with_the_connector_that_reads_it()
     {
         await System.IO.File.WriteAllTextAsync(File, "a\r\nb\r\n", Encoding.Unicode);
-        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        await using var source =
+            await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
 
-        Assert.Matches("is in utf-16.*SpoolDirLineDelimitedSourceConnector", (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message);
+        Assert.Matches(
+            "is in utf-16.*SpoolDirLineDelimitedSourceConnector",
+            (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message);
     }
 
     [Fact]
     public async Task Bytes_that_are_not_UTF_8_are_reported()
     {
         await System.IO.File.WriteAllTextAsync(File, "a\nZoë\n", Encoding.Latin1);
-        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        await using var source =
+            await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
 
         Assert.Equal(2, (await source.PollAsync()).Count);
-        Assert.Contains("is not in UTF-8 (the line at byte 2)", Assert.Single(source.Reported).Value, StringComparison.Ordinal);
+        Assert.Contains(
+            "is not in UTF-8 (the line at byte 2)", Assert.Single(source.Reported).Value, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_file_that_becomes_shorter_while_it_is_read_is_reported()
     {
         await System.IO.File.WriteAllTextAsync(File, "a\nb\nc\n");
-        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        await using var source =
+            await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
         Assert.Equal(["a", "b", "c"], Rows.Of(await source.PollAsync()));
 
         // As logrotate does with copytruncate.
@@ -93,10 +107,12 @@ public sealed class FileSourceTests : IDisposable
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public async Task A_rotated_file_that_has_outgrown_the_position_is_not_read_from_its_middle(bool isRenamed, bool restarts)
+    public async Task A_rotated_file_that_has_outgrown_the_position_is_not_read_from_its_middle(
+        bool isRenamed, bool restarts)
     {
         await System.IO.File.WriteAllTextAsync(File, "a\nb\n");
-        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        await using var source =
+            await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
         Assert.Equal(["a", "b"], Rows.Of(await source.PollAsync()));
 
         if (isRenamed)
@@ -110,7 +126,10 @@ public sealed class FileSourceTests : IDisposable
             await source.RestartAsync();
         }
 
-        Assert.Contains("it has been replaced", (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "it has been replaced",
+            (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -120,7 +139,8 @@ public sealed class FileSourceTests : IDisposable
     {
         var first = new string('a', length);
         await System.IO.File.WriteAllTextAsync(File, $"{first}\n");
-        await using var source = await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
+        await using var source =
+            await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
         Assert.Equal([first], Rows.Of(await source.PollAsync()));
 
         System.IO.File.Move(File, File + ".old");
@@ -136,13 +156,19 @@ public sealed class FileSourceTests : IDisposable
 
     private static async Task PutAsync(SinkTask task, params string[] lines) =>
         await task.PutAsync(
-            [.. lines.Select((line, index) => new SinkRecord(new RecordOrigin("lines", 0, index), null, null, Schema.String, line, null))], default);
+            [
+                .. lines.Select(
+                    (line, index) =>
+                        new SinkRecord(new RecordOrigin("lines", 0, index), null, null, Schema.String, line, null)),
+            ],
+            default);
 
     private async Task<SinkTask> StartSinkAsync()
     {
         await using var connector = new FileStreamSinkConnector();
         var task = connector.CreateTask();
-        await task.StartAsync(null!, connector.Config.Parse(new Dictionary<string, string?> { ["file"] = File }), default);
+        await task.StartAsync(
+            null!, connector.Config.Parse(new Dictionary<string, string?> { ["file"] = File }), default);
         return task;
     }
 }

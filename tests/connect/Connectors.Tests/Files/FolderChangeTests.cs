@@ -57,7 +57,8 @@ public class FolderChangeTests
     [Fact]
     public async Task What_is_written_while_a_file_is_read_comes_once_also_behind_half_a_row()
     {
-        await using var source = await FolderSource.OfCsv(("batch.size", "1"), ("file.minimum.age.ms", "0")).StartAsync();
+        await using var source =
+            await FolderSource.OfCsv(("batch.size", "1"), ("file.minimum.age.ms", "0")).StartAsync();
         var path = source.Write("a.csv", "id\n1\n2\n3");
         var records = new List<SourceRecord>(await source.PollAsync());
 
@@ -74,7 +75,8 @@ public class FolderChangeTests
     [InlineData("1\n2\n", "3\n", "1 2 3")]
     public async Task A_line_that_was_read_half_comes_again_whole(string before, string after, string expected)
     {
-        await using var source = await FolderSource.Of<SpoolDirLineDelimitedSourceConnector>(("cleanup.policy", "NONE")).StartAsync();
+        await using var source =
+            await FolderSource.Of<SpoolDirLineDelimitedSourceConnector>(("cleanup.policy", "NONE")).StartAsync();
         source.Write("log", before);
         var records = new List<SourceRecord>(await source.ReadAsync(2));
 
@@ -87,7 +89,8 @@ public class FolderChangeTests
     [Theory]
     [InlineData("Hat,36,38,40\nCap,1,2,3\n", "Tie,5,0,7\nBag,1,1,9\nPin,4,0,3\n", "Tie Bag Pin")]
     [InlineData("Anna,Oslo\nBen,Rome\n", "Cy,Oslo\n", "Cy")]
-    public async Task Rows_that_are_added_come_once_even_if_they_change_the_guess_of_the_header(string before, string after, string expected)
+    public async Task Rows_that_are_added_come_once_even_if_they_change_the_guess_of_the_header(
+        string before, string after, string expected)
     {
         await using var source = await FolderSource.OfCsv(("cleanup.policy", "NONE")).StartAsync();
         source.Write("a.csv", before);
@@ -101,7 +104,8 @@ public class FolderChangeTests
     [Fact]
     public async Task A_file_that_ends_within_a_character_is_read_on()
     {
-        await using var source = await FolderSource.Of<SpoolDirLineDelimitedSourceConnector>(("cleanup.policy", "NONE")).StartAsync();
+        await using var source =
+            await FolderSource.Of<SpoolDirLineDelimitedSourceConnector>(("cleanup.policy", "NONE")).StartAsync();
         var bytes = "Jürgen\nKöln\nMüller\n"u8.ToArray();
         source.Write("log", bytes[..^6]);
         await source.PollAsync();
@@ -115,7 +119,8 @@ public class FolderChangeTests
     [Fact]
     public async Task A_bad_record_that_was_left_out_before_a_restart_is_still_reported()
     {
-        await using var source = await FolderSource.OfCsv(("errors.tolerance", "all"), ("batch.size", "1")).StartAsync();
+        await using var source =
+            await FolderSource.OfCsv(("errors.tolerance", "all"), ("batch.size", "1")).StartAsync();
         source.Write("a.csv", "id,n\n1,2,3\n2,5\n3,6\n4,7\n");
         Assert.Equal(["id=2 n=5"], Rows.Of(await source.PollAsync()));
 
@@ -130,7 +135,8 @@ public class FolderChangeTests
     [InlineData("Anna,Oslo\nBen,Rome\n", "csv.first.row.as.header", "false", "column01=Cy column02=Oslo")]
     [InlineData("7,town\n8,Rome\n", "csv.first.row.as.header", "true", "7=Cy town=Oslo")]
     [InlineData("Staff\n\nname,city\nBen,Rome\n", "csv.skip.lines", "2", "name=Cy city=Oslo")]
-    public async Task Rows_that_are_added_come_once_after_a_restart_with_other_settings(string before, string name, string value, string expected)
+    public async Task Rows_that_are_added_come_once_after_a_restart_with_other_settings(
+        string before, string name, string value, string expected)
     {
         await using var source = await FolderSource.OfCsv(("cleanup.policy", "NONE")).StartAsync();
         source.Write("a.csv", before);
@@ -157,7 +163,8 @@ public class FolderChangeTests
     [Fact]
     public async Task Only_the_files_that_are_meant_are_read()
     {
-        await using var source = await FolderSource.OfCsv(("input.path.walk.recursively", "true"), ("cleanup.policy", "MOVEBYDATE")).StartAsync();
+        await using var source = await FolderSource.OfCsv(
+            ("input.path.walk.recursively", "true"), ("cleanup.policy", "MOVEBYDATE")).StartAsync();
         Directory.CreateDirectory(Path.Combine(source.Input, "folder.csv"));
         // Windows permits links only to administrators.
         if (!OperatingSystem.IsWindows())
@@ -184,7 +191,8 @@ public class FolderChangeTests
         Assert.Equal(["id=1", "id=5"], Rows.Of(records));
         Assert.Equal(
             ("north/e.csv", "north"),
-            (records[1].SourcePartition["fileName"], records[1].Headers.Single(header => header.Name == "file.relative.path").Value));
+            (records[1].SourcePartition["fileName"],
+                records[1].Headers.Single(header => header.Name == "file.relative.path").Value));
         Assert.Equal(["a.csv", "empty.csv", "only-names.csv"], source.Files("finished/2026-01-02"));
         Assert.False(Directory.Exists(Path.Combine(source.Input, "north")));
         string[] links = OperatingSystem.IsWindows() ? [] : ["nowhere.csv"];

@@ -11,7 +11,8 @@ public class FolderSettingsTests
     {
         await using var source = await FolderSource.OfCsv(
             ("csv.first.row.as.header", "true"),
-            ("key.schema", """{"name": "com.example.users.UserKey", "type": "STRUCT", "isOptional": false, "fieldSchemas": {"id": {"type": "INT64", "isOptional": false}}}"""),
+            ("key.schema",
+                """{"name": "com.example.users.UserKey", "type": "STRUCT", "isOptional": false, "fieldSchemas": {"id": {"type": "INT64", "isOptional": false}}}"""),
             ("value.schema", """
                 {"name": "com.example.users.User", "type": "STRUCT", "isOptional": false, "fieldSchemas": {
                   "id": {"type": "INT64", "isOptional": false}, "first_name": {"type": "STRING", "isOptional": true},
@@ -31,28 +32,43 @@ public class FolderSettingsTests
     [Fact]
     public async Task A_value_that_does_not_fit_the_schema_is_named_with_its_place()
     {
-        await using var source = await FolderSource.OfCsv(("value.schema", """{"type": "STRUCT", "fieldSchemas": {"id": {"type": "INT32"}}}"""))
+        await using var source = await FolderSource.OfCsv(
+            ("value.schema", """{"type": "STRUCT", "fieldSchemas": {"id": {"type": "INT32"}}}"""))
             .StartAsync();
         source.Write("a.csv", "id\n1\nx\n");
 
         Assert.Empty(await source.ReadAsync(0));
-        Assert.StartsWith("a.csv, line 3: the column 'id' has 'x', which is no int32.", source.Reported["a.csv"], StringComparison.Ordinal);
+        Assert.StartsWith(
+            "a.csv, line 3: the column 'id' has 'x', which is no int32.",
+            source.Reported["a.csv"],
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Generated_schemas_of_existing_configurations_stay_texts()
     {
-        await using var source = await FolderSource.OfCsv(("schema.generation.enabled", "true"), ("csv.first.row.as.header", "true")).StartAsync();
+        await using var source = await FolderSource.OfCsv(
+            ("schema.generation.enabled", "true"), ("csv.first.row.as.header", "true")).StartAsync();
         source.Write("a.csv", "id,day\n1,2025-12-31\n");
 
         Assert.Equal("id:string day:string", Rows.TypesOf((await source.ReadAsync(1))[0]));
     }
 
     [Theory]
-    [InlineData("day;amount\n1/2/2025;1.234\n", "day=1/2/2025 amount=1.234", "", "", "parser.timestamp.date.formats|csv.decimal.char")]
+    [InlineData(
+        "day;amount\n1/2/2025;1.234\n",
+        "day=1/2/2025 amount=1.234",
+        "",
+        "",
+        "parser.timestamp.date.formats|csv.decimal.char")]
     [InlineData("day;amount\n1/2/2025;1.234\n", "day=2025-02-01 amount=1234", "dd/MM/yyyy", ",", "")]
     [InlineData("day;amount\n1/2/2025;1.234\n", "day=2025-01-02 amount=1.234", "M/d/yyyy", ".", "")]
-    [InlineData("day;amount;other;sum\n1/2/2025;1.234;31/12/2025;1,5\n", "day=2025-02-01 amount=1234 other=2025-12-31 sum=1.5", "", "", "")]
+    [InlineData(
+        "day;amount;other;sum\n1/2/2025;1.234;31/12/2025;1,5\n",
+        "day=2025-02-01 amount=1234 other=2025-12-31 sum=1.5",
+        "",
+        "",
+        "")]
     public async Task What_may_mean_two_things_stays_a_text_and_the_status_names_the_setting(
         string text, string expected, string format, string point, string settings)
     {
@@ -83,10 +99,13 @@ public class FolderSettingsTests
 
         Assert.Equal(
             [
-                "cleanup.policy", "csv.file.charset", "csv.separator.char", "input.file.pattern", "input.path", "parser.timestamp.timezone",
+                "cleanup.policy", "csv.file.charset", "csv.separator.char", "input.file.pattern", "input.path",
+                "parser.timestamp.timezone",
                 "value.schema"
             ],
-            results.Where(result => result.Errors.Count > 0).Select(result => result.Key.Name).Order(StringComparer.Ordinal));
+            results.Where(result => result.Errors.Count > 0)
+                .Select(result => result.Key.Name)
+                .Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -95,7 +114,9 @@ public class FolderSettingsTests
         var connector = new SpoolDirCsvSourceConnector();
 
         var problems = await connector.FindProblemsAsync(
-            connector.Config.Parse(new Dictionary<string, string?> { ["input.path"] = "in", ["timestamp.mode"] = "field" }), default);
+            connector.Config.Parse(
+                new Dictionary<string, string?> { ["input.path"] = "in", ["timestamp.mode"] = "field" }),
+            default);
 
         Assert.Equal("timestamp.field", Assert.Single(problems).Name);
     }
@@ -109,7 +130,8 @@ public class FolderSettingsTests
         var offset = new Dictionary<string, object?> { ["offset"] = 2L, ["length"] = 9L };
         var connector = new SpoolDirCsvSourceConnector();
         connector.CheckOffset(partition, offset);
-        Assert.Throws<ConnectException>(() => connector.CheckOffset(partition, new Dictionary<string, object?> { ["offset"] = 2L }));
+        Assert.Throws<ConnectException>(
+            () => connector.CheckOffset(partition, new Dictionary<string, object?> { ["offset"] = 2L }));
         source.SetOffset(partition, offset);
 
         await source.StartAsync();

@@ -43,7 +43,8 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
     public static FolderSource Of<T>(params (string Name, string Value)[] settings)
         where T : SourceConnector, new() => new(() => new T(), settings);
 
-    public static FolderSource OfCsv(params (string Name, string Value)[] settings) => Of<SpoolDirCsvSourceConnector>(settings);
+    public static FolderSource OfCsv(params (string Name, string Value)[] settings) =>
+        Of<SpoolDirCsvSourceConnector>(settings);
 
     /// <summary>Writes a file, and dates it one minute back.</summary>
     public string Write(string name, string text, Encoding? encoding = null) =>
@@ -61,7 +62,12 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
     /// <summary>The names of the files in a folder beneath the input, in order.</summary>
     public IReadOnlyList<string> Files(string folder = "") =>
         Directory.Exists(Path.Combine(Input, folder))
-            ? [.. Directory.EnumerateFiles(Path.Combine(Input, folder)).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)]
+            ?
+            [
+                .. Directory.EnumerateFiles(Path.Combine(Input, folder))
+                    .Select(path => Path.GetFileName(path))
+                    .Order(StringComparer.Ordinal),
+            ]
             : [];
 
     public async Task<FolderSource> StartAsync(int tasks = 1)
@@ -84,7 +90,8 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
         return this;
     }
 
-    public void SetOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?> offset) =>
+    public void SetOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?> offset) =>
         Offsets[KeyOf(partition)] = offset;
 
     /// <summary>Stops, and restarts from the offsets of the records that were read.</summary>
@@ -139,7 +146,8 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
         }
     }
 
-    public void ReportDropped(string position, string cause, long count = 1) => Dropped.Enqueue((position, cause, count));
+    public void ReportDropped(string position, string cause, long count = 1) =>
+        Dropped.Enqueue((position, cause, count));
 
     public void RequestNewTasks()
     {
@@ -150,7 +158,8 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
     public void Fail(Exception cause) => Assert.Fail(cause.ToString());
 
     public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
-        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new(Offsets.GetValueOrDefault(KeyOf(partition)));
+        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+            new(Offsets.GetValueOrDefault(KeyOf(partition)));
 
     public async ValueTask DisposeAsync()
     {
@@ -158,7 +167,8 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
         Directory.Delete(Input, recursive: true);
     }
 
-    private static string KeyOf(IReadOnlyDictionary<string, object?> partition) => JsonSerializer.Serialize(partition.OrderBy(pair => pair.Key));
+    private static string KeyOf(IReadOnlyDictionary<string, object?> partition) =>
+        JsonSerializer.Serialize(partition.OrderBy(pair => pair.Key));
 
     private async Task StopAsync()
     {

@@ -30,7 +30,8 @@ public class GuessedTypeTests
 
     private static readonly string[] DateFormats =
     [
-        "yyyy-MM-dd", "d.M.yyyy", "dd.MM.yyyy", "d.MM.yyyy", "dd.M.yyyy", "yyyy.M.d", "yyyy.MM.dd", "yyyy.M.dd", "yyyy.MM.d",
+        "yyyy-MM-dd", "d.M.yyyy", "dd.MM.yyyy", "d.MM.yyyy", "dd.M.yyyy", "yyyy.M.d", "yyyy.MM.dd", "yyyy.M.dd",
+        "yyyy.MM.d",
         "yyyy-MM-dd'T'HH:mm:ss.fffzzz", "yyyy-MM-dd HH:mm:ss.ffffff",
     ];
 
@@ -56,7 +57,9 @@ public class GuessedTypeTests
                 }
 
                 typed += values[0] is string ? 0 : 1;
-                Assert.True(CanReproduceCells(cells, values), $"Seed {seed}: {string.Join(" | ", cells)} became {Rows.Of(values)}. Notice: {notice}");
+                Assert.True(
+                    CanReproduceCells(cells, values),
+                    $"Seed {seed}: {string.Join(" | ", cells)} became {Rows.Of(values)}. Notice: {notice}");
             }
         }
 
@@ -81,7 +84,8 @@ public class GuessedTypeTests
 
         var schema = rows[0].Schema.FieldOf("c0")!.Schema;
         Assert.EndsWith(type, schema.Name ?? $"{schema.Type}", StringComparison.OrdinalIgnoreCase);
-        Assert.True(expected.Length == 0 ? notice.Length == 0 : notice.Contains(expected, StringComparison.Ordinal), notice);
+        Assert.True(
+            expected.Length == 0 ? notice.Length == 0 : notice.Contains(expected, StringComparison.Ordinal), notice);
     }
 
     [Fact]
@@ -115,16 +119,24 @@ public class GuessedTypeTests
 
         await source.ReadAsync(1);
 
-        Assert.Equal(isRounded, source.Reported.GetValueOrDefault("a.json", "").Contains($"'{number}' are rounded", StringComparison.Ordinal));
+        Assert.Equal(
+            isRounded,
+            source.Reported.GetValueOrDefault("a.json", "")
+                .Contains($"'{number}' are rounded", StringComparison.Ordinal));
     }
 
     private static async Task<(List<Struct> Rows, string Notice)> ReadAsync(List<string[]> columns)
     {
         await using var source = await FolderSource.OfCsv(
-            ("schema.generation.types", "all"), ("csv.first.row.as.header", "true"), ("csv.separator.char", "9"), ("csv.decimal.char", "."))
+            ("schema.generation.types", "all"),
+            ("csv.first.row.as.header", "true"),
+            ("csv.separator.char", "9"),
+            ("csv.decimal.char", "."))
             .StartAsync();
-        var lines = Enumerable.Range(0, columns[0].Length).Select(row => $"{row}\t{string.Join('\t', columns.Select(cells => cells[row]))}\n");
-        source.Write("a.csv", $"id\t{string.Join('\t', columns.Select((_, index) => $"c{index}"))}\n{string.Concat(lines)}");
+        var lines = Enumerable.Range(0, columns[0].Length)
+            .Select(row => $"{row}\t{string.Join('\t', columns.Select(cells => cells[row]))}\n");
+        source.Write(
+            "a.csv", $"id\t{string.Join('\t', columns.Select((_, index) => $"c{index}"))}\n{string.Concat(lines)}");
         var records = await source.ReadAsync(columns[0].Length);
         return ([.. records.Select(record => (Struct)record.Value!)], source.Reported.GetValueOrDefault("a.csv", ""));
     }
@@ -139,16 +151,20 @@ public class GuessedTypeTests
 
     private static Func<string> CreateCellGenerator(Random random, int kind)
     {
-        var format = Pick(random, kind switch { < 3 => NumberFormats, 3 => Pick(random, NumberFormats, ExponentFormats), _ => DateFormats });
+        var format = Pick(
+            random,
+            kind switch { < 3 => NumberFormats, 3 => Pick(random, NumberFormats, ExponentFormats), _ => DateFormats });
         var zone = TimeSpan.FromHours(random.Next(2));
         return kind switch
         {
             <= 3 => GenerateNumber,
-            4 => () => new DateTimeOffset(2025, Pick(random, 1, 11), Pick(random, 2, 20), 9, 0, 0, zone).AddTicks(Pick(random, 0, 10_000, 10_010))
+            4 => () => new DateTimeOffset(2025, Pick(random, 1, 11), Pick(random, 2, 20), 9, 0, 0, zone)
+                .AddTicks(Pick(random, 0, 10_000, 10_010))
                 .ToString(format, Plain),
             5 => () => Pick(random, "true", "false", Pick(random, "true", "TRUE", "False")),
             _ => () => Pick(
-                random, "7", "7", "12", "007", "+7", "-0", "0", "2E10", "2310009E13", "0E12", "1e-400", "9007199254740993", "12345678901234567890",
+                random, "7", "7", "12", "007", "+7", "-0", "0", "2E10", "2310009E13", "0E12", "1e-400",
+                "9007199254740993", "12345678901234567890",
                 "0.1234567890123456789", "7.0", "7-", "\u22127", "-7"),
         };
 
@@ -166,10 +182,13 @@ public class GuessedTypeTests
         {
             string => cells.SequenceEqual(values),
             bool => cells.Distinct().Count() == values.Distinct().Count(),
-            DateOnly => DateFormats.Any(format => Writes(value => ((DateOnly)value).ToDateTime(default).ToString(format, Plain))),
+            DateOnly => DateFormats.Any(
+                format => Writes(value => ((DateOnly)value).ToDateTime(default).ToString(format, Plain))),
             // A timestamp in a topic has milliseconds.
             DateTime => DateFormats.Any(format => Enumerable.Range(0, 2).Any(hours => Writes(value => DateTimeOffset
-                .FromUnixTimeMilliseconds(((WideTime)(DateTime)value).Milliseconds).ToOffset(TimeSpan.FromHours(hours)).ToString(format, Plain)))),
+                .FromUnixTimeMilliseconds(((WideTime)(DateTime)value).Milliseconds)
+                .ToOffset(TimeSpan.FromHours(hours))
+                .ToString(format, Plain)))),
             _ => NumberFormats.Any(format => Writes(value => Write(value, format))) || WritesWithExponents(),
         };
 
@@ -183,9 +202,13 @@ public class GuessedTypeTests
         // One format for the numbers in a range, and another with exponents for those outside of it.
         bool WritesWithExponents()
         {
-            var parts = cells.Zip(values).ToLookup(pair => pair.First.ContainsAny('e', 'E'), pair => (Cell: pair.First, Value: pair.Second!));
-            var plain = parts[false].Select(pair => Math.Abs(Convert.ToDouble(pair.Value, Plain))).Where(size => size > 0).ToList();
-            return parts[true].Any() && NumberFormats.Any(format => parts[false].All(pair => Write(pair.Value, format) == pair.Cell))
+            var parts = cells.Zip(values)
+                .ToLookup(pair => pair.First.ContainsAny('e', 'E'), pair => (Cell: pair.First, Value: pair.Second!));
+            var plain = parts[false].Select(pair => Math.Abs(Convert.ToDouble(pair.Value, Plain)))
+                .Where(size => size > 0)
+                .ToList();
+            return parts[true].Any()
+                && NumberFormats.Any(format => parts[false].All(pair => Write(pair.Value, format) == pair.Cell))
                 && ExponentFormats.Any(format => parts[true].All(pair => Write(pair.Value, format) == pair.Cell))
                 && parts[true].Select(pair => Math.Abs((double)pair.Value))
                     .All(size => plain.TrueForAll(other => other < size) || plain.TrueForAll(other => other > size));

@@ -17,7 +17,10 @@ public sealed class InputFolderTests : IDisposable
         Skip.If(isLink && OperatingSystem.IsWindows(), "Windows permits links only to administrators.");
         var finished = isLink ? Directory.CreateSymbolicLink(Path.Combine(_root, "done"), Input).FullName : Input + "/";
         await using var source = await FolderSource.OfCsv(
-            ("input.path", Input), ("finished.path", finished), ("cleanup.policy", policy), ("input.path.walk.recursively", "true")).StartAsync();
+            ("input.path", Input),
+            ("finished.path", finished),
+            ("cleanup.policy", policy),
+            ("input.path.walk.recursively", "true")).StartAsync();
         Write("id\n1\n");
 
         Assert.Single(await source.PollAsync());
@@ -33,7 +36,8 @@ public sealed class InputFolderTests : IDisposable
     public async Task A_bad_file_stays_under_its_name()
     {
         const string Schema = """{"type": "STRUCT", "fieldSchemas": {"id": {"type": "INT32"}}}""";
-        await using var source = await FolderSource.OfCsv(("input.path", Input), ("error.path", Input), ("value.schema", Schema)).StartAsync();
+        await using var source = await FolderSource.OfCsv(
+            ("input.path", Input), ("error.path", Input), ("value.schema", Schema)).StartAsync();
         Write("id\n1\nx\n");
 
         Assert.Empty(await source.PollAsync());

@@ -17,7 +17,8 @@ public class JsonAndLineFileTests
         """)]
     public async Task Objects_have_one_schema_however_they_are_strung_together(string text)
     {
-        await using var source = await FolderSource.Of<SpoolDirJsonSourceConnector>(("schema.generation.key.fields", "id")).StartAsync();
+        await using var source =
+            await FolderSource.Of<SpoolDirJsonSourceConnector>(("schema.generation.key.fields", "id")).StartAsync();
         source.Write("a.json", text);
 
         var records = await source.ReadAsync(2);
@@ -36,7 +37,8 @@ public class JsonAndLineFileTests
     public async Task Numbers_keep_all_of_their_digits(string numbers, string type, string expected)
     {
         await using var source = await FolderSource.Of<SpoolDirJsonSourceConnector>().StartAsync();
-        source.Write("a.json", string.Join('\n', numbers.Trim('[', ']').Split(", ").Select(number => $"{{\"n\": {number}}}")));
+        source.Write(
+            "a.json", string.Join('\n', numbers.Trim('[', ']').Split(", ").Select(number => $"{{\"n\": {number}}}")));
 
         var records = await source.ReadAsync(2);
 
@@ -59,7 +61,8 @@ public class JsonAndLineFileTests
     [InlineData("org.apache.kafka.connect.json.JsonConverter", "{id=1, name=Åse}")]
     public async Task Values_without_a_schema_are_what_the_converter_takes(string converter, string expected)
     {
-        await using var source = await FolderSource.Of<SpoolDirSchemaLessJsonSourceConnector>(("value.converter", converter)).StartAsync();
+        await using var source =
+            await FolderSource.Of<SpoolDirSchemaLessJsonSourceConnector>(("value.converter", converter)).StartAsync();
         source.Write("a.jsonl", "{\"id\": 1,\n \"name\": \"Åse\"}\n", Encoding.Unicode);
 
         Assert.Equal([expected], Rows.Of(await source.ReadAsync(1)));
@@ -68,13 +71,17 @@ public class JsonAndLineFileTests
     [Fact]
     public async Task A_line_that_is_no_json_is_left_out_and_the_others_are_read()
     {
-        await using var source = await FolderSource.Of<SpoolDirJsonSourceConnector>(("errors.tolerance", "all")).StartAsync();
+        await using var source =
+            await FolderSource.Of<SpoolDirJsonSourceConnector>(("errors.tolerance", "all")).StartAsync();
         source.Write("a.jsonl", "{\"id\":1}\n{\"id\":\n{\"id\":3}\n{\"id\":4}\n5\n{\"id\":6");
 
         var records = await source.ReadAsync(3);
 
         Assert.Equal(["id=1", "id=3", "id=4"], Rows.Of(records));
-        Assert.StartsWith("3 bad records are left out. The first: a.jsonl, line 2: ", source.Reported["a.jsonl"], StringComparison.Ordinal);
+        Assert.StartsWith(
+            "3 bad records are left out. The first: a.jsonl, line 2: ",
+            source.Reported["a.jsonl"],
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -112,17 +119,20 @@ public class JsonAndLineFileTests
     [Fact]
     public async Task A_line_that_is_too_long_is_reported_and_the_others_are_read()
     {
-        await using var source = await FolderSource.Of<SpoolDirLineDelimitedSourceConnector>(("errors.tolerance", "all")).StartAsync();
+        await using var source =
+            await FolderSource.Of<SpoolDirLineDelimitedSourceConnector>(("errors.tolerance", "all")).StartAsync();
         source.Write("log", $"a\n{new string('b', 100 << 20)}\nc\n");
 
         Assert.Equal(["a", "c"], Rows.Of(await source.ReadAsync(2)));
-        Assert.Contains("log, line 2: it is longer than 67108864 bytes", source.Reported["log"], StringComparison.Ordinal);
+        Assert.Contains(
+            "log, line 2: it is longer than 67108864 bytes", source.Reported["log"], StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Whole_files_are_records_and_packed_ones_are_unpacked()
     {
-        await using var source = await FolderSource.Of<SpoolDirBinaryFileSourceConnector>(("timestamp.mode", "FILE_TIME")).StartAsync();
+        await using var source =
+            await FolderSource.Of<SpoolDirBinaryFileSourceConnector>(("timestamp.mode", "FILE_TIME")).StartAsync();
         using var packed = new MemoryStream();
         await using (var packer = new GZipStream(packed, CompressionMode.Compress, leaveOpen: true))
         {

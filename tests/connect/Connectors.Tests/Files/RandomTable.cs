@@ -6,7 +6,10 @@ namespace Milena.Connectors.Tests.Files;
 internal sealed record RandomTable(IReadOnlyList<RandomTable.Column> Columns, IReadOnlyList<object?[]> Rows)
 {
     private static readonly string[] People =
-        ["Anna", "Ben", "Jürgen Müller", "Zoë", "Smith, John", "O'Neil", "Hélène", "Bo \"Big\" Berg", "name", "Åse", "Tea; green"];
+        [
+            "Anna", "Ben", "Jürgen Müller", "Zoë", "Smith, John", "O'Neil", "Hélène", "Bo \"Big\" Berg", "name", "Åse",
+            "Tea; green",
+        ];
 
     private static readonly string[] Cities = ["Oslo", "Lima", "Köln", "New York", "São Paulo", "Rome", "Mexico City"];
 
@@ -33,8 +36,11 @@ internal sealed record RandomTable(IReadOnlyList<RandomTable.Column> Columns, IR
         List<Column> columns = [.. Pick<Column[]>(random, [id], [name], [id, name])];
         if (random.Next(6) == 0)
         {
-            var nameOf = Pick<Func<int, string>>(random, i => $"{2022 + i}", i => $"2025-0{i + 1}-01", i => $"{36 + (2 * i)}");
-            columns.AddRange(Enumerable.Range(0, random.Next(2, 6)).Select(i => new Column(nameOf(i), typeof(long), _ => random.NextInt64(max))));
+            var nameOf = Pick<Func<int, string>>(
+                random, i => $"{2022 + i}", i => $"2025-0{i + 1}-01", i => $"{36 + (2 * i)}");
+            columns.AddRange(
+                Enumerable.Range(0, random.Next(2, 6))
+                    .Select(i => new Column(nameOf(i), typeof(long), _ => random.NextInt64(max))));
         }
         else
         {
@@ -44,10 +50,15 @@ internal sealed record RandomTable(IReadOnlyList<RandomTable.Column> Columns, IR
         var hasGaps = random.Next(4) == 0;
         return new RandomTable(columns, [.. Enumerable.Range(0, Pick(random, 2, 3, 5, 12, 40, 250)).Select(RowOf)]);
 
-        object?[] RowOf(int row) => [.. columns.Select((column, i) => hasGaps && i > 1 && row > 1 && random.Next(5) == 0 ? null : column.Make(row))];
+        object?[] RowOf(int row) =>
+        [
+            .. columns.Select(
+                (column, i) => hasGaps && i > 1 && row > 1 && random.Next(5) == 0 ? null : column.Make(row)),
+        ];
 
         decimal Fraction(int decimals) =>
-            decimal.Parse($"{random.Next(min * max, max)}.{random.Next(1000, 2000).ToString(CultureInfo.InvariantCulture)[^decimals..]}",
+            decimal.Parse(
+                $"{random.Next(min * max, max)}.{random.Next(1000, 2000).ToString(CultureInfo.InvariantCulture)[^decimals..]}",
                 CultureInfo.InvariantCulture);
     }
 

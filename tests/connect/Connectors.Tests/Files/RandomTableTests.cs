@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace Milena.Connectors.Tests.Files;
 
-/// <summary>A table is saved and read back. The result is the same table, or a notice that is about the difference.</summary>
+/// <summary>
+/// A table is saved and read back. The result is the same table, or a notice that is about the difference.
+/// </summary>
 public class RandomTableTests(ITestOutputHelper output)
 {
     [Fact]
@@ -27,7 +29,8 @@ public class RandomTableTests(ITestOutputHelper output)
             }
         }
 
-        output.WriteLine($"{files} files: {faults.Count} misread without a notice; {reported} with a notice, of which {rejected} are refused.");
+        output.WriteLine(
+            $"{files} files: {faults.Count} misread without a notice; {reported} with a notice, of which {rejected} are refused.");
         Assert.True(faults.Count == 0, string.Join('\n', faults.Take(12)));
     }
 
@@ -72,14 +75,21 @@ public class RandomTableTests(ITestOutputHelper output)
         }
 
         var rows = records.Select(record => (Struct)record.Value!).ToList();
-        return new Reading(table, saved, hasSchema, rows, source.Reported.GetValueOrDefault("t.csv", ""), source.Files("error").Count > 0);
+        return new Reading(
+            table,
+            saved,
+            hasSchema,
+            rows,
+            source.Reported.GetValueOrDefault("t.csv", ""),
+            source.Files("error").Count > 0);
     }
 
-    private sealed record Reading(RandomTable Table, SavedTable Saved, bool HasSchema, List<Struct> Records, string Notice, bool IsRejected)
+    private sealed record Reading(
+        RandomTable Table, SavedTable Saved, bool HasSchema, List<Struct> Records, string Notice, bool IsRejected)
     {
         /// <summary>
-        /// Even a program's file is ambiguous if it has sizes as names, only texts of which one repeats the header, or only decimals that look like
-        /// thousands.
+        /// Even a program's file is ambiguous if it has sizes as names, only texts of which one repeats the header, or
+        /// only decimals that look like thousands.
         /// </summary>
         public bool HasTwoReadings => HasSizesAsNames || HasOnlyTextsAndRepeatsHeader || HasOnlyDecimalsLikeThousands;
 
@@ -105,7 +115,8 @@ public class RandomTableTests(ITestOutputHelper output)
 
             if (IsRejected)
             {
-                var hasOtherCells = Saved.HasPlaceholder || (Saved.UnitsLine ?? Saved.TotalsLine ?? Saved.FooterLine) is not null;
+                var hasOtherCells = Saved.HasPlaceholder
+                    || (Saved.UnitsLine ?? Saved.TotalsLine ?? Saved.FooterLine) is not null;
                 var isUnclear = NoticeContains("day and month are unclear") || NoticeContains("csv.decimal.char about");
                 var hasCause = Saved.IsBroken || (HasSchema && (hasOtherCells || isUnclear));
                 return hasCause && NoticeContains(", line ") ? null : "refused without a cause";
@@ -113,25 +124,32 @@ public class RandomTableTests(ITestOutputHelper output)
 
             if (Saved.IsBroken)
             {
-                return NoticeContains("more cells") || NoticeContains("csv.separator.char") ? null : "cells are shifted";
+                return NoticeContains("more cells") || NoticeContains("csv.separator.char")
+                    ? null
+                    : "cells are shifted";
             }
 
             var names = Table.Columns.Select(GetExpectedName);
             var first = Saved.UnitsLine is null ? 0 : 1;
             var footers = Records.Count - first - Table.Rows.Count - (Saved.TotalsLine is null ? 0 : 1);
-            var hasFooter = Saved.FooterLine is not null && Records is [.., var last] && Rows.Of(last).Contains("Source", StringComparison.Ordinal);
-            if (footers != (hasFooter ? 1 : 0) || !names.SequenceEqual(Records[0].Schema.Fields.Select(field => field.Name)))
+            var hasFooter = Saved.FooterLine is not null
+                && Records is [.., var last]
+                && Rows.Of(last).Contains("Source", StringComparison.Ordinal);
+            if (footers != (hasFooter ? 1 : 0)
+                || !names.SequenceEqual(Records[0].Schema.Fields.Select(field => field.Name)))
             {
                 return NoticeContains("csv.first.row.as.header") ? null : "other names, or another number of rows";
             }
 
             if (new[] { Saved.UnitsLine, Saved.TotalsLine, hasFooter ? Saved.FooterLine : null }
-                .FirstOrDefault(line => line is not null && !Regex.IsMatch(Notice, $@"\b[Ll]ine {line}\b")) is { } extra)
+                .FirstOrDefault(
+                    line => line is not null && !Regex.IsMatch(Notice, $@"\b[Ll]ine {line}\b")) is { } extra)
             {
                 return $"line {extra} is a record";
             }
 
-            return names.SelectMany((name, i) => Table.Rows.Select((row, at) => Compare(name, row[i], Records[first + at][name])))
+            return names.SelectMany(
+                (name, i) => Table.Rows.Select((row, at) => Compare(name, row[i], Records[first + at][name])))
                 .FirstOrDefault(difference => difference is not null);
         }
 
@@ -154,7 +172,9 @@ public class RandomTableTests(ITestOutputHelper output)
                 (null, "") => true,
                 _ => Equals(meant, read),
             };
-            return isSame || NoticeContains($"'{column}'") ? null : $"'{column}' has {Rows.Of(read)} ({read?.GetType().Name}) for {Rows.Of(meant)}";
+            return isSame || NoticeContains($"'{column}'")
+                ? null
+                : $"'{column}' has {Rows.Of(read)} ({read?.GetType().Name}) for {Rows.Of(meant)}";
         }
 
         private bool NoticeContains(string words) => Notice.Contains(words, StringComparison.Ordinal);

@@ -27,8 +27,15 @@ internal sealed class SavedTable
             _lineEnd = Pick(random, "\n", "\r\n");
             (_numbers.NumberDecimalSeparator, _numbers.NumberGroupSeparator) =
                 Pick(random, (".", ","), (".", ","), (",", "."), (",", "."), (",", "\u00A0"), (".", "'"));
-            _dates = Pick(random, "yyyy-MM-dd", "dd.MM.yyyy", "dd/MM/yyyy", "M/d/yyyy", "d MMM yyyy", "dd.MM.yy", "yy/MM/dd", "dd-MM-yyyy");
-            Encoding = Pick(random, Encoding, Encoding.UTF8, Encoding.Unicode, CodePagesEncodingProvider.Instance.GetEncoding(1252)!);
+            _dates = Pick(
+                random, "yyyy-MM-dd", "dd.MM.yyyy", "dd/MM/yyyy", "M/d/yyyy", "d MMM yyyy", "dd.MM.yy", "yy/MM/dd",
+                "dd-MM-yyyy");
+            Encoding = Pick(
+                random,
+                Encoding,
+                Encoding.UTF8,
+                Encoding.Unicode,
+                CodePagesEncodingProvider.Instance.GetEncoding(1252)!);
             _numberFormat = Pick(random, "F", "N");
             _hasTrailingMinus = OneIn(6);
             _quotesAll = OneIn(5);
@@ -74,7 +81,8 @@ internal sealed class SavedTable
         if (hasNumbers && OneIn(8))
         {
             var label = Pick(random, "Total", "Summe", "TOTAL:", "");
-            var totals = Enumerable.Range(1, width - 1).Select(i => table.Columns[i].IsNumber ? FormatCell(Sum(i)) : "");
+            var totals = Enumerable.Range(1, width - 1)
+                .Select(i => table.Columns[i].IsNumber ? FormatCell(Sum(i)) : "");
             TotalsLine = WriteRow(totals.Prepend(label));
         }
 
@@ -101,7 +109,9 @@ internal sealed class SavedTable
     /// <summary>Whether a cell has the separator in it and no quotes around it.</summary>
     public bool IsBroken { get; private set; }
 
-    /// <summary>The line of the row of units below the header; null if there is none. Likewise for totals and footer.</summary>
+    /// <summary>
+    /// The line of the row of units below the header; null if there is none. Likewise for totals and footer.
+    /// </summary>
     public int? UnitsLine { get; }
 
     public int? TotalsLine { get; }

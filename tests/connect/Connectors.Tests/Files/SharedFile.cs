@@ -1,6 +1,9 @@
 namespace Milena.Connectors.Tests.Files;
 
-/// <summary>Uses a file that a running sink has open. On Windows, the methods of <see cref="File"/> refuse a file that has a writer.</summary>
+/// <summary>
+/// Uses a file that a running sink has open. On Windows, the methods of <see cref="File"/> refuse a file that has a
+/// writer.
+/// </summary>
 internal static class SharedFile
 {
     public static async Task<string> ReadTextAsync(string path)

@@ -11,9 +11,18 @@ namespace Milena.Connectors.Tests.Http;
 public class HttpFailureTests
 {
     [Theory]
-    [InlineData("<html><b>Back soon</b></html>", "text/html", "responded with 200 and text/html that is no JSON: <html><b>Back soon</b></html>")]
-    [InlineData("""{"count": 1, "results": []}""", "application/json", "There is nothing at /items in the response, which has count, results.")]
-    [InlineData("""{"items": [{"id": 1}]}""", "application/json", "There is nothing at /at in a record of the response, which has id.")]
+    [InlineData(
+        "<html><b>Back soon</b></html>",
+        "text/html",
+        "responded with 200 and text/html that is no JSON: <html><b>Back soon</b></html>")]
+    [InlineData(
+        """{"count": 1, "results": []}""",
+        "application/json",
+        "There is nothing at /items in the response, which has count, results.")]
+    [InlineData(
+        """{"items": [{"id": 1}]}""",
+        "application/json",
+        "There is nothing at /at in a record of the response, which has id.")]
     [InlineData("""{"items": [{"id": 1, "at": "soon"}]}""", "application/json", "has 'soon' at /at, which is no time.")]
     [InlineData("[]", "application/json; charset=klingon", "The character set 'klingon' is unknown.")]
     [InlineData("[1", "application/json", "that is no JSON: [1")]
@@ -24,7 +33,8 @@ public class HttpFailureTests
             service.Address,
             ("http.response.list.pointer", "/items"),
             ("http.response.record.offset.pointer", "key=/id, timestamp=/at")).StartAsync();
-        Assert.Contains(message, (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            message, (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -44,7 +54,8 @@ public class HttpFailureTests
             _ => new TestResponse(packed.ToArray(), 200, "application/json", ("Content-Encoding", "gzip")));
         await using var source = await SourceOf(service.Address).StartAsync();
         var error = await Assert.ThrowsAsync<ConnectException>(source.PollAsync);
-        Assert.Contains("is larger than 67108864 bytes (http.response.max.bytes)", error.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "is larger than 67108864 bytes (http.response.max.bytes)", error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -57,7 +68,8 @@ public class HttpFailureTests
         var isHealthy = false;
         await using var service = await TestService.StartAsync(
             _ => isHealthy ? new TestResponse("[1]") : new TestResponse("no\nluck", status, "text/plain"));
-        await using var source = await SourceOf(service.Address, ("http.request.params", "api_key=secret")).StartAsync();
+        await using var source =
+            await SourceOf(service.Address, ("http.request.params", "api_key=secret")).StartAsync();
 
         var error = await Assert.ThrowsAnyAsync<ConnectException>(source.PollAsync);
 
@@ -73,7 +85,8 @@ public class HttpFailureTests
     public async Task Statuses_that_are_skipped_are_no_error()
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse("busy", 404, "text/plain"));
-        await using var source = await SourceOf(service.Address, ("http.response.policy.codes.skip", "300..399, 404")).StartAsync();
+        await using var source =
+            await SourceOf(service.Address, ("http.response.policy.codes.skip", "300..399, 404")).StartAsync();
         Assert.Empty(await source.PollAsync());
     }
 
@@ -126,7 +139,9 @@ public class HttpFailureTests
         Assert.Equal(["/items", "/new?x=1"], service.Requests.Select(request => request.Path));
         Assert.All(
             service.Requests,
-            request => Assert.Equal(("secret", "Basic YWxpY2U6c2VjcmV0"), (request.Headers["X-Api-Key"], request.Headers["Authorization"])));
+            request => Assert.Equal(
+                ("secret", "Basic YWxpY2U6c2VjcmV0"),
+                (request.Headers["X-Api-Key"], request.Headers["Authorization"])));
         Assert.DoesNotContain(
             Assert.Single(other.Requests).Headers,
             header => header.Value.Contains("secret", StringComparison.Ordinal) || header.Key == "Authorization");
@@ -149,16 +164,20 @@ public class HttpFailureTests
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse($$"""{"next": "{{next}}"}"""));
         await using var source = await SourceOf(service.Address, ("http.page.next.pointer", "/next")).StartAsync();
-        Assert.Contains(message, (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            message, (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Redirects_in_a_circle_end()
     {
-        await using var service = await TestService.StartAsync(_ => new TestResponse("", 302, null, ("Location", "/items")));
+        await using var service =
+            await TestService.StartAsync(_ => new TestResponse("", 302, null, ("Location", "/items")));
         await using var source = await SourceOf(service.Address).StartAsync();
         Assert.EndsWith(
-            "redirects more than 5 times.", (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message, StringComparison.Ordinal);
+            "redirects more than 5 times.",
+            (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -201,7 +220,9 @@ public class HttpFailureTests
 
         await source.ReadAsync(3);
 
-        Assert.Equal(["/token", "/items", "/items?n=2", "/token", "/items?n=2", "/items?n=2"], service.Requests.Select(request => request.Path));
+        Assert.Equal(
+            ["/token", "/items", "/items?n=2", "/token", "/items?n=2", "/items?n=2"],
+            service.Requests.Select(request => request.Path));
         Assert.Equal(
             type == "OAuth2" ? "grant_type=client_credentials&client_id=me&client_secret=p%26q" : """{"user": "me"}""",
             service.Requests.First().Body);
@@ -224,7 +245,12 @@ public class HttpFailureTests
     {
         var connector = new HttpSourceConnector();
         var config = connector.Config.Parse(
-            new Dictionary<string, string?> { ["http.request.url"] = "http://127.0.0.1/", ["kafka.topic"] = "items", [name] = value });
+            new Dictionary<string, string?>
+            {
+                ["http.request.url"] = "http://127.0.0.1/",
+                ["kafka.topic"] = "items",
+                [name] = value,
+            });
         var problem = Assert.Single(await connector.FindProblemsAsync(config, default));
         Assert.Contains(message, problem.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", problem.Message, StringComparison.Ordinal);

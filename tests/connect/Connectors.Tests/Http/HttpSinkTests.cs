@@ -8,7 +8,10 @@ namespace Milena.Connectors.Tests.Http;
 public class HttpSinkTests
 {
     private static readonly Schema Order = Schema.OfStruct(
-        "Order", new Field("id", Schema.Int32), new Field("name", Schema.String), new Field("price", LogicalTypes.DecimalSchema(2)));
+        "Order",
+        new Field("id", Schema.Int32),
+        new Field("name", Schema.String),
+        new Field("price", LogicalTypes.DecimalSchema(2)));
 
     [Fact]
     public async Task An_address_is_enough()
@@ -22,11 +25,13 @@ public class HttpSinkTests
             Record(9, new byte[] { 65 }));
 
         var requests = service.Requests.ToArray();
-        Assert.Equal(["""{"id":1,"name":"\"Åse\"\n","price":"AJY="}""", "plain", "A"], requests.Select(request => request.Body));
+        Assert.Equal(
+            ["""{"id":1,"name":"\"Åse\"\n","price":"AJY="}""", "plain", "A"], requests.Select(request => request.Body));
         Assert.Equal(
             ["application/json", "text/plain; charset=utf-8", "application/octet-stream"],
             requests.Select(request => request.Headers["Content-Type"]));
-        Assert.Equal(["orders-0-7", "orders-0-8", "orders-0-9"], requests.Select(request => request.Headers["Idempotency-Key"]));
+        Assert.Equal(
+            ["orders-0-7", "orders-0-8", "orders-0-9"], requests.Select(request => request.Headers["Idempotency-Key"]));
         Assert.All(requests, request => Assert.Equal("POST", request.Method));
     }
 
@@ -40,11 +45,15 @@ public class HttpSinkTests
             ("headers", "X-Name: ${name}|X-Fixed: 1,2"), ("sensitive.headers", "X-Api-Key:secret"));
         var value = new Dictionary<object, object?> { ["name"] = "a&b=\r\nX-Evil: c" };
 
-        await sink.PutAsync(Record(0, value, "../x?y#z"), Record(1, value, ".."), Record(2, value), Record(3, null, "k"));
+        await sink.PutAsync(
+            Record(0, value, "../x?y#z"), Record(1, value, ".."), Record(2, value), Record(3, null, "k"));
 
         var request = Assert.Single(service.Requests);
-        Assert.Equal(("PUT", "/orders/..%2Fx%3Fy%23z?name=a%26b%3D%0D%0AX-Evil%3A%20c"), (request.Method, request.Path));
-        Assert.Equal(("a&b=  X-Evil: c", "1,2", "secret"), (request.Headers["X-Name"], request.Headers["X-Fixed"], request.Headers["X-Api-Key"]));
+        Assert.Equal(
+            ("PUT", "/orders/..%2Fx%3Fy%23z?name=a%26b%3D%0D%0AX-Evil%3A%20c"), (request.Method, request.Path));
+        Assert.Equal(
+            ("a&b=  X-Evil: c", "1,2", "secret"),
+            (request.Headers["X-Name"], request.Headers["X-Fixed"], request.Headers["X-Api-Key"]));
         Assert.False(request.Headers.ContainsKey("X-Evil"));
         Assert.Equal(
             [
@@ -56,7 +65,9 @@ public class HttpSinkTests
 
     [Theory]
     [InlineData("{\"a\":1}\n\"x\"\n", "batching.enabled", "true")]
-    [InlineData("<{\"a\":1}; \"x\">", "batching.enabled", "true", "batch.prefix", "<", "batch.separator", "; ", "batch.suffix", ">")]
+    [InlineData(
+        "<{\"a\":1}; \"x\">", "batching.enabled", "true", "batch.prefix", "<", "batch.separator", "; ", "batch.suffix",
+        ">")]
     [InlineData("{\"a\":1}\t\"x\"\n", "batching.enabled", "true", "batch.separator", "\\t")]
     [InlineData("[{\"a\":1},\"x\"]", "batch.json.as.array", "true")]
     public async Task Several_records_make_one_request(string body, params string[] settings)
@@ -64,10 +75,19 @@ public class HttpSinkTests
         await using var service = await TestService.StartAsync(_ => new TestResponse(""));
         await using var sink = await StartAsync(
             new HttpSinkConnector(),
-            [("http.url", service.Address.ToString()), ("request.body.format", "json"), .. settings.Chunk(2).Select(pair => (pair[0], pair[1]))]);
-        await sink.PutAsync(Record(0, new Dictionary<object, object?> { ["a"] = 1L }), Record(1, "x"), Record(5, "other", partition: 1));
+            [
+                ("http.url", service.Address.ToString()),
+                ("request.body.format", "json"),
+                .. settings.Chunk(2).Select(pair => (pair[0], pair[1])),
+            ]);
+        await sink.PutAsync(
+            Record(0, new Dictionary<object, object?> { ["a"] = 1L }),
+            Record(1, "x"),
+            Record(5, "other", partition: 1));
         Assert.Equal(2, service.Requests.Count);
-        Assert.Equal((body, "orders-0-0-1"), (service.Requests.First().Body, service.Requests.First().Headers["Idempotency-Key"]));
+        Assert.Equal(
+            (body, "orders-0-0-1"),
+            (service.Requests.First().Body, service.Requests.First().Headers["Idempotency-Key"]));
     }
 
     [Fact]
@@ -75,15 +95,22 @@ public class HttpSinkTests
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse(""));
         await using var sink = await StartAsync(
-            new HttpSinkConnector(), ("http.api.url", service.Address.ToString()), ("batch.max.size", "2"), ("auth.type", "BASIC"),
-            ("connection.user", "alice"), ("connection.password", "secret"), ("behavior.on.null.values", "delete"));
+            new HttpSinkConnector(),
+            ("http.api.url", service.Address.ToString()),
+            ("batch.max.size", "2"),
+            ("auth.type", "BASIC"),
+            ("connection.user", "alice"),
+            ("connection.password", "secret"),
+            ("behavior.on.null.values", "delete"));
         await sink.PutAsync(Record(0, "a"), Record(1, "b"), Record(2, "c"), Record(3, null, "k/1"));
         Assert.Equal(
             [("POST", "/", "a,b"), ("POST", "/", "c"), ("DELETE", "/k%2F1", "")],
             service.Requests.Select(request => (request.Method, request.Path, request.Body)));
         Assert.All(
             service.Requests,
-            request => Assert.Equal($"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes("alice:secret"))}", request.Headers["Authorization"]));
+            request => Assert.Equal(
+                $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes("alice:secret"))}",
+                request.Headers["Authorization"]));
     }
 
     [Fact]
@@ -91,10 +118,14 @@ public class HttpSinkTests
     {
         await using var service = await TestService.StartAsync(
             request =>
-                request.Body.Contains("bad", StringComparison.Ordinal) ? new TestResponse("no bad ones", 422, "text/plain") : new TestResponse(""));
-        await using var sink = await StartAsync(new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("batching.enabled", "true"));
+                request.Body.Contains("bad", StringComparison.Ordinal)
+                    ? new TestResponse("no bad ones", 422, "text/plain")
+                    : new TestResponse(""));
+        await using var sink = await StartAsync(
+            new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("batching.enabled", "true"));
 
-        await sink.PutAsync([.. Enumerable.Range(0, 8).Select(number => Record(number, number == 5 ? "bad" : $"{number}"))]);
+        await sink.PutAsync(
+            [.. Enumerable.Range(0, 8).Select(number => Record(number, number == 5 ? "bad" : $"{number}"))]);
 
         var (offset, cause) = Assert.Single(sink.Rejected);
         Assert.Equal(5, offset);
@@ -121,9 +152,12 @@ public class HttpSinkTests
 
             return new TestResponse("");
         });
-        await using var sink = await StartAsync(new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("retry.backoff.ms", "1"));
+        await using var sink = await StartAsync(
+            new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("retry.backoff.ms", "1"));
 
-        Assert.Equal(4, await sink.PutUntilTakenAsync([.. Enumerable.Range(0, 5).Select(number => Record(number, $"{number}"))]));
+        Assert.Equal(
+            4,
+            await sink.PutUntilTakenAsync([.. Enumerable.Range(0, 5).Select(number => Record(number, $"{number}"))]));
 
         Assert.Equal("0 1 2 2 2 2 3 4", string.Join(' ', service.Requests.Select(request => request.Body)));
         Assert.Empty(sink.Rejected);
@@ -135,8 +169,12 @@ public class HttpSinkTests
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse("down", 503, "text/plain"));
         await using var sink = await StartAsync(
-            new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("retry.backoff.ms", "1"), ("max.retries", "2"));
-        var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutUntilTakenAsync(Record(0, "0"), Record(1, "1")));
+            new HttpSinkConnector(),
+            ("http.url", service.Address.ToString()),
+            ("retry.backoff.ms", "1"),
+            ("max.retries", "2"));
+        var error =
+            await Assert.ThrowsAsync<ConnectException>(() => sink.PutUntilTakenAsync(Record(0, "0"), Record(1, "1")));
         Assert.StartsWith("Tried 3 times (max.retries)", error.Message, StringComparison.Ordinal);
         Assert.Equal("0 0 0", string.Join(' ', service.Requests.Select(request => request.Body)));
         Assert.Empty(sink.Rejected);
@@ -148,7 +186,9 @@ public class HttpSinkTests
         await using var service = await TestService.StartAsync(
             request => request.Body == "1" ? new TestResponse("crash", 500, "text/plain") : new TestResponse(""));
         await using var sink = await StartAsync(
-            new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("milena.reject.on.status.codes", "500"));
+            new HttpSinkConnector(),
+            ("http.url", service.Address.ToString()),
+            ("milena.reject.on.status.codes", "500"));
         await sink.PutAsync(Record(0, "0"), Record(1, "1"), Record(2, "2"));
         Assert.Contains("crash", Assert.Single(sink.Rejected).Cause, StringComparison.Ordinal);
         Assert.Equal("0 1 2", string.Join(' ', service.Requests.Select(request => request.Body)));
@@ -160,9 +200,13 @@ public class HttpSinkTests
     [InlineData(301, "set the new address in http.url")]
     public async Task What_is_no_records_fault_ends_the_task_and_rejects_none(int status, string message)
     {
-        await using var service = await TestService.StartAsync(_ => new TestResponse("", status, null, ("Location", "/new")));
+        await using var service =
+            await TestService.StartAsync(_ => new TestResponse("", status, null, ("Location", "/new")));
         await using var sink = await StartAsync(new HttpSinkConnector(), ("http.url", service.Address.ToString()));
-        Assert.Contains(message, (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Record(0, "a")))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            message,
+            (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Record(0, "a")))).Message,
+            StringComparison.Ordinal);
         Assert.Empty(sink.Rejected);
     }
 
@@ -171,7 +215,11 @@ public class HttpSinkTests
     [InlineData("http.url must be an address", "http.url", "ftp://example.org")]
     [InlineData("http.url must have its host before the first value", "http.url", "http://${key}.example.org/")]
     [InlineData(
-        "required setting \"http.headers.authorization\"", "http.url", "http://127.0.0.1/", "http.authorization.type", "static")]
+        "required setting \"http.headers.authorization\"",
+        "http.url",
+        "http://127.0.0.1/",
+        "http.authorization.type",
+        "static")]
     public async Task Wrong_settings_are_reported_before_the_start(string message, params string[] settings)
     {
         var connector = new HttpSinkConnector();

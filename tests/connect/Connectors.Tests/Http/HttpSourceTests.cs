@@ -27,7 +27,8 @@ public class HttpSourceTests
     [InlineData("com.github.castorm.kafka.connect.http.record.JsonSourceRecordMapper", null)]
     public async Task Values_are_texts_or_data(string mapper, string? text)
     {
-        await using var service = await TestService.StartAsync(_ => new TestResponse("""{"items": {"id": 1, "tags": ["a"], "size": 1.5}}"""));
+        await using var service =
+            await TestService.StartAsync(_ => new TestResponse("""{"items": {"id": 1, "tags": ["a"], "size": 1.5}}"""));
         await using var source = await SourceOf(
             service.Address,
             ("http.response.record.mapper", mapper),
@@ -52,12 +53,14 @@ public class HttpSourceTests
     {
         var items = new List<string> { Item("b", 1), Item("a", 2), Item("c", 2) };
         // The service responds with all from that second on, as many do.
-        await using var service = await TestService.StartAsync(_ => new TestResponse($$"""{"items": [{{string.Join(',', items)}}]}"""));
+        await using var service =
+            await TestService.StartAsync(_ => new TestResponse($$"""{"items": [{{string.Join(',', items)}}]}"""));
         await using var source = await SourceOf(service.Address, Feed).StartAsync();
         Assert.Equal(["b", "a", "c"], Keys(await source.ReadAsync(3)));
         Assert.Empty(await source.PollAsync());
 
-        // One that sorts before those that have come, one that is changed within the same second, and one that is older.
+        // One that sorts before those that have come, one that is changed within the same second, and one that is
+        // older.
         items.InsertRange(1, [Item("A", 2), Item("a", 2, "changed"), Item("z", 0)]);
         await source.RestartAsync();
         Assert.Equal(["A", "a"], Keys(await source.ReadAsync(2)));
@@ -89,7 +92,8 @@ public class HttpSourceTests
     {
         var count = 2;
         await using var service = await TestService.StartAsync(
-            _ => new TestResponse($$"""{"items": [{{string.Join(',', Enumerable.Repeat(Item("same", 1), count))}}]}"""));
+            _ => new TestResponse(
+                $$"""{"items": [{{string.Join(',', Enumerable.Repeat(Item("same", 1), count))}}]}"""));
         await using var source = await SourceOf(service.Address, Feed).StartAsync();
         Assert.Equal(2, (await source.ReadAsync(2)).Count);
         count = 3;
@@ -99,7 +103,8 @@ public class HttpSourceTests
     [Fact]
     public async Task Offsets_of_the_connector_that_is_replaced_are_taken_over()
     {
-        await using var service = await TestService.StartAsync(_ => new TestResponse($$"""{"items": [{{Item("a", 1)}}, {{Item("b", 1)}}]}"""));
+        await using var service = await TestService.StartAsync(
+            _ => new TestResponse($$"""{"items": [{{Item("a", 1)}}, {{Item("b", 1)}}]}"""));
         await using var source = SourceOf(service.Address, Feed);
         source.Offsets["[]"] = """{"key": "a", "timestamp": "2026-01-01T00:00:01Z"}""";
         await source.StartAsync();
@@ -110,14 +115,16 @@ public class HttpSourceTests
     public async Task Values_of_the_last_record_are_in_the_next_request_and_stay_values()
     {
         var responses = new Queue<string>(["""[{"id": "a&b=c \"d\"", "at": "2026-05-08T07:55:44.099+0000"}]""", "[]"]);
-        await using var service = await TestService.StartAsync(_ => new TestResponse(responses.Count > 0 ? responses.Dequeue() : "[]"));
+        await using var service =
+            await TestService.StartAsync(_ => new TestResponse(responses.Count > 0 ? responses.Dequeue() : "[]"));
         await using var source = SourceOf(
             service.Address,
             ("http.request.method", "POST"),
             ("http.request.params",
                 "q=updated>=\"${offset.timestamp?datetime.iso?string['yyyy/MM/dd HH:mm']}\" ORDER BY updated&id=${offset.id}&max=5"),
             ("http.request.headers", "X-Last: ${offset.id!'none'}, Accept: text/json, application/json"),
-            ("http.request.body", """{"after": "${offset.id}", "id": ${offset.id}, "since": ${offset.timestamp?datetime.iso?long}}"""),
+            ("http.request.body",
+                """{"after": "${offset.id}", "id": ${offset.id}, "since": ${offset.timestamp?datetime.iso?long}}"""),
             ("http.offset.initial", "timestamp=2026-01-01T00:00:00Z, id=0"),
             ("http.response.record.offset.pointer", "id=/id, timestamp=/at"));
         await source.StartAsync();
@@ -144,7 +151,8 @@ public class HttpSourceTests
     public async Task Without_an_offset_parameters_that_need_one_are_left_out()
     {
         await using var service = await TestService.StartAsync(_ => new TestResponse("[]"));
-        await using var source = await SourceOf(service.Address, ("http.request.params", "since=${offset.timestamp}&max=5")).StartAsync();
+        await using var source =
+            await SourceOf(service.Address, ("http.request.params", "since=${offset.timestamp}&max=5")).StartAsync();
         await source.PollAsync();
         Assert.Equal("/items?max=5", Assert.Single(service.Requests).Path);
     }
@@ -162,13 +170,18 @@ public class HttpSourceTests
         {
             var page = int.Parse(request.Query("page") ?? "0");
             var first = way == "offset" ? int.Parse(request.Query("start")!) : page * 3;
-            var items = Enumerable.Range(0, newest + 1).Reverse().Skip(first).Take(3).Select(number => Item($"{number}", number));
+            var items = Enumerable.Range(0, newest + 1)
+                .Reverse()
+                .Skip(first)
+                .Take(3)
+                .Select(number => Item($"{number}", number));
             var next = first + 3 <= newest;
             var link = way == "token" ? $"{page + 1}" : $"/items?page={page + 1}";
             var nextInBody = next && way is ("link" or "token") ? $"\"{link}\"" : "null";
             var linkHeader = $"</items?page=0>; rel=\"first\", <{link}>; title=\"x\"; rel=\"next\"";
             (string, string)[] headers = next && way == "header" ? [("Link", linkHeader)] : [];
-            return new TestResponse($$"""{"items": [{{string.Join(',', items)}}], "next": {{nextInBody}}}""", headers: headers);
+            return new TestResponse(
+                $$"""{"items": [{{string.Join(',', items)}}], "next": {{nextInBody}}}""", headers: headers);
         });
         (string, string)[] paging = way switch
         {
@@ -200,7 +213,9 @@ public class HttpSourceTests
     {
         const string Text = """[{"name": "Åse"}]""";
         using var packed = new MemoryStream();
-        await using (Stream packer = way == "br" ? new BrotliStream(packed, CompressionMode.Compress) : new GZipStream(packed, CompressionMode.Compress))
+        await using (Stream packer = way == "br"
+            ? new BrotliStream(packed, CompressionMode.Compress)
+            : new GZipStream(packed, CompressionMode.Compress))
         {
             await packer.WriteAsync(Encoding.UTF8.GetBytes(Text));
         }
@@ -208,7 +223,8 @@ public class HttpSourceTests
         await using var service = await TestService.StartAsync(_ => way is "gzip" or "br"
             ? new TestResponse(packed.ToArray(), 200, "application/json", ("Content-Encoding", way))
             : new TestResponse(Encoding.GetEncoding(way).GetBytes(Text), 200, $"application/json; charset={way}"));
-        await using var source = await SourceOf(service.Address, ("http.response.record.mapper", "StringKvSourceRecordMapper")).StartAsync();
+        await using var source =
+            await SourceOf(service.Address, ("http.response.record.mapper", "StringKvSourceRecordMapper")).StartAsync();
         Assert.Equal("""{"name":"Åse"}""", Assert.Single(await source.ReadAsync(1)).Value);
     }
 
@@ -239,5 +255,6 @@ public class HttpSourceTests
     private static string Item(string id, int second, string text = "") =>
         $$"""{"id": "{{id}}", "at": "{{new DateTime(2026, 1, 1).AddSeconds(second):yyyy-MM-dd'T'HH:mm:ss}}Z", "text": "{{text}}"}""";
 
-    private static IEnumerable<string> Keys(IEnumerable<SourceRecord> records) => records.Select(record => (string)((Struct)record.Key!)["key"]!);
+    private static IEnumerable<string> Keys(IEnumerable<SourceRecord> records) =>
+        records.Select(record => (string)((Struct)record.Key!)["key"]!);
 }

@@ -14,7 +14,8 @@ public sealed class OAuthTests
     [Fact]
     public async Task Id_and_secret_are_form_encoded_in_the_header()
     {
-        await using var service = await StartServiceAsync(login => login.Split(':').Select(WebUtility.UrlDecode).SequenceEqual([Id, Secret]));
+        await using var service =
+            await StartServiceAsync(login => login.Split(':').Select(WebUtility.UrlDecode).SequenceEqual([Id, Secret]));
         await using var sink = await StartSinkAsync(service);
 
         await sink.PutAsync(TestSink.Record(0, "a"));
@@ -47,7 +48,8 @@ public sealed class OAuthTests
     [Fact]
     public async Task The_client_of_brokers_form_encodes_them_too()
     {
-        await using var service = await StartServiceAsync(login => login.Split(':').Select(WebUtility.UrlDecode).SequenceEqual([Id, Secret]));
+        await using var service =
+            await StartServiceAsync(login => login.Split(':').Select(WebUtility.UrlDecode).SequenceEqual([Id, Secret]));
         var settings = new Dictionary<string, string>
         {
             ["sasl.oauthbearer.token.endpoint.url"] = $"{service.Address}token",
@@ -59,8 +61,12 @@ public sealed class OAuthTests
     }
 
     private static Task<TestSink> StartSinkAsync(TestService service) => TestSink.StartAsync(
-        new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("http.authorization.type", "oauth2"),
-        ("oauth2.access.token.url", $"{service.Address}token"), ("oauth2.client.id", Id), ("oauth2.client.secret", Secret));
+        new HttpSinkConnector(),
+        ("http.url", service.Address.ToString()),
+        ("http.authorization.type", "oauth2"),
+        ("oauth2.access.token.url", $"{service.Address}token"),
+        ("oauth2.client.id", Id),
+        ("oauth2.client.secret", Secret));
 
     private static Task<TestService> StartServiceAsync(Func<string, bool> acceptsLogin)
     {

@@ -26,12 +26,14 @@ internal sealed record TestRequest(string Method, string Path, IReadOnlyDictiona
     }
 }
 
-internal sealed record TestResponse(byte[] Body, int Status = 200, string? Type = "application/json", params (string Name, string Value)[] Headers)
+internal sealed record TestResponse(
+    byte[] Body, int Status = 200, string? Type = "application/json", params (string Name, string Value)[] Headers)
 {
     /// <summary>Aborts the connection without a response.</summary>
     public static readonly TestResponse None = new([], 0);
 
-    public TestResponse(string body, int status = 200, string? type = "application/json", params (string Name, string Value)[] headers)
+    public TestResponse(
+        string body, int status = 200, string? type = "application/json", params (string Name, string Value)[] headers)
         : this(Encoding.UTF8.GetBytes(body), status, type, headers)
     {
     }
@@ -53,7 +55,8 @@ internal sealed class TestService : IAsyncDisposable
     public ConcurrentQueue<TestRequest> Requests { get; }
 
     /// <param name="certificate">For HTTPS.</param>
-    public static async Task<TestService> StartAsync(Func<TestRequest, Task<TestResponse>> response, X509Certificate2? certificate = null)
+    public static async Task<TestService> StartAsync(
+        Func<TestRequest, Task<TestResponse>> response, X509Certificate2? certificate = null)
     {
         var requests = new ConcurrentQueue<TestRequest>();
         return new TestService(await MockHttpServer.StartAsync(RespondAsync, certificate), requests);
@@ -67,7 +70,8 @@ internal sealed class TestService : IAsyncDisposable
             await content.CopyToAsync(body);
             var request = new TestRequest(
                 context.Request.Method, context.Request.GetEncodedPathAndQuery(),
-                context.Request.Headers.ToDictionary(header => header.Key, header => header.Value.ToString(), StringComparer.OrdinalIgnoreCase),
+                context.Request.Headers.ToDictionary(
+                    header => header.Key, header => header.Value.ToString(), StringComparer.OrdinalIgnoreCase),
                 Encoding.UTF8.GetString(body.ToArray()))
             {
                 Bytes = body.ToArray(),
@@ -95,7 +99,8 @@ internal sealed class TestService : IAsyncDisposable
         }
     }
 
-    public static Task<TestService> StartAsync(Func<TestRequest, TestResponse> response, X509Certificate2? certificate = null) =>
+    public static Task<TestService> StartAsync(
+        Func<TestRequest, TestResponse> response, X509Certificate2? certificate = null) =>
         StartAsync(request => Task.FromResult(response(request)), certificate);
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();

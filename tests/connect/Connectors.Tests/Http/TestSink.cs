@@ -18,9 +18,11 @@ internal sealed class TestSink(SinkTask task) : ISinkTaskContext, IAsyncDisposab
     /// <summary>As <c>errors.tolerance=none</c>.</summary>
     public bool EndsOnErrors { get; set; }
 
-    public static async Task<TestSink> StartAsync(SinkConnector connector, params (string Name, string Value)[] settings)
+    public static async Task<TestSink> StartAsync(
+        SinkConnector connector, params (string Name, string Value)[] settings)
     {
-        var config = connector.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value));
+        var config = connector.Config.Parse(
+            settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value));
         Assert.Empty(await connector.FindProblemsAsync(config, default));
         var task = connector.CreateTask();
         var sink = new TestSink(task);

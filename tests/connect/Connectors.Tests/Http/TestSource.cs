@@ -37,7 +37,8 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
         }
     }
 
-    public void ReportDropped(string position, string cause, long count = 1) => Dropped.Enqueue((position, cause, count));
+    public void ReportDropped(string position, string cause, long count = 1) =>
+        Dropped.Enqueue((position, cause, count));
 
     public void RequestNewTasks()
     {
@@ -72,7 +73,8 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
 
     /// <summary>Reads the next records, which do not arrive.</summary>
     public Task<List<SourceRecord>> TakeAsync() =>
-        PollLoop.RunAsync(() => _task!.PollAsync(default).AsTask(), records => records.Count > 0, () => Reported.Values);
+        PollLoop.RunAsync(
+            () => _task!.PollAsync(default).AsTask(), records => records.Count > 0, () => Reported.Values);
 
     public async Task<IReadOnlyList<SourceRecord>> PollAsync()
     {
@@ -107,5 +109,6 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
         return offset;
     }
 
-    private static string KeyOf(IReadOnlyDictionary<string, object?> partition) => JsonSerializer.Serialize(partition.OrderBy(pair => pair.Key));
+    private static string KeyOf(IReadOnlyDictionary<string, object?> partition) =>
+        JsonSerializer.Serialize(partition.OrderBy(pair => pair.Key));
 }

@@ -61,7 +61,8 @@ public class WebhookTests
     [InlineData("http://page.test", "webhook.allowed.origins", "http://page.test")]
     [InlineData("http://page.test", "webhook.allowed.origins", "*")]
     [InlineData("http://page.test", "webhook.secret", "secret")]
-    public async Task A_page_can_post_if_it_is_local_or_allowed_or_has_the_secret(string origin, string setting, string value)
+    public async Task A_page_can_post_if_it_is_local_or_allowed_or_has_the_secret(
+        string origin, string setting, string value)
     {
         await using var source = await StartAsync((setting, value));
 
@@ -103,7 +104,8 @@ public class WebhookTests
         await source.RestartAsync();
 
         // The server closes the connections that it has not responded two seconds after its stop.
-        var failure = await Record.ExceptionAsync(async () => Assert.Equal(HttpStatusCode.ServiceUnavailable, (await sending).Status));
+        var failure = await Record.ExceptionAsync(
+            async () => Assert.Equal(HttpStatusCode.ServiceUnavailable, (await sending).Status));
         Assert.True(failure is null or HttpRequestException, $"{failure}");
     }
 
@@ -113,13 +115,15 @@ public class WebhookTests
     [InlineData("/orders", "x", "multipart/form-data; boundary=y", 415, "are not taken")]
     [InlineData("/orders", "a long body", "text/plain", 413, "larger than 10 bytes")]
     [InlineData("/else", "1", "application/json", 404, "no topic")]
-    public async Task Requests_that_are_wrong_are_refused_with_the_cause(string path, string body, string type, int status, string message)
+    public async Task Requests_that_are_wrong_are_refused_with_the_cause(
+        string path, string body, string type, int status, string message)
     {
         await using var source = await StartAsync(("webhook.max.bytes", "10"));
         var response = await SendAsync(source, path, body, type);
         Assert.Equal(status, (int)response.Status);
         Assert.Contains(message, response.Body, StringComparison.Ordinal);
-        Assert.Equal(status == 404 ? [] : ["POST /orders from 127.0.0.1"], source.Dropped.Select(drop => drop.Position));
+        Assert.Equal(
+            status == 404 ? [] : ["POST /orders from 127.0.0.1"], source.Dropped.Select(drop => drop.Position));
     }
 
     [Fact]
@@ -168,7 +172,11 @@ public class WebhookTests
         var time = DateTimeOffset.UtcNow.AddMinutes(-6).ToUnixTimeSeconds();
         Assert.Contains(
             "older than five minutes",
-            (await SendAsync(source, "/orders", "1", headers: ("Stripe-Signature", $"t={time},v1={Sign("right", $"{time}.1")}"))).Body,
+            (await SendAsync(
+                source,
+                "/orders",
+                "1",
+                headers: ("Stripe-Signature", $"t={time},v1={Sign("right", $"{time}.1")}"))).Body,
             StringComparison.Ordinal);
     }
 
@@ -179,8 +187,12 @@ public class WebhookTests
     public async Task Wrong_settings_are_reported_before_the_start(string name, string value, string message)
     {
         var connector = new WebhookSourceConnector();
-        var config = connector.Config.Parse(new Dictionary<string, string?> { ["webhook.topics"] = "/orders=orders", [name] = value });
-        Assert.Contains(message, Assert.Single(await connector.FindProblemsAsync(config, default)).Message, StringComparison.Ordinal);
+        var config = connector.Config.Parse(
+            new Dictionary<string, string?> { ["webhook.topics"] = "/orders=orders", [name] = value });
+        Assert.Contains(
+            message,
+            Assert.Single(await connector.FindProblemsAsync(config, default)).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -212,7 +224,11 @@ public class WebhookTests
     }
 
     private static async Task<(HttpStatusCode Status, string Body)> SendAsync(
-        TestSource source, string path, string body, string type = "application/json", params (string Name, string Value)[] headers)
+        TestSource source,
+        string path,
+        string body,
+        string type = "application/json",
+        params (string Name, string Value)[] headers)
     {
         using var request = new HttpRequestMessage(
             HttpMethod.Post,

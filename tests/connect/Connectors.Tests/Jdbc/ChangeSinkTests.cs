@@ -3,7 +3,9 @@ using Milena.Connectors.Tests.Postgres;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>The sink writes the rows that PostgreSQL's source of changes has read, with Debezium's logical types.</summary>
+/// <summary>
+/// The sink writes the rows that PostgreSQL's source of changes has read, with Debezium's logical types.
+/// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public sealed class ChangeSinkTests(DatabaseServers servers)
@@ -11,7 +13,8 @@ public sealed class ChangeSinkTests(DatabaseServers servers)
     private const string Columns = "d DATE, t3 TIME(3), t6 TIME, s3 TIMESTAMP(3), s6 TIMESTAMP, n NUMERIC";
 
     /// <summary>Oslo's clocks skip the hour of both timestamps.</summary>
-    private const string Row = "'2026-11-02', '09:30:00.125', '24:00', '2026-03-29 02:30:00.125', '1980-04-06 02:30:00.000001', -12.5";
+    private const string Row =
+        "'2026-11-02', '09:30:00.125', '24:00', '2026-03-29 02:30:00.125', '1980-04-06 02:30:00.000001', -12.5";
 
     [SkippableTheory]
     [InlineData("adaptive")]
@@ -34,12 +37,20 @@ public sealed class ChangeSinkTests(DatabaseServers servers)
     }
 
     [SkippableTheory]
-    [InlineData("postgresql", "TEXT", "2026-11-02,09:30:00.125,24:00:00,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.5")]
     [InlineData(
-        "mariadb", "CHAR", "2026-11-02,09:30:00.125,24:00:00.000000,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.500000000000000000")]
+        "postgresql",
+        "TEXT",
+        "2026-11-02,09:30:00.125,24:00:00,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.5")]
     [InlineData(
-        "mysql", "CHAR", "2026-11-02,09:30:00.125,24:00:00.000000,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.500000000000000000")]
-    [InlineData("sqlite", "TEXT", "2026-11-02,09:30:00.125,24:00:00,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.5")]
+        "mariadb",
+        "CHAR",
+        "2026-11-02,09:30:00.125,24:00:00.000000,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.500000000000000000")]
+    [InlineData(
+        "mysql",
+        "CHAR",
+        "2026-11-02,09:30:00.125,24:00:00.000000,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.500000000000000000")]
+    [InlineData(
+        "sqlite", "TEXT", "2026-11-02,09:30:00.125,24:00:00,2026-03-29 02:30:00.125,1980-04-06 02:30:00.000001,-12.5")]
     public async Task New_columns_hold_dates_times_and_decimals(string kind, string text, string expected)
     {
         await using var source = new CapturedDatabase(servers);
@@ -61,15 +72,24 @@ public sealed class ChangeSinkTests(DatabaseServers servers)
         await WriteAsync(copy, await CaptureAsync(source, Columns, Row));
 
         Assert.Equal(
-            ["""0,20759,34200125,86400000000,1774751400125,323836200000001,{"scale":1,"value":"gw=="}"""], copy.Query("SELECT * FROM sales"));
+            ["""0,20759,34200125,86400000000,1774751400125,323836200000001,{"scale":1,"value":"gw=="}"""],
+            copy.Query("SELECT * FROM sales"));
     }
 
     private static async Task<SinkRecord[]> CaptureAsync(CapturedDatabase source, string columns, params string[] rows)
     {
-        source.Run([$"CREATE TABLE sales (id INT PRIMARY KEY, {columns})", .. rows.Select((row, id) => $"INSERT INTO sales VALUES ({id}, {row})")]);
+        source.Run(
+        [
+            $"CREATE TABLE sales (id INT PRIMARY KEY, {columns})",
+            .. rows.Select((row, id) => $"INSERT INTO sales VALUES ({id}, {row})"),
+        ]);
         await source.StartAsync();
         var after = (await source.ReadAsync(rows.Length)).Select(change => (Struct)((Struct)change.Value!)["after"]!);
-        return [.. after.Select((row, offset) => new SinkRecord(new RecordOrigin("sales", 0, offset), null, null, row.Schema, row))];
+        return
+        [
+            .. after.Select(
+                (row, offset) => new SinkRecord(new RecordOrigin("sales", 0, offset), null, null, row.Schema, row)),
+        ];
     }
 
     private static async Task WriteAsync(TestDatabase copy, SinkRecord[] records)

@@ -30,12 +30,15 @@ public class ColumnValueTests(DatabaseServers servers)
 
         Assert.Equal(
             [
-                (sbyte)1, 65535, 4294967295L, long.MaxValue, BigDecimal.Parse(Long), 1.5f, "Ærøskøbing", "b", "{\"a\": 1}",
-                new DateOnly(2024, 2, 29), new TimeOnly(23, 59, 58), new DateTime(2024, 2, 29, 12, 0, 0, 123, 456), null, DateTime.UnixEpoch, null,
+                (sbyte)1, 65535, 4294967295L, long.MaxValue, BigDecimal.Parse(Long), 1.5f, "Ærøskøbing", "b",
+                "{\"a\": 1}",
+                new DateOnly(2024, 2, 29), new TimeOnly(23, 59, 58), new DateTime(2024, 2, 29, 12, 0, 0, 123, 456),
+                null, DateTime.UnixEpoch, null,
                 new DateOnly(1999, 1, 1)
             ],
             Fields(
-                row, "tiny", "small", "whole", "big", "number", "part", "name", "kind", "doc", "day", "hour", "born", "zero", "never", "gone",
+                row, "tiny", "small", "whole", "big", "number", "part", "name", "kind", "doc", "day", "hour", "born",
+                "zero", "never", "gone",
                 "founded"));
         Assert.Equal([0, 0xff], (byte[])row["data"]!);
         Assert.Equal([2, 1], (byte[])row["bits"]!);
@@ -53,12 +56,15 @@ public class ColumnValueTests(DatabaseServers servers)
 
         Assert.Equal(
             [
-                true, (short)-5, long.MaxValue, BigDecimal.Parse(Long), BigDecimal.Parse("0.5").WithScale(38), 1.5f, "Ærøskøbing",
-                "6f1ff5ba-0000-4000-8000-000000000001", "{\"a\": 1}", "{x,y}", new DateOnly(2024, 2, 29), new TimeOnly(23, 59, 58),
+                true, (short)-5, long.MaxValue, BigDecimal.Parse(Long), BigDecimal.Parse("0.5").WithScale(38), 1.5f,
+                "Ærøskøbing",
+                "6f1ff5ba-0000-4000-8000-000000000001", "{\"a\": 1}", "{x,y}", new DateOnly(2024, 2, 29),
+                new TimeOnly(23, 59, 58),
                 new DateTime(2024, 2, 29, 12, 0, 0, 123, 456), new DateTime(2024, 2, 29, 10, 0, 0), "1 day", null
             ],
             Fields(
-                row, "yes", "small", "big", "number", "free", "part", "name", "id", "doc", "tags", "day", "hour", "born", "moment", "span", "gone"));
+                row, "yes", "small", "big", "number", "free", "part", "name", "id", "doc", "tags", "day", "hour",
+                "born", "moment", "span", "gone"));
         Assert.Equal([0, 0xff], (byte[])row["data"]!);
     }
 
@@ -72,7 +78,10 @@ public class ColumnValueTests(DatabaseServers servers)
 
         var born = new DateTime(2024, 2, 29, 12, 0, 0, 123);
         Assert.Equal(
-            [long.MaxValue, Long, BigDecimal.Parse("12.50"), 1.5, "Ærøskøbing", new DateOnly(2024, 2, 29), born, born, null],
+            [
+                long.MaxValue, Long, BigDecimal.Parse("12.50"), 1.5, "Ærøskøbing", new DateOnly(2024, 2, 29), born,
+                born, null,
+            ],
             Fields(row, "big", "number", "price", "part", "name", "day", "born", "java", "gone"));
         Assert.Equal([0, 0xff], (byte[])row["data"]!);
     }
@@ -85,7 +94,8 @@ public class ColumnValueTests(DatabaseServers servers)
         Assert.Contains("'big'", rejected.Message, StringComparison.Ordinal);
 
         Assert.Equal(
-            BigDecimal.Parse(huge), (await ReadAsync("mariadb", "big BIGINT UNSIGNED", huge, ("bigint.unsigned.mapping", "decimal")))["big"]);
+            BigDecimal.Parse(huge),
+            (await ReadAsync("mariadb", "big BIGINT UNSIGNED", huge, ("bigint.unsigned.mapping", "decimal")))["big"]);
     }
 
     [SkippableTheory]
@@ -96,7 +106,9 @@ public class ColumnValueTests(DatabaseServers servers)
         foreach (var kind in new[] { "mariadb", "postgresql" })
         {
             var value = (await ReadAsync(kind, "price NUMERIC(10,2)", "1.5", ("numeric.mapping", mapping)))["price"]!;
-            Assert.Equal((type, expected), (value.GetType(), Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture)));
+            Assert.Equal(
+                (type, expected),
+                (value.GetType(), Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture)));
         }
     }
 
@@ -110,11 +122,16 @@ public class ColumnValueTests(DatabaseServers servers)
             Assert.Equal(new DateTime(2024, 7, 1, 10, 0, 0), row["born"]);
             Assert.Equal(
                 "1719828000000000",
-                (await ReadAsync(kind, "born TIMESTAMP NULL", "'2024-07-01 10:00:00'", ("timestamp.granularity", "micros_string")))["born"]);
+                (await ReadAsync(
+                    kind,
+                    "born TIMESTAMP NULL",
+                    "'2024-07-01 10:00:00'",
+                    ("timestamp.granularity", "micros_string")))["born"]);
         }
     }
 
-    private async Task<Struct> ReadAsync(string kind, string columns, string values, params (string Name, string Value)[] settings)
+    private async Task<Struct> ReadAsync(
+        string kind, string columns, string values, params (string Name, string Value)[] settings)
     {
         var database = servers.Create(kind);
         database.Run($"CREATE TABLE things ({columns})", $"INSERT INTO things VALUES ({values})");

@@ -19,7 +19,8 @@ public class ConnectionUrlTests
 
         Assert.Equal(
             ("asgard", 3307u, "demo", "thor", "h&mmer", MySqlSslMode.None),
-            (connection.Server, connection.Port, connection.Database, connection.UserID, connection.Password, connection.SslMode));
+            (connection.Server, connection.Port, connection.Database, connection.UserID, connection.Password,
+                connection.SslMode));
         Assert.Equal(["serverTimezone"], database.Ignored);
         Assert.Equal("MySQL at asgard:3307/demo", database.Where);
     }
@@ -28,21 +29,32 @@ public class ConnectionUrlTests
     [InlineData("jdbc:mysql://asgard/demo")]
     [InlineData("jdbc:mariadb://asgard/demo")]
     [InlineData("jdbc:mysql:replication://asgard,midgard/demo")]
-    public void MySql_listens_on_3306_by_default(string url) => Assert.Equal(3306u, new MySqlConnectionStringBuilder(Open(url, out _)).Port);
+    public void MySql_listens_on_3306_by_default(string url) =>
+        Assert.Equal(3306u, new MySqlConnectionStringBuilder(Open(url, out _)).Port);
 
     [Fact]
     public void A_server_can_never_ask_for_files_of_this_machine() =>
-        Assert.False(new MySqlConnectionStringBuilder(Open("Server=asgard;Port=3306;AllowLoadLocalInfile=true", out _)).AllowLoadLocalInfile);
+        Assert.False(
+            new MySqlConnectionStringBuilder(Open("Server=asgard;Port=3306;AllowLoadLocalInfile=true", out _))
+                .AllowLoadLocalInfile);
 
     [Theory]
-    [InlineData("jdbc:postgresql://asgard:5433/demo?currentSchema=shop&ssl=true", "asgard", 5433, "demo", "shop", SslMode.VerifyFull)]
+    [InlineData(
+        "jdbc:postgresql://asgard:5433/demo?currentSchema=shop&ssl=true",
+        "asgard",
+        5433,
+        "demo",
+        "shop",
+        SslMode.VerifyFull)]
     [InlineData("jdbc:postgresql://[::1]/demo?sslmode=require", "::1", 5432, "demo", null, SslMode.Require)]
     [InlineData("jdbc:postgresql:demo", "localhost", 5432, "demo", null, SslMode.Prefer)]
-    public void PostgreSql_urls_are_understood(string url, string host, int port, string name, string? schema, SslMode mode)
+    public void PostgreSql_urls_are_understood(
+        string url, string host, int port, string name, string? schema, SslMode mode)
     {
         var connection = new NpgsqlConnectionStringBuilder(Open(url, out _));
         Assert.Equal(
-            (host, port, name, schema, mode), (connection.Host, connection.Port, connection.Database, connection.SearchPath, connection.SslMode));
+            (host, port, name, schema, mode),
+            (connection.Host, connection.Port, connection.Database, connection.SearchPath, connection.SslMode));
     }
 
     [Fact]
@@ -52,12 +64,15 @@ public class ConnectionUrlTests
             Open(@"jdbc:sqlserver://asgard\odin:1434;databaseName=demo;user=thor;password={a;b}}c};encrypt=true;trustServerCertificate=true", out _));
         Assert.Equal(
             (@"asgard\odin,1434", "demo", "thor", "a;b}c", true),
-            (connection.DataSource, connection.InitialCatalog, connection.UserID, connection.Password, connection.TrustServerCertificate));
+            (connection.DataSource, connection.InitialCatalog, connection.UserID, connection.Password,
+                connection.TrustServerCertificate));
     }
 
     [Fact]
     public void Sqlite_urls_name_a_file() =>
-        Assert.Equal("/data/my shop.db", new SqliteConnectionStringBuilder(Open("jdbc:sqlite:/data/my shop.db", out _)).DataSource);
+        Assert.Equal(
+            "/data/my shop.db",
+            new SqliteConnectionStringBuilder(Open("jdbc:sqlite:/data/my shop.db", out _)).DataSource);
 
     [Theory]
     [InlineData("Host=asgard;Database=demo", "PostgreSQL at asgard:5432/demo")]
@@ -91,7 +106,8 @@ public class ConnectionUrlTests
     [InlineData("asgard", "is no JDBC URL")]
     [InlineData("Host=asgard;Nonsense=1", "neither a JDBC URL nor a connection string for PostgreSQL")]
     public void What_is_wrong_with_a_url_is_said(string url, string expected) =>
-        Assert.Contains(expected, Assert.Throws<ConfigException>(() => Open(url, out _)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            expected, Assert.Throws<ConfigException>(() => Open(url, out _)).Message, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("decimal(10,2) unsigned", "decimal unsigned", 10, 2)]
@@ -113,7 +129,8 @@ public class ConnectionUrlTests
     [Fact]
     public void Names_are_split_at_dots_outside_of_quotes()
     {
-        Assert.Equal(new TableName(null, "Shop", "Orders.2024"), new PostgreSqlDialect().ParseName("\"Shop\".\"Orders.2024\""));
+        Assert.Equal(
+            new TableName(null, "Shop", "Orders.2024"), new PostgreSqlDialect().ParseName("\"Shop\".\"Orders.2024\""));
         Assert.Equal(new TableName("demo", null, "sales"), new MySqlDialect().ParseName("demo.sales"));
     }
 
@@ -123,7 +140,8 @@ public class ConnectionUrlTests
     [InlineData("jdbc:sqlite:/no/such/folder/demo.db")]
     public async Task A_database_that_does_not_respond_may_do_so_later(string url)
     {
-        Open(url.Replace("PORT", FreePorts.One().ToString(System.Globalization.CultureInfo.InvariantCulture)), out var database);
+        Open(url.Replace(
+            "PORT", FreePorts.One().ToString(System.Globalization.CultureInfo.InvariantCulture)), out var database);
         var error = await Record.ExceptionAsync(() => database.OpenAsync(default));
         Assert.True(database.Dialect.IsTransient(error), error.ToString());
     }
@@ -135,7 +153,10 @@ public class ConnectionUrlTests
             AppContext.TryGetSwitch("System.Globalization.Invariant", out var isInvariant) && isInvariant,
             "The tests run in the mode of the program.");
         Open("jdbc:sqlserver://127.0.0.1:1;databaseName=demo", out var database);
-        Assert.Contains("libicu", (await Assert.ThrowsAsync<ConnectException>(() => database.OpenAsync(default))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "libicu",
+            (await Assert.ThrowsAsync<ConnectException>(() => database.OpenAsync(default))).Message,
+            StringComparison.Ordinal);
     }
 
     private static string Open(string url, out Database database)
@@ -145,5 +166,6 @@ public class ConnectionUrlTests
     }
 
     private static ConfigValues Config(params (string Name, string Value)[] settings) =>
-        new JdbcSourceConnector().Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value));
+        new JdbcSourceConnector().Config.Parse(
+            settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value));
 }

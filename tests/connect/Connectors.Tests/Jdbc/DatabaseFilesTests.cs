@@ -15,7 +15,13 @@ public sealed class DatabaseFilesTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-database-files-");
     private readonly JdbcSourceConnector _connector = new()
     {
-        Databases = [new DuckDbDatabaseDialect(), new FirebirdDatabaseDialect(), new OracleDatabaseDialect(), new OdbcDialect()],
+        Databases =
+        [
+            new DuckDbDatabaseDialect(),
+            new FirebirdDatabaseDialect(),
+            new OracleDatabaseDialect(),
+            new OdbcDialect(),
+        ],
     };
 
     public void Dispose() => _folder.Delete(recursive: true);
@@ -31,7 +37,9 @@ public sealed class DatabaseFilesTests : IDisposable
     [InlineData("jdbc:postgresql://db/shop", "")]
     [InlineData("jdbc:postgresql://db/shop?sslrootcert=a&sslcert=b&sslkey=c", "a b c")]
     [InlineData("Host=db;Passfile=a", "a")]
-    [InlineData("Server=db;Port=1;CACertificateFile=a;Ssl-Cert=b;SslKey=c;CertificateFile=d;ServerRSAPublicKeyFile=e", "a b c d e")]
+    [InlineData(
+        "Server=db;Port=1;CACertificateFile=a;Ssl-Cert=b;SslKey=c;CertificateFile=d;ServerRSAPublicKeyFile=e",
+        "a b c d e")]
     [InlineData("Server=db;Encrypt=strict;ServerCertificate=a", "a")]
     [InlineData("jdbc:oracle:thin:@db:1521/shop?tns_admin=a&wallet_location=b", "a b")]
     [InlineData("jdbc:firebirdsql://db/shop", "")]
@@ -55,7 +63,8 @@ public sealed class DatabaseFilesTests : IDisposable
     public async Task SQL_writes_no_file_but_its_database(string scheme, string sql)
     {
         var other = _folder.CreateSubdirectory("other");
-        var database = Database.From(ConfigOf($"jdbc:{scheme}:{Path.Combine(_folder.FullName, "shop")}"), _connector.Databases);
+        var database = Database.From(
+            ConfigOf($"jdbc:{scheme}:{Path.Combine(_folder.FullName, "shop")}"), _connector.Databases);
         await using var connection = await database.OpenAsync(CancellationToken.None);
         await using var command = connection.CreateCommand();
         command.CommandText = $"{sql.Replace("#", other.FullName, StringComparison.Ordinal)}; SELECT 1";
@@ -71,7 +80,8 @@ public sealed class DatabaseFilesTests : IDisposable
     [InlineData("quote.sql.identifiers", "never")]
     public void Free_SQL_for_DuckDB_counts_as_any_file(string name, string value)
     {
-        var config = _connector.Config.Parse(new Dictionary<string, string?> { [Database.Url] = "jdbc:duckdb:a", [name] = value });
+        var config = _connector.Config.Parse(
+            new Dictionary<string, string?> { [Database.Url] = "jdbc:duckdb:a", [name] = value });
         Assert.Contains(new ConfigFile(name, Path: null), _connector.FindFiles(config));
     }
 
@@ -80,22 +90,26 @@ public sealed class DatabaseFilesTests : IDisposable
     [InlineData("sqlite", ";\nvacuum into '#/a'", true)]
     [InlineData("sqlite", "WHERE 'vacuum' <> '';", false)]
     [InlineData("duckdb", "; SET threads = 1", true)]
-    public async Task SQL_of_the_settings_runs_and_is_left_to_the_worker_to_refuse(string scheme, string suffix, bool reachesAnyFile)
+    public async Task SQL_of_the_settings_runs_and_is_left_to_the_worker_to_refuse(
+        string scheme, string suffix, bool reachesAnyFile)
     {
         var sql = suffix.Replace("#", _folder.FullName, StringComparison.Ordinal);
         var url = $"jdbc:{scheme}:{Path.Combine(_folder.FullName, "shop")}";
-        var config = _connector.Config.Parse(new Dictionary<string, string?> { [Database.Url] = url, ["query.suffix"] = sql });
+        var config = _connector.Config.Parse(
+            new Dictionary<string, string?> { [Database.Url] = url, ["query.suffix"] = sql });
         string[] expected = reachesAnyFile ? ["query.suffix", Database.Url] : [];
         Assert.Equal(expected, _connector.FindFiles(config).Where(file => file.Path is null).Select(file => file.Name));
 
-        await using var connection = await Database.From(config, _connector.Databases).OpenAsync(CancellationToken.None);
+        await using var connection =
+            await Database.From(config, _connector.Databases).OpenAsync(CancellationToken.None);
         await using var command = connection.CreateCommand();
         command.CommandText = $"SELECT 1 {sql}";
         Assert.Null(await Record.ExceptionAsync(command.ExecuteNonQueryAsync));
     }
 
     private ConfigValues ConfigOf(string url, string? dialect = null) =>
-        _connector.Config.Parse(new Dictionary<string, string?> { [Database.Url] = url, [Database.DialectName] = dialect });
+        _connector.Config.Parse(
+            new Dictionary<string, string?> { [Database.Url] = url, [Database.DialectName] = dialect });
 
     /// <summary>A driver that quotes values in braces, which the standard syntax does not know.</summary>
     private sealed class OdbcDialect : DatabaseDialect

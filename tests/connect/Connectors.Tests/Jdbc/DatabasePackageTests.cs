@@ -17,7 +17,8 @@ public sealed class DatabasePackageTests : IDisposable
     [Fact]
     public async Task A_running_worker_knows_a_database_as_soon_as_its_package_is_there()
     {
-        var connector = new PluginCatalog([typeof(JdbcSinkConnector).Assembly], [_plugins]).FindConnector("JdbcSink")!.Create<Connector>();
+        var connector = new PluginCatalog([typeof(JdbcSinkConnector).Assembly], [_plugins])
+            .FindConnector("JdbcSink")!.Create<Connector>();
         var config = Config("jdbc:firebirdsql://asgard/demo");
         var problem = Assert.Single(await connector.FindProblemsAsync(config, default));
         Assert.Contains("milena connect install Milena.Connectors.Firebird", problem.Message, StringComparison.Ordinal);
@@ -32,20 +33,27 @@ public sealed class DatabasePackageTests : IDisposable
     [InlineData("thin:@asgard/shop?user=thor&password=h%26mmer", "asgard/shop", "thor", "h&mmer")]
     [InlineData("thin:thor/hammer@tcps://asgard:2484/shop", "tcps://asgard:2484/shop", "thor", "hammer")]
     [InlineData("thin:thor/\"h@m?er\"@shop_high?TNS_ADMIN=/wallet", "shop_high", "thor", "h@m?er")]
-    [InlineData("thin:@asgard:1521:orcl", "(DESCRIPTION=(ADDRESS=(PROTOCOL=TCP)(HOST=asgard)(PORT=1521))(CONNECT_DATA=(SID=orcl)))", "", "")]
+    [InlineData(
+        "thin:@asgard:1521:orcl",
+        "(DESCRIPTION=(ADDRESS=(PROTOCOL=TCP)(HOST=asgard)(PORT=1521))(CONNECT_DATA=(SID=orcl)))",
+        "",
+        "")]
     [InlineData("thin:@(DESCRIPTION=(ADDRESS=(HOST=asgard)))", "(DESCRIPTION=(ADDRESS=(HOST=asgard)))", "", "")]
     public void Oracles_urls_name_the_server_and_the_user(string url, string source, string user, string password)
     {
         var database = Open($"jdbc:oracle:{url}");
 
         var connection = new OracleConnectionStringBuilder(database.ConnectionString);
-        Assert.Equal((source, user, password, false), (connection.DataSource, connection.UserID, connection.Password, connection.Pooling));
+        Assert.Equal(
+            (source, user, password, false),
+            (connection.DataSource, connection.UserID, connection.Password, connection.Pooling));
         Assert.Equal($"Oracle at {source}", database.Where);
         Assert.Empty(database.Ignored);
     }
 
     [Theory]
-    [InlineData("jdbc:firebirdsql://asgard:3051//data/shop.fdb?user=thor&password=hammer", "Firebird at asgard//data/shop.fdb")]
+    [InlineData(
+        "jdbc:firebirdsql://asgard:3051//data/shop.fdb?user=thor&password=hammer", "Firebird at asgard//data/shop.fdb")]
     [InlineData("jdbc:firebird:asgard/3051:shop", "Firebird at asgard/shop")]
     [InlineData("jdbc:duckdb:/data/./shop.duckdb", "DuckDB at /data/shop.duckdb")]
     public void Messages_name_the_database(string url, string where) => Assert.Equal(where, Open(url).Where);
@@ -53,7 +61,9 @@ public sealed class DatabasePackageTests : IDisposable
     [Fact]
     public void A_connection_string_needs_the_name_of_its_dialect() => Assert.Equal(
         "Oracle at asgard/shop",
-        Database.From(Config("Data Source=asgard/shop;User Id=thor;Password=hammer", "OracleDatabaseDialect"), TestDatabase.Installed).Where);
+        Database.From(
+            Config("Data Source=asgard/shop;User Id=thor;Password=hammer", "OracleDatabaseDialect"),
+            TestDatabase.Installed).Where);
 
     [Theory]
     [InlineData("jdbc:oracle:thin:thor/hammer", "must look like jdbc:oracle:thin:@")]
@@ -94,7 +104,9 @@ public sealed class DatabasePackageTests : IDisposable
     [InlineData("clob", ColumnKind.String, 0, 0)]
     [InlineData("raw", ColumnKind.Bytes, 0, 0)]
     public void Oracles_types_keep_all_that_they_hold(string type, ColumnKind kind, int precision, int scale) =>
-        Assert.Equal(new ColumnType(kind, precision, scale), Open("jdbc:oracle:thin:@asgard").Dialect.Classify(TypeName.Parse(type)));
+        Assert.Equal(
+            new ColumnType(kind, precision, scale),
+            Open("jdbc:oracle:thin:@asgard").Dialect.Classify(TypeName.Parse(type)));
 
     [Theory]
     [InlineData("number", "-0.50", "Varchar2 -0.5")]
@@ -134,10 +146,15 @@ public sealed class DatabasePackageTests : IDisposable
     public void Only_Oracles_numbers_with_a_scale_are_fitted(string type, string mapping, SchemaType expected)
     {
         var config = new JdbcSourceConnector().Config.Parse(
-            new Dictionary<string, string?> { ["connection.url"] = "jdbc:oracle:thin:@asgard", ["numeric.mapping"] = mapping });
+            new Dictionary<string, string?>
+            {
+                ["connection.url"] = "jdbc:oracle:thin:@asgard",
+                ["numeric.mapping"] = mapping,
+            });
         var dialect = Database.From(config, TestDatabase.Installed).Dialect;
 
-        var reader = new ColumnReader(dialect, new Column("ID", type, IsNullable: false), 0, SourceSettings.From(config));
+        var reader =
+            new ColumnReader(dialect, new Column("ID", type, IsNullable: false), 0, SourceSettings.From(config));
 
         Assert.Equal(expected, reader.Field.Schema.Type);
     }
@@ -155,7 +172,8 @@ public sealed class DatabasePackageTests : IDisposable
         var table = new TableName(null, null, "T");
         var column = new Column("C", type, IsNullable: true);
 
-        new ColumnWriter(Open(Url).Dialect, table, column, Schema.String, SinkSettings.From(Config(Url)).Clock, status).Set(parameter, value);
+        new ColumnWriter(Open(Url).Dialect, table, column, Schema.String, SinkSettings.From(Config(Url)).Clock, status)
+            .Set(parameter, value);
 
         Assert.Matches(expected ?? "^$", string.Concat(status.Reported.Values));
     }
@@ -193,5 +211,6 @@ public sealed class DatabasePackageTests : IDisposable
     private static Database Open(string url) => Database.From(Config(url), TestDatabase.Installed);
 
     private static ConfigValues Config(string url, string? dialect = null) =>
-        new JdbcSinkConnector().Config.Parse(new Dictionary<string, string?> { ["connection.url"] = url, ["dialect.name"] = dialect });
+        new JdbcSinkConnector().Config.Parse(
+            new Dictionary<string, string?> { ["connection.url"] = url, ["dialect.name"] = dialect });
 }

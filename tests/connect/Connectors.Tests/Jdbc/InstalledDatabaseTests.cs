@@ -3,14 +3,19 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>Source and sink on the databases that packages bring. Oracle takes part where <c>MILENA_ORACLE_URL</c> names an empty schema.</summary>
+/// <summary>
+/// Source and sink on the databases that packages bring. Oracle takes part where <c>MILENA_ORACLE_URL</c> names an
+/// empty schema.
+/// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public class InstalledDatabaseTests(DatabaseServers servers)
 {
-    private static readonly Schema Sale = Schema.OfStruct("sale", new Field("id", Schema.Int32), new Field("item", Schema.String.Optional()));
+    private static readonly Schema Sale = Schema.OfStruct(
+        "sale", new Field("id", Schema.Int32), new Field("item", Schema.String.Optional()));
 
-    private static readonly (string, string)[] ByKey = [("pk.mode", "record_key"), ("pk.fields", "id"), ("delete.enabled", "true")];
+    private static readonly (string, string)[] ByKey =
+        [("pk.mode", "record_key"), ("pk.fields", "id"), ("delete.enabled", "true")];
 
     public static TheoryData<string> Kinds { get; } = ["bare", "duckdb", "firebird", "oracle"];
 
@@ -22,15 +27,20 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         database.Run(
             $"CREATE TABLE sales (id {database.Counter}, item VARCHAR(20), updated_at TIMESTAMP NOT NULL)",
             Sold("hammer", 1), Sold("nail", 1), Sold("saw", 1));
-        await using var source = await new TestSource(database.Url, ("table.whitelist", "sales"), ("batch.max.rows", "2")).StartAsync();
+        await using var source =
+            await new TestSource(database.Url, ("table.whitelist", "sales"), ("batch.max.rows", "2")).StartAsync();
 
         Assert.Equal(["hammer", "nail"], Items(await source.ReadAsync(2)));
         await source.RestartAsync();
         Assert.Equal(["saw"], Items(await source.ReadAsync(1)));
-        database.Run("UPDATE sales SET item = 'screw', updated_at = TIMESTAMP '2024-01-01 00:00:02' WHERE id = 2", Sold("axe", 3));
+        database.Run(
+            "UPDATE sales SET item = 'screw', updated_at = TIMESTAMP '2024-01-01 00:00:02' WHERE id = 2",
+            Sold("axe", 3));
 
         Assert.Equal(["screw", "axe"], Items(await source.ReadAsync(2)));
-        Assert.Contains(source.Reported.Values, reported => reported.Contains("mode=timestamp+incrementing", StringComparison.Ordinal));
+        Assert.Contains(
+            source.Reported.Values,
+            reported => reported.Contains("mode=timestamp+incrementing", StringComparison.Ordinal));
 
         static string Sold(string item, int second) =>
             $"INSERT INTO sales (item, updated_at) VALUES ('{item}', TIMESTAMP '2024-01-01 00:00:0{second}')";
@@ -43,14 +53,19 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         var database = servers.Create(kind);
         database.Run(
             "CREATE TABLE sales (id INT, item VARCHAR(20), price DECIMAL(10,2), sold TIMESTAMP)",
-            "INSERT INTO sales VALUES (1, 'nail', 0.14, TIMESTAMP '2024-01-01 09:30:00.5')", "INSERT INTO sales VALUES (2, 'saw', 20, NULL)");
+            "INSERT INTO sales VALUES (1, 'nail', 0.14, TIMESTAMP '2024-01-01 09:30:00.5')",
+            "INSERT INTO sales VALUES (2, 'saw', 20, NULL)");
         await using var source = await new TestSource(
-            database.Url, ("query", "SELECT * FROM sales WHERE price < 1"), ("incrementing.column.name", "id"), ("milena.column.types", "plain"))
+            database.Url,
+            ("query", "SELECT * FROM sales WHERE price < 1"),
+            ("incrementing.column.name", "id"),
+            ("milena.column.types", "plain"))
             .StartAsync();
 
         var row = (Struct)Assert.Single(await source.ReadAsync(1)).Value!;
 
-        Assert.Equal("Struct{id=1,item=nail,price=0.14,sold=2024-01-01T09:30:00.5}", JavaText.Of(row), ignoreCase: true);
+        Assert.Equal(
+            "Struct{id=1,item=nail,price=0.14,sold=2024-01-01T09:30:00.5}", JavaText.Of(row), ignoreCase: true);
     }
 
     [SkippableTheory]
@@ -60,11 +75,13 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         var database = servers.Create(kind);
         const string Create = "CREATE TABLE sales (id INT PRIMARY KEY, item VARCHAR(20))";
         database.Run(Create, "INSERT INTO sales VALUES (7, 'nail')");
-        await using var source = await new TestSource(database.Url, ("table.whitelist", "sales"), ("incrementing.column.name", "id")).StartAsync();
+        await using var source = await new TestSource(
+            database.Url, ("table.whitelist", "sales"), ("incrementing.column.name", "id")).StartAsync();
         await source.ReadAsync(1);
 
         database.RunTogether("DROP TABLE sales");
-        await source.ReadNothingUntilAsync(() => source.Reported.Values.Any(reported => reported.StartsWith("Waits for", StringComparison.Ordinal)));
+        await source.ReadNothingUntilAsync(
+            () => source.Reported.Values.Any(reported => reported.StartsWith("Waits for", StringComparison.Ordinal)));
         database.Run(Create, "INSERT INTO sales VALUES (1, 'saw')");
 
         Assert.Equal(["saw"], Items(await source.ReadAsync(1)));
@@ -76,7 +93,13 @@ public class InstalledDatabaseTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         (string, string)[] settings =
-            [.. ByKey, ("insert.mode", "upsert"), ("auto.create", "true"), ("auto.evolve", "true"), ("milena.exactly.once", "true")];
+            [
+                .. ByKey,
+                ("insert.mode", "upsert"),
+                ("auto.create", "true"),
+                ("auto.evolve", "true"),
+                ("milena.exactly.once", "true"),
+            ];
         var wider = Schema.OfStruct("sale", [.. Sale.Fields, new Field("count", Schema.Int64)]);
         await using (var first = await TestSink.StartAsync(database, settings))
         {
@@ -87,7 +110,9 @@ public class InstalledDatabaseTests(DatabaseServers servers)
 
         await using var second = await TestSink.StartAsync(database, settings);
         await second.PutAsync(
-            Write(1, 2, "nail"), Delete(5, 1), Record(6, 1, new Struct(wider) { ["id"] = 1, ["item"] = "axe", ["count"] = 5L }));
+            Write(1, 2, "nail"),
+            Delete(5, 1),
+            Record(6, 1, new Struct(wider) { ["id"] = 1, ["item"] = "axe", ["count"] = 5L }));
 
         Assert.Equal(5, second.SoughtOffset);
         Assert.Equal(["1,axe,5", "3,null,null"], database.Query("SELECT * FROM \"sales\" ORDER BY 1"));
@@ -98,7 +123,8 @@ public class InstalledDatabaseTests(DatabaseServers servers)
     public async Task The_sink_updates_a_table_that_was_created_without_quotes(string kind)
     {
         var database = servers.Create(kind);
-        database.Run("CREATE TABLE sales (id INT PRIMARY KEY, item VARCHAR(20))", "INSERT INTO sales VALUES (1, 'nail')");
+        database.Run(
+            "CREATE TABLE sales (id INT PRIMARY KEY, item VARCHAR(20))", "INSERT INTO sales VALUES (1, 'nail')");
         await using var sink = await TestSink.StartAsync(database, [.. ByKey, ("insert.mode", "update")]);
 
         await sink.PutAsync(Write(0, 1, "saw"), Write(1, 2, "axe"));
@@ -113,7 +139,10 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         var database = servers.Create(kind);
         database.Run("CREATE TABLE sales (id INT PRIMARY KEY, item VARCHAR(20) NOT NULL)");
         SinkRecord[] records =
-            [Write(0, 1, "nail"), Write(1, 1, "twice"), Write(2, 2, "saw"), Delete(3, 9), Write(4, 3, null), Write(5, 4, "axe"), Delete(6, 9)];
+            [
+                Write(0, 1, "nail"), Write(1, 1, "twice"), Write(2, 2, "saw"), Delete(3, 9), Write(4, 3, null),
+                Write(5, 4, "axe"), Delete(6, 9),
+            ];
         await using (var strict = await TestSink.StartAsync(database, ("milena.exactly.once", "true")))
         {
             strict.EndsOnErrors = true;
@@ -163,17 +192,22 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         (string, string)[] settings = [("query", $"SELECT * FROM read_csv('{file}')"), ("mode", "bulk")];
         await using (var closed = await new TestSource(database.Url, settings).StartAsync())
         {
-            Assert.Contains("Permission", (await Assert.ThrowsAsync<ConnectException>(() => closed.ReadAsync(1))).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "Permission",
+                (await Assert.ThrowsAsync<ConnectException>(() => closed.ReadAsync(1))).Message,
+                StringComparison.Ordinal);
         }
 
-        await using var open = await new TestSource($"{database.Url}?enable_external_access=true", settings).StartAsync();
+        await using var open =
+            await new TestSource($"{database.Url}?enable_external_access=true", settings).StartAsync();
         Assert.Equal(["nail"], Items(await open.ReadAsync(1)));
     }
 
     private static IEnumerable<string?> Items(IEnumerable<SourceRecord> records) =>
         records.Select(record => Convert.ToString(((Struct)record.Value!)[1], CultureInfo.InvariantCulture));
 
-    private static SinkRecord Write(long offset, int id, string? item) => Record(offset, id, new Struct(Sale) { ["id"] = id, ["item"] = item });
+    private static SinkRecord Write(long offset, int id, string? item) =>
+        Record(offset, id, new Struct(Sale) { ["id"] = id, ["item"] = item });
 
     private static SinkRecord Delete(long offset, int id) => Record(offset, id, null);
 

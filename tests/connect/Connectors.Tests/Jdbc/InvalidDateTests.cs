@@ -11,7 +11,8 @@ public sealed class InvalidDateTests(DatabaseServers servers)
 
     private static readonly string[] Times =
     [
-        "0000-00-00", "2024-00-10", "2025-02-28", "2025-02-30", "2025-02-31 10:00:00", "2025-03-00", "2025-03-01", "2025-04-31",
+        "0000-00-00", "2024-00-10", "2025-02-28", "2025-02-30", "2025-02-31 10:00:00", "2025-03-00", "2025-03-01",
+        "2025-04-31",
     ];
 
     [SkippableTheory]
@@ -21,14 +22,17 @@ public sealed class InvalidDateTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         database.Run(
-            Mode, $"CREATE TABLE sales (id {database.Counter}, zero DATE, day DATE, needed DATE NOT NULL, moment DATETIME)",
+            Mode,
+            $"CREATE TABLE sales (id {database.Counter}, zero DATE, day DATE, needed DATE NOT NULL, moment DATETIME)",
             "INSERT INTO sales VALUES (1, 0, '2025-02-30', '2025-03-00', '2025-04-31 10:00:00')");
         await using var source = await new TestSource(database.Url, ("milena.column.types", "plain")).StartAsync();
 
         var row = (Struct)Assert.Single(await source.ReadAsync(1)).Value!;
 
         Assert.Equal([null, null, "1970-01-01", null], row.Schema.Fields.Skip(1).Select(field => row[field.Name]));
-        Assert.Matches("2025-04-31.*Columns: day, needed, moment.$", source.Reported.Single(note => note.Key.StartsWith("dates of")).Value);
+        Assert.Matches(
+            "2025-04-31.*Columns: day, needed, moment.$",
+            source.Reported.Single(note => note.Key.StartsWith("dates of")).Value);
     }
 
     [SkippableTheory]
@@ -50,7 +54,9 @@ public sealed class InvalidDateTests(DatabaseServers servers)
         {
             database.Run(Mode, $"INSERT INTO sales VALUES ({++id}, '{time}'), ({++id}, '{time}')");
 
-            Assert.Equal([id - 1, id], (await source.ReadAsync(2)).Select(record => (int)((Struct)record.Value!)["id"]!).Order());
+            Assert.Equal(
+                [id - 1, id],
+                (await source.ReadAsync(2)).Select(record => (int)((Struct)record.Value!)["id"]!).Order());
             if (id % 3 == 0)
             {
                 await source.RestartAsync();

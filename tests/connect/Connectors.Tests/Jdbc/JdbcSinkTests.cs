@@ -6,18 +6,26 @@ namespace Milena.Connectors.Tests.Jdbc;
 [Trait("Set", "Full")]
 public class JdbcSinkTests(DatabaseServers servers)
 {
-    private static readonly Schema Sale = Schema.OfStruct("sale", new Field("id", Schema.Int64), new Field("name", Schema.String.Optional()));
+    private static readonly Schema Sale = Schema.OfStruct(
+        "sale", new Field("id", Schema.Int64), new Field("name", Schema.String.Optional()));
 
     [SkippableTheory]
     [InlineData(null, "123.45")]
     [InlineData("CREATE TABLE sales (price TEXT)", """{"scale":2,"value":"MDk="}""")]
-    public async Task A_decimal_without_a_fixed_scale_is_digits_in_a_new_column_of_SQLite_and_stays_JSON_in_an_old_one(string? table, string expected)
+    public async Task A_decimal_without_a_fixed_scale_is_digits_in_a_new_column_of_SQLite_and_stays_JSON_in_an_old_one(
+        string? table, string expected)
     {
         var database = servers.Create("sqlite");
         database.Run(table is null ? [] : [table]);
-        var number = Schema.OfStruct("io.debezium.data.VariableScaleDecimal", new Field("scale", Schema.Int32), new Field("value", Schema.Bytes));
+        var number = Schema.OfStruct(
+            "io.debezium.data.VariableScaleDecimal",
+            new Field("scale", Schema.Int32),
+            new Field("value", Schema.Bytes));
         var sale = Schema.OfStruct("sale", new Field("price", number));
-        var value = new Struct(sale) { ["price"] = new Struct(number) { ["scale"] = 2, ["value"] = new byte[] { 0x30, 0x39 } } };
+        var value = new Struct(sale)
+        {
+            ["price"] = new Struct(number) { ["scale"] = 2, ["value"] = new byte[] { 0x30, 0x39 } },
+        };
         await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
 
         await sink.PutAsync(new SinkRecord(new RecordOrigin("sales", 0, 0), null, null, sale, value));
@@ -34,7 +42,12 @@ public class JdbcSinkTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         await using var sink = await TestSink.StartAsync(
-            database, ("insert.mode", "upsert"), ("pk.mode", "record_key"), ("pk.fields", "id"), ("delete.enabled", "true"), ("auto.create", "true"));
+            database,
+            ("insert.mode", "upsert"),
+            ("pk.mode", "record_key"),
+            ("pk.fields", "id"),
+            ("delete.enabled", "true"),
+            ("auto.create", "true"));
 
         await sink.PutAsync(Tombstone(0, 1));
         await sink.PutAsync(Tombstone(1, 2), Record(2, 2, "two"));
@@ -51,10 +64,16 @@ public class JdbcSinkTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         await using var sink = await TestSink.StartAsync(
-            database, ("insert.mode", "upsert"), ("pk.mode", "record_key"), ("pk.fields", "id"), ("delete.enabled", "true"), ("auto.create", "true"));
+            database,
+            ("insert.mode", "upsert"),
+            ("pk.mode", "record_key"),
+            ("pk.fields", "id"),
+            ("delete.enabled", "true"),
+            ("auto.create", "true"));
 
         await sink.PutAsync(
-            Record(0, 1, "one"), Record(1, 2, "two"), Record(2, 1, "ONE"), Tombstone(3, 2), Record(4, 3, null), Tombstone(5, 4),
+            Record(0, 1, "one"), Record(1, 2, "two"), Record(2, 1, "ONE"), Tombstone(3, 2), Record(4, 3, null),
+            Tombstone(5, 4),
             Record(6, 4, "four"));
 
         Assert.Empty(sink.Rejected);
@@ -96,7 +115,8 @@ public class JdbcSinkTests(DatabaseServers servers)
         await using var sink = await TestSink.StartAsync(database);
         sink.EndsOnErrors = true;
 
-        await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Record(0, 0, "a"), Record(1, 1, null), Record(2, 2, "c")));
+        await Assert.ThrowsAsync<ConnectException>(
+            () => sink.PutAsync(Record(0, 0, "a"), Record(1, 1, null), Record(2, 2, "c")));
         await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Record(0, 0, "a"), Tombstone(1, 1)));
 
         Assert.Equal(["0"], database.Query("SELECT count(*) FROM sales"));
@@ -129,7 +149,9 @@ public class JdbcSinkTests(DatabaseServers servers)
         await third.PutAsync(late);
 
         Assert.Equal(["1", "2", "3", "4"], database.Query("SELECT id FROM sales ORDER BY id"));
-        Assert.Equal("shop,sales,0,14", Assert.Single(database.Query("SELECT connector, topic, partition_id, next_offset FROM milena_offsets")));
+        Assert.Equal(
+            "shop,sales,0,14",
+            Assert.Single(database.Query("SELECT connector, topic, partition_id, next_offset FROM milena_offsets")));
     }
 
     [SkippableTheory]
@@ -141,11 +163,17 @@ public class JdbcSinkTests(DatabaseServers servers)
     {
         var schema = Schema.OfStruct(
             "all",
-            new Field("Id", Schema.Int32), new Field("tiny", Schema.Int8), new Field("yes", Schema.Boolean), new Field("part", Schema.Float64),
+            new Field("Id", Schema.Int32),
+            new Field("tiny", Schema.Int8),
+            new Field("yes", Schema.Boolean),
+            new Field("part", Schema.Float64),
             new Field("number", LogicalTypes.DecimalSchema(12)),
-            new Field("data", Schema.Bytes), new Field("day", LogicalTypes.DateSchema), new Field("hour", LogicalTypes.TimeSchema),
+            new Field("data", Schema.Bytes),
+            new Field("day", LogicalTypes.DateSchema),
+            new Field("hour", LogicalTypes.TimeSchema),
             new Field("born", LogicalTypes.TimestampSchema),
-            new Field("tags", Schema.OfArray(Schema.String.Optional())), new Field("gone", Schema.Bytes.Optional()));
+            new Field("tags", Schema.OfArray(Schema.String.Optional())),
+            new Field("gone", Schema.Bytes.Optional()));
         var value = new Struct(schema)
         {
             ["Id"] = 1,
@@ -161,18 +189,25 @@ public class JdbcSinkTests(DatabaseServers servers)
         };
         var database = servers.Create(kind);
         await using var sink = await TestSink.StartAsync(
-            database, ("auto.create", "true"), ("pk.mode", "record_value"), ("pk.fields", "Id"), ("db.timezone", "Europe/Oslo"));
+            database,
+            ("auto.create", "true"),
+            ("pk.mode", "record_value"),
+            ("pk.fields", "Id"),
+            ("db.timezone", "Europe/Oslo"));
         await sink.PutAsync(new SinkRecord(new RecordOrigin("sales", 0, 0), null, null, schema, value));
         Assert.Empty(sink.Rejected);
 
-        await using var source = await new TestSource(database.Url, ("mode", "bulk"), ("db.timezone", "Europe/Oslo")).StartAsync();
+        await using var source =
+            await new TestSource(database.Url, ("mode", "bulk"), ("db.timezone", "Europe/Oslo")).StartAsync();
         var read = (Struct)Assert.Single(await source.ReadAsync(1)).Value!;
 
         Assert.Equal("""["Ærø",null]""", read["tags"]);
         Assert.Equal([0, 0xff], (byte[])read["data"]!);
         Assert.Null(read["gone"]);
         Assert.Equal(0.1, read["part"]);
-        Assert.Equal(BigDecimal.Parse("1234567890123456789012345678.901234567891"), BigDecimal.Parse(read["number"]!.ToString()!).WithScale(12));
+        Assert.Equal(
+            BigDecimal.Parse("1234567890123456789012345678.901234567891"),
+            BigDecimal.Parse(read["number"]!.ToString()!).WithScale(12));
         if (kind != "sqlite")
         {
             Assert.Equal([value["day"], value["hour"], value["born"]], [read["day"], read["hour"], read["born"]]);
@@ -207,16 +242,25 @@ public class JdbcSinkTests(DatabaseServers servers)
     public async Task Keys_may_be_the_records_places_or_fields_of_their_values(string kind)
     {
         var database = servers.Create(kind);
-        await using (var places = await TestSink.StartAsync(database, ("auto.create", "true"), ("pk.mode", "kafka"), ("insert.mode", "upsert"), ("table.name.format", "places_of_${topic}"), ("fields.whitelist", "name")))
+        await using (var places = await TestSink.StartAsync(
+            database,
+            ("auto.create", "true"),
+            ("pk.mode", "kafka"),
+            ("insert.mode", "upsert"),
+            ("table.name.format", "places_of_${topic}"),
+            ("fields.whitelist", "name")))
         {
             await places.PutAsync(Record(4, 1, "a"), Record(5, 1, "b"));
             Assert.Empty(places.Rejected);
         }
 
-        Assert.Equal(["sales,0,4,a", "sales,0,5,b"], database.Query("SELECT * FROM places_of_sales ORDER BY __connect_offset"));
+        Assert.Equal(
+            ["sales,0,4,a", "sales,0,5,b"], database.Query("SELECT * FROM places_of_sales ORDER BY __connect_offset"));
 
-        database.Run("CREATE TABLE sales (id BIGINT PRIMARY KEY, name VARCHAR(20))", "INSERT INTO sales VALUES (1, 'old')");
-        await using var changes = await TestSink.StartAsync(database, ("pk.mode", "record_value"), ("pk.fields", "id"), ("insert.mode", "update"));
+        database.Run(
+            "CREATE TABLE sales (id BIGINT PRIMARY KEY, name VARCHAR(20))", "INSERT INTO sales VALUES (1, 'old')");
+        await using var changes = await TestSink.StartAsync(
+            database, ("pk.mode", "record_value"), ("pk.fields", "id"), ("insert.mode", "update"));
         await changes.PutAsync(Record(0, 1, "new"), Record(1, 2, "missing"));
         Assert.Equal(["1,new"], database.Query("SELECT id, name FROM sales"));
     }
@@ -297,7 +341,12 @@ public class JdbcSinkTests(DatabaseServers servers)
     }
 
     private static SinkRecord Record(long offset, long id, string? name) =>
-        new(new RecordOrigin("sales", 0, offset), Schema.Int64, id, Sale, new Struct(Sale) { ["id"] = id, ["name"] = name });
+        new(new RecordOrigin("sales", 0, offset), Schema.Int64, id, Sale, new Struct(Sale)
+        {
+            ["id"] = id,
+            ["name"] = name,
+        });
 
-    private static SinkRecord Tombstone(long offset, long id) => new(new RecordOrigin("sales", 0, offset), Schema.Int64, id, null, null);
+    private static SinkRecord Tombstone(long offset, long id) =>
+        new(new RecordOrigin("sales", 0, offset), Schema.Int64, id, null, null);
 }

@@ -15,12 +15,15 @@ public class JdbcSourceTests(DatabaseServers servers)
         // Another row may get the same time until then, and would be behind the position for ever.
         var database = servers.Create("postgresql");
         database.Run(
-            "CREATE TABLE sales (amount INT, changed TIMESTAMP(0) NOT NULL)", "INSERT INTO sales VALUES (1, date_trunc('second', LOCALTIMESTAMP))");
-        await using var source = await new TestSource(database.Url, ("mode", "timestamp"), ("timestamp.column.name", "changed")).StartAsync();
+            "CREATE TABLE sales (amount INT, changed TIMESTAMP(0) NOT NULL)",
+            "INSERT INTO sales VALUES (1, date_trunc('second', LOCALTIMESTAMP))");
+        await using var source = await new TestSource(
+            database.Url, ("mode", "timestamp"), ("timestamp.column.name", "changed")).StartAsync();
 
         Assert.Equal([1], Amounts(await source.ReadAsync(1)));
 
-        Assert.Equal(["1"], database.Query("SELECT count(*) FROM sales WHERE changed < date_trunc('second', LOCALTIMESTAMP)"));
+        Assert.Equal(
+            ["1"], database.Query("SELECT count(*) FROM sales WHERE changed < date_trunc('second', LOCALTIMESTAMP)"));
     }
 
     [Fact]
@@ -32,14 +35,16 @@ public class JdbcSourceTests(DatabaseServers servers)
 
         await using var source = await new TestSource($"jdbc:postgresql://{closed.LocalEndPoint}/shop").StartAsync();
 
-        Assert.Contains($"Failed to connect to {closed.LocalEndPoint}: ", source.Reported["database"], StringComparison.Ordinal);
+        Assert.Contains(
+            $"Failed to connect to {closed.LocalEndPoint}: ", source.Reported["database"], StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_database_that_goes_away_replaces_a_missing_table_as_the_reason()
     {
         var folder = Directory.CreateTempSubdirectory();
-        await using var source = await new TestSource($"jdbc:sqlite:{folder.FullName}/shop.db", ("table.whitelist", "gone")).StartAsync();
+        await using var source =
+            await new TestSource($"jdbc:sqlite:{folder.FullName}/shop.db", ("table.whitelist", "gone")).StartAsync();
         Assert.StartsWith("Waits for tables", Assert.Single(source.Reported.Values), StringComparison.Ordinal);
 
         folder.Delete(recursive: true);
@@ -59,15 +64,19 @@ public class JdbcSourceTests(DatabaseServers servers)
             "INSERT INTO orders (updated_at) VALUES ('2024-05-01 12:00:00')",
             "CREATE TABLE customers (name VARCHAR(20))", "INSERT INTO customers VALUES ('Åse')",
             "CREATE TABLE secrets (name VARCHAR(20))");
-        await using var source = await new TestSource(database.Url.Replace("&user=root", ""), ("table.whitelist", "sales,orders,customers"))
+        await using var source = await new TestSource(
+            database.Url.Replace("&user=root", ""), ("table.whitelist", "sales,orders,customers"))
             .StartAsync(tasks: 2);
 
         var records = await source.ReadAsync(3);
 
         Assert.Equal(["customers", "orders", "sales"], records.Select(record => record.Topic).Order());
         Assert.Equal(3, source.Reported.Keys.Count(subject => subject != "types"));
-        Assert.Contains(source.Reported.Values, reported => reported.Contains("mode=timestamp+incrementing", StringComparison.Ordinal));
-        Assert.Contains(source.Reported.Values, reported => reported.Contains("mode=incrementing", StringComparison.Ordinal));
+        Assert.Contains(
+            source.Reported.Values,
+            reported => reported.Contains("mode=timestamp+incrementing", StringComparison.Ordinal));
+        Assert.Contains(
+            source.Reported.Values, reported => reported.Contains("mode=incrementing", StringComparison.Ordinal));
         Assert.Contains(source.Reported.Values, reported => reported.Contains("mode=bulk", StringComparison.Ordinal));
     }
 
@@ -79,15 +88,20 @@ public class JdbcSourceTests(DatabaseServers servers)
     public async Task New_rows_come_once_also_after_a_restart(string kind, string name)
     {
         var database = servers.Create(kind);
-        database.Run($"CREATE TABLE sales (id {database.Counter}, amount INT)", "INSERT INTO sales (amount) VALUES (1), (2), (3)");
-        await using var source = await new TestSource(database.Url, ("mode", "incrementing"), ("topic.prefix", "shop-"), ("batch.max.rows", "2"))
+        database.Run(
+            $"CREATE TABLE sales (id {database.Counter}, amount INT)",
+            "INSERT INTO sales (amount) VALUES (1), (2), (3)");
+        await using var source = await new TestSource(
+            database.Url, ("mode", "incrementing"), ("topic.prefix", "shop-"), ("batch.max.rows", "2"))
             .StartAsync();
         Assert.Equal([1, 2, 3], Amounts(await source.ReadAsync(3)));
 
         database.Run("INSERT INTO sales (amount) VALUES (4)");
         var record = Assert.Single(await source.ReadAsync(1));
         Assert.Equal(("shop-sales", 4L), (record.Topic, record.SourceOffset["incrementing"]));
-        Assert.Equal(name, System.Text.RegularExpressions.Regex.Replace((string)record.SourcePartition["table"]!, @"demo\d+", "demo"));
+        Assert.Equal(
+            name,
+            System.Text.RegularExpressions.Regex.Replace((string)record.SourcePartition["table"]!, @"demo\d+", "demo"));
         Assert.Equal("1", record.SourcePartition["protocol"]);
 
         await source.RestartAsync();
@@ -107,11 +121,16 @@ public class JdbcSourceTests(DatabaseServers servers)
     public async Task Rows_of_one_time_at_the_end_of_a_batch_are_neither_lost_nor_repeated(string kind, bool hasKey)
     {
         var database = servers.Create(kind);
-        var rows = string.Join(", ", Enumerable.Range(1, 25).Select(id => $"({id}, '2024-05-01 12:00:{(id > 20 ? 2 : 1):00}.5')"));
+        var rows = string.Join(
+            ", ", Enumerable.Range(1, 25).Select(id => $"({id}, '2024-05-01 12:00:{(id > 20 ? 2 : 1):00}.5')"));
         database.Run(
-            $"CREATE TABLE sales (amount INT{(hasKey ? " PRIMARY KEY" : "")}, changed {database.Time} NOT NULL)", $"INSERT INTO sales VALUES {rows}");
+            $"CREATE TABLE sales (amount INT{(hasKey ? " PRIMARY KEY" : "")}, changed {database.Time} NOT NULL)",
+            $"INSERT INTO sales VALUES {rows}");
         await using var source = await new TestSource(
-            database.Url, ("mode", "timestamp"), ("timestamp.column.name", "changed"), ("batch.max.rows", "10")).StartAsync();
+            database.Url,
+            ("mode", "timestamp"),
+            ("timestamp.column.name", "changed"),
+            ("batch.max.rows", "10")).StartAsync();
 
         var read = new List<SourceRecord>(await source.PollAsync());
         Assert.Equal(10, read.Count);
@@ -122,10 +141,14 @@ public class JdbcSourceTests(DatabaseServers servers)
         }
 
         read.AddRange(await source.ReadAsync(15));
-        database.Run("INSERT INTO sales VALUES (26, '2024-05-01 12:00:03')", "UPDATE sales SET changed = '2024-05-01 12:00:04' WHERE amount = 1");
+        database.Run(
+            "INSERT INTO sales VALUES (26, '2024-05-01 12:00:03')",
+            "UPDATE sales SET changed = '2024-05-01 12:00:04' WHERE amount = 1");
         read.AddRange(await source.ReadAsync(2));
 
-        Assert.Equal([.. Enumerable.Range(1, 26), 1], hasKey ? Amounts(read) : Amounts(read.Take(25)).Order().Concat(Amounts(read.Skip(25))));
+        Assert.Equal(
+            [.. Enumerable.Range(1, 26), 1],
+            hasKey ? Amounts(read) : Amounts(read.Take(25)).Order().Concat(Amounts(read.Skip(25))));
         Assert.Equal(1_714_564_804_000L, read[^1].SourceOffset["timestamp"]);
     }
 
@@ -137,7 +160,9 @@ public class JdbcSourceTests(DatabaseServers servers)
     public async Task Queries_may_have_conditions_of_their_own(string kind)
     {
         var database = servers.Create(kind);
-        database.Run($"CREATE TABLE sales (id {database.Counter}, amount INT)", "INSERT INTO sales (amount) VALUES (1), (20), (30)");
+        database.Run(
+            $"CREATE TABLE sales (id {database.Counter}, amount INT)",
+            "INSERT INTO sales (amount) VALUES (1), (20), (30)");
         await using var source = await new TestSource(
             database.Url,
             ("query", "SELECT id AS number, amount FROM sales WHERE amount > 10 -- the large ones"),
@@ -162,7 +187,9 @@ public class JdbcSourceTests(DatabaseServers servers)
             $"CREATE TABLE sales (amount INT, price DECIMAL(10,2), born {database.Time} NOT NULL)",
             "INSERT INTO sales VALUES (1, 2.5, '2024-05-01 12:00:00'), (2, 3.5, '2024-05-01 12:00:01')");
         await using var source = await new TestSource(
-            database.Url, ("query", "SELECT amount, price, born AS moment FROM sales"), ("timestamp.column.name", "moment")).StartAsync();
+            database.Url,
+            ("query", "SELECT amount, price, born AS moment FROM sales"),
+            ("timestamp.column.name", "moment")).StartAsync();
 
         var records = await source.ReadAsync(2);
         database.Run("INSERT INTO sales VALUES (3, 2.5, '2024-05-01 12:00:02')");
@@ -191,7 +218,8 @@ public class JdbcSourceTests(DatabaseServers servers)
         var record = Assert.Single(await source.ReadAsync(1));
         Assert.Equal(
             ("Shop.Orders", 7L),
-            (record.Topic, Convert.ToInt64(((Struct)record.Value!)["Größe"], System.Globalization.CultureInfo.InvariantCulture)));
+            (record.Topic,
+                Convert.ToInt64(((Struct)record.Value!)["Größe"], System.Globalization.CultureInfo.InvariantCulture)));
     }
 
     [SkippableTheory]
@@ -202,7 +230,8 @@ public class JdbcSourceTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         var rows = string.Join(", ", Enumerable.Range(1, 5000).Select(id => $"({id})"));
-        database.Run($"CREATE TABLE sales (id {database.Counter}, amount INT)", $"INSERT INTO sales (amount) VALUES {rows}");
+        database.Run(
+            $"CREATE TABLE sales (id {database.Counter}, amount INT)", $"INSERT INTO sales (amount) VALUES {rows}");
         await using var source = await new TestSource(database.Url, ("batch.max.rows", "100")).StartAsync();
         var read = new List<SourceRecord>(await source.PollAsync());
 
@@ -226,7 +255,8 @@ public class JdbcSourceTests(DatabaseServers servers)
         database.Run(
             $"CREATE TABLE sales (id {database.Counter}, amount INT, updated_at {database.Time} NOT NULL)",
             $"INSERT INTO sales (amount, updated_at) VALUES (1, {before}), (2, {now})");
-        await using var delayed = await new TestSource(database.Url, ("timestamp.delay.interval.ms", "3600000")).StartAsync();
+        await using var delayed =
+            await new TestSource(database.Url, ("timestamp.delay.interval.ms", "3600000")).StartAsync();
         await using var hasty = await new TestSource(database.Url).StartAsync();
 
         Assert.Equal([1, 2], Amounts(await hasty.ReadAsync(2)));
@@ -242,7 +272,8 @@ public class JdbcSourceTests(DatabaseServers servers)
     [InlineData("mariadb", "UTC_TIMESTAMP", "UTC_TIMESTAMP - INTERVAL 2 HOUR")]
     [InlineData("mysql", "UTC_TIMESTAMP", "UTC_TIMESTAMP - INTERVAL 2 HOUR")]
     [InlineData("postgresql", "now() AT TIME ZONE 'UTC'", "now() AT TIME ZONE 'UTC' - INTERVAL '2 hours'")]
-    public async Task Young_changes_wait_for_the_delay_where_the_servers_clock_is_ahead_of_the_column(string kind, string now, string before)
+    public async Task Young_changes_wait_for_the_delay_where_the_servers_clock_is_ahead_of_the_column(
+        string kind, string now, string before)
     {
         var database = servers.Create(kind);
         database.Run(
@@ -254,7 +285,8 @@ public class JdbcSourceTests(DatabaseServers servers)
             database.Run(
                 $"CREATE TABLE sales (id {database.Counter}, amount INT, updated_at {database.Time} NOT NULL)",
                 $"INSERT INTO sales (amount, updated_at) VALUES (1, {before}), (2, {now})");
-            await using var source = await new TestSource(database.Url, ("timestamp.delay.interval.ms", "3600000")).StartAsync();
+            await using var source =
+                await new TestSource(database.Url, ("timestamp.delay.interval.ms", "3600000")).StartAsync();
             Assert.Equal([1], Amounts(await source.ReadAsync(1)));
             for (var i = 0; i < 4; i++)
             {
@@ -278,11 +310,15 @@ public class JdbcSourceTests(DatabaseServers servers)
         foreach (var (setting, column, expected)
             in new[]
             {
-                ("timestamp.column.name", "amount", "needs a time"), ("incrementing.column.name", "id", "has no column 'id'. It has name, amount.")
+                ("timestamp.column.name", "amount", "needs a time"),
+                ("incrementing.column.name", "id", "has no column 'id'. It has name, amount.")
             })
         {
             await using var source = await new TestSource(database.Url, (setting, column)).StartAsync();
-            Assert.Contains(expected, (await Assert.ThrowsAsync<ConfigException>(() => source.ReadAsync(1))).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                expected,
+                (await Assert.ThrowsAsync<ConfigException>(() => source.ReadAsync(1))).Message,
+                StringComparison.Ordinal);
         }
     }
 
@@ -291,7 +327,8 @@ public class JdbcSourceTests(DatabaseServers servers)
     {
         var database = servers.Create("sqlite");
         database.Run("CREATE TABLE old (id INTEGER PRIMARY KEY)");
-        await using var source = await new TestSource(database.Url, ("table.whitelist", "old, young"), ("table.poll.interval.ms", "50")).StartAsync();
+        await using var source = await new TestSource(
+            database.Url, ("table.whitelist", "old, young"), ("table.poll.interval.ms", "50")).StartAsync();
         Assert.Contains("young", source.Reported["database"], StringComparison.Ordinal);
 
         database.Run("CREATE TABLE young (id INTEGER PRIMARY KEY)", "INSERT INTO young VALUES (1)");
@@ -306,7 +343,8 @@ public class JdbcSourceTests(DatabaseServers servers)
     public async Task A_database_that_is_away_is_waited_for_and_the_cause_is_reported()
     {
         var database = servers.Create("postgresql");
-        database.Run($"CREATE TABLE sales (id {database.Counter}, amount INT)", "INSERT INTO sales (amount) VALUES (1)");
+        database.Run(
+            $"CREATE TABLE sales (id {database.Counter}, amount INT)", "INSERT INTO sales (amount) VALUES (1)");
         await using var source = await new TestSource(database.Url, ("connection.backoff.ms", "50")).StartAsync();
         Assert.Equal([1], Amounts(await source.ReadAsync(1)));
 
@@ -328,17 +366,23 @@ public class JdbcSourceTests(DatabaseServers servers)
     {
         var database = servers.Create("postgresql");
         var name = new Uri(database.Url["jdbc:".Length..]).AbsolutePath[1..];
-        database.Run($"CREATE TABLE sales (id {database.Counter}, amount INT)", "INSERT INTO sales (amount) VALUES (1), (2), (3)");
+        database.Run(
+            $"CREATE TABLE sales (id {database.Counter}, amount INT)",
+            "INSERT INTO sales (amount) VALUES (1), (2), (3)");
         await using var source = new TestSource(database.Url, ("mode", "incrementing"));
-        var where = System.Text.Json.JsonSerializer.Deserialize<Dictionary<string, string>>(partition.Replace("DATABASE", name))!
+        var where = System.Text.Json.JsonSerializer.Deserialize<Dictionary<string, string>>(
+            partition.Replace("DATABASE", name))!
             .ToDictionary(pair => pair.Key, pair => (object?)pair.Value);
         source.Offsets[TestSource.KeyOf(where)] = new Dictionary<string, object?> { ["incrementing"] = 2L };
         await source.StartAsync();
 
         var record = Assert.Single(await source.ReadAsync(1));
-        Assert.Equal((3, kept.Replace("DATABASE", name)), (((Struct)record.Value!)["amount"], record.SourcePartition["table"]));
+        Assert.Equal(
+            (3, kept.Replace("DATABASE", name)), (((Struct)record.Value!)["amount"], record.SourcePartition["table"]));
     }
 
     private static IEnumerable<int> Amounts(IEnumerable<SourceRecord> records) =>
-        records.Select(record => Convert.ToInt32(((Struct)record.Value!)["amount"], System.Globalization.CultureInfo.InvariantCulture));
+        records.Select(
+            record =>
+                Convert.ToInt32(((Struct)record.Value!)["amount"], System.Globalization.CultureInfo.InvariantCulture));
 }

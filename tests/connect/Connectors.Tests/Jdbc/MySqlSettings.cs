@@ -1,6 +1,8 @@
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>Gives MariaDB or MySQL another time zone and mode until it is disposed. Other databases stay as they are.</summary>
+/// <summary>
+/// Gives MariaDB or MySQL another time zone and mode until it is disposed. Other databases stay as they are.
+/// </summary>
 internal sealed class MySqlSettings : IDisposable
 {
     /// <summary>Oslo's time, with its changes of 2024 alone. A new server has no zones by name.</summary>

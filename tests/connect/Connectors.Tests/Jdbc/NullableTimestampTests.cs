@@ -33,7 +33,8 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
         database.Run($"CREATE TABLE sales (id {database.Counter}, n INT, updated_at {database.Time})");
         // Otherwise the source's open query would lock out this test's writes.
         database.Run(kind == "sqlite" ? ["PRAGMA journal_mode = WAL"] : []);
-        await using var source = await new TestSource(database.Url, ("batch.max.rows", "3"), ("poll.interval.ms", "1")).StartAsync();
+        await using var source =
+            await new TestSource(database.Url, ("batch.max.rows", "3"), ("poll.interval.ms", "1")).StartAsync();
         var rows = 0;
         var version = 0;
         for (var round = 1; round <= 8; round++)
@@ -47,7 +48,8 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
             [
                 .. updated.Select(id => $"UPDATE sales SET n = {++version}, updated_at = {now} WHERE id = {id}"),
                 .. Enumerable.Range(0, inserted)
-                    .Select(_ => $"INSERT INTO sales (n, updated_at) VALUES ({++version}, {times[random.Next(times.Length)]})"),
+                    .Select(
+                        _ => $"INSERT INTO sales (n, updated_at) VALUES ({++version}, {times[random.Next(times.Length)]})"),
             ]);
             rows += inserted;
 
@@ -81,7 +83,9 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
         database.Run("UPDATE sales SET n = 5 WHERE id = 1");
 
         Assert.Equal([5], Versions(await source.ReadAsync(1)));
-        Assert.Contains(source.Reported.Values, note => note.Contains("without a value in updated_at are read once", StringComparison.Ordinal));
+        Assert.Contains(
+            source.Reported.Values,
+            note => note.Contains("without a value in updated_at are read once", StringComparison.Ordinal));
     }
 
     [SkippableFact]
@@ -89,7 +93,8 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
     {
         var database = servers.Create("mariadb");
         database.Run(
-            $"CREATE TABLE sales (code CHAR(1) PRIMARY KEY, n INT, {OnUpdate})", "INSERT INTO sales VALUES ('a', 1, NULL), ('b', 2, '2020-01-01')");
+            $"CREATE TABLE sales (code CHAR(1) PRIMARY KEY, n INT, {OnUpdate})",
+            "INSERT INTO sales VALUES ('a', 1, NULL), ('b', 2, '2020-01-01')");
         await using var source = await new TestSource(database.Url, ("poll.interval.ms", "3600000")).StartAsync();
         Assert.Equal([1, 2], Versions(await source.ReadAsync(2)));
 
@@ -108,10 +113,14 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
 
         await source.ReadAsync(1);
 
-        Assert.Matches("mode=bulk.*If every change sets updated_at, name it in timestamp.column.name", source.Reported["mode of sales"]);
+        Assert.Matches(
+            "mode=bulk.*If every change sets updated_at, name it in timestamp.column.name",
+            source.Reported["mode of sales"]);
     }
 
     private static IEnumerable<int> Versions(IEnumerable<SourceRecord> records) =>
         records.Select(record => (Struct)record.Value!)
-            .Select(row => Convert.ToInt32(row[row.Schema.Fields[1].Name], System.Globalization.CultureInfo.InvariantCulture));
+            .Select(
+                row => Convert.ToInt32(
+                    row[row.Schema.Fields[1].Name], System.Globalization.CultureInfo.InvariantCulture));
 }

@@ -62,7 +62,10 @@ public class RecreatedTableTests(DatabaseServers servers)
         }
 
         int[] amounts = [.. Enumerable.Range(10, rows)];
-        database.Run("DROP TABLE sales", Definition(database), $"INSERT INTO sales (amount) VALUES ({string.Join("), (", amounts)})");
+        database.Run(
+            "DROP TABLE sales",
+            Definition(database),
+            $"INSERT INTO sales (amount) VALUES ({string.Join("), (", amounts)})");
         await source.RestartAsync();
 
         Assert.Equal(amounts, Amounts(await source.ReadAsync(rows)));
@@ -71,14 +74,19 @@ public class RecreatedTableTests(DatabaseServers servers)
     [SkippableFact]
     public async Task A_table_that_is_replaced_in_a_transaction_for_which_the_task_waits_is_read_whole()
     {
-        const string Locks = "FROM pg_locks WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database())";
+        const string Locks =
+            "FROM pg_locks WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database())";
         var database = Create("postgresql");
         await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
         await source.ReadAsync(2);
 
         var loading = Task.Run(() => database.Run(
-            "BEGIN", "DROP TABLE sales", Definition(database), "INSERT INTO sales (amount) VALUES (10), (20), (30)",
-            $"DO $$ BEGIN WHILE NOT EXISTS (SELECT {Locks} AND NOT granted) LOOP PERFORM pg_sleep(0.01); END LOOP; END $$", "COMMIT"));
+            "BEGIN",
+            "DROP TABLE sales",
+            Definition(database),
+            "INSERT INTO sales (amount) VALUES (10), (20), (30)",
+            $"DO $$ BEGIN WHILE NOT EXISTS (SELECT {Locks} AND NOT granted) LOOP PERFORM pg_sleep(0.01); END LOOP; END $$",
+            "COMMIT"));
         var isLocked = $"SELECT 1 {Locks} AND relation = 'sales'::regclass AND mode = 'AccessExclusiveLock'";
         Wait.Until(() => database.Query(isLocked).Count > 0, () => "the load has locked the table");
 
@@ -89,12 +97,16 @@ public class RecreatedTableTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("BIGSERIAL", "")]
     [InlineData("BIGSERIAL", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
-    [InlineData("BIGINT GENERATED ALWAYS AS IDENTITY", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
+    [InlineData(
+        "BIGINT GENERATED ALWAYS AS IDENTITY", "PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF sales DEFAULT")]
     public async Task A_truncated_table_that_counts_again_is_read_whole(string counter, string partitions)
     {
         var database = servers.Create("postgresql");
-        database.Run($"CREATE TABLE sales (id {counter} PRIMARY KEY, amount INT) {partitions}", "INSERT INTO sales (amount) VALUES (1), (2)");
-        await using var source = await new TestSource(database.Url, ("mode", "incrementing"), ("table.whitelist", "sales")).StartAsync();
+        database.Run(
+            $"CREATE TABLE sales (id {counter} PRIMARY KEY, amount INT) {partitions}",
+            "INSERT INTO sales (amount) VALUES (1), (2)");
+        await using var source =
+            await new TestSource(database.Url, ("mode", "incrementing"), ("table.whitelist", "sales")).StartAsync();
         await source.ReadAsync(2);
 
         database.Run("TRUNCATE sales RESTART IDENTITY", "INSERT INTO sales (amount) VALUES (10), (20), (30)");
@@ -144,7 +156,8 @@ public class RecreatedTableTests(DatabaseServers servers)
     public async Task A_query_waits_for_its_table(string kind)
     {
         var database = Create(kind);
-        await using var source = await new TestSource(database.Url, ("query", "SELECT * FROM sales"), ("incrementing.column.name", "id"))
+        await using var source = await new TestSource(
+            database.Url, ("query", "SELECT * FROM sales"), ("incrementing.column.name", "id"))
             .StartAsync();
         await source.ReadAsync(2);
 
@@ -154,7 +167,8 @@ public class RecreatedTableTests(DatabaseServers servers)
         Assert.Equal([10, 20, 30], Amounts(await source.ReadAsync(3)));
     }
 
-    private static string Definition(TestDatabase database) => $"CREATE TABLE sales (id {database.Counter}, amount INT)";
+    private static string Definition(TestDatabase database) =>
+        $"CREATE TABLE sales (id {database.Counter}, amount INT)";
 
     private static IEnumerable<int> Amounts(IEnumerable<SourceRecord> records) =>
         records.Select(record => Convert.ToInt32(((Struct)record.Value!)["amount"], CultureInfo.InvariantCulture));
@@ -162,7 +176,8 @@ public class RecreatedTableTests(DatabaseServers servers)
     private static Task DropAsync(TestDatabase database, TestSource source)
     {
         database.Run("DROP TABLE sales");
-        return source.ReadNothingUntilAsync(() => source.Reported.Values.Any(reported => reported.StartsWith("Waits for", StringComparison.Ordinal)));
+        return source.ReadNothingUntilAsync(
+            () => source.Reported.Values.Any(reported => reported.StartsWith("Waits for", StringComparison.Ordinal)));
     }
 
     private TestDatabase Create(string kind)

@@ -33,11 +33,13 @@ public class SqlServerColumnTests
 
         var columns = await dialect.ListColumnsAsync(connection, new TableName(null, "dbo", "shops"), default);
 
-        Assert.Equal(columns, await dialect.ListColumnsAsync(connection, new TableName("shop", "dbo", "shops"), default));
+        Assert.Equal(
+            columns, await dialect.ListColumnsAsync(connection, new TableName("shop", "dbo", "shops"), default));
         Assert.Empty(await dialect.ListColumnsAsync(connection, new TableName("other", "dbo", "shops"), default));
         Assert.Equal(
             ["id Int32 False", "node String True", "shape String True", "place String True", "own Bytes True"],
-            columns.Select(column => $"{column.Name} {dialect.Classify(TypeName.Parse(column.Type)).Kind} {column.IsNullable}"));
+            columns.Select(
+                column => $"{column.Name} {dialect.Classify(TypeName.Parse(column.Type)).Kind} {column.IsNullable}"));
         await using var query = TableQuery.CreateLookup(connection, dialect, "[shops]", columns, columns[0], 1);
         Assert.StartsWith(
             "SELECT [id], [node].ToString(), [shape].ToString(), [place].ToString(), CAST([own] AS varbinary(max)) FROM [shops]",

@@ -33,7 +33,8 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
     {
         var connector = new JdbcSinkConnector { Databases = TestDatabase.Installed };
         var config = connector.Config.Parse(
-            settings.Append(("connection.url", database.Url)).ToDictionary(setting => setting.Item1, setting => (string?)setting.Item2));
+            settings.Append(("connection.url", database.Url))
+                .ToDictionary(setting => setting.Item1, setting => (string?)setting.Item2));
         Assert.Empty(await connector.FindProblemsAsync(config, default));
         var sink = new TestSink(connector.CreateTask());
         await sink._task.StartAsync(sink, config, default);

@@ -35,7 +35,8 @@ internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsync
 
     public Exception? Failure { get; private set; }
 
-    public static string KeyOf(IReadOnlyDictionary<string, object?> partition) => JsonSerializer.Serialize(partition.OrderBy(pair => pair.Key));
+    public static string KeyOf(IReadOnlyDictionary<string, object?> partition) =>
+        JsonSerializer.Serialize(partition.OrderBy(pair => pair.Key));
 
     public void Tell(string subject, string? sentence)
     {
@@ -54,7 +55,8 @@ internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsync
     public void Fail(Exception cause) => Failure = cause;
 
     public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
-        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new(Offsets.GetValueOrDefault(KeyOf(partition)));
+        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+            new(Offsets.GetValueOrDefault(KeyOf(partition)));
 
     public async Task<TestSource> StartAsync(int tasks = 1)
     {
@@ -90,7 +92,8 @@ internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsync
 
     /// <summary>Polls until a condition holds. No record may come meanwhile.</summary>
     public async Task ReadNothingUntilAsync(Func<bool> condition) =>
-        Assert.Empty(await PollLoop.RunAsync(PollAsync, records => records.Count > 0 || condition(), () => Reported.Values));
+        Assert.Empty(
+            await PollLoop.RunAsync(PollAsync, records => records.Count > 0 || condition(), () => Reported.Values));
 
     /// <summary>One call to each task.</summary>
     public async Task<IReadOnlyList<SourceRecord>> PollAsync()

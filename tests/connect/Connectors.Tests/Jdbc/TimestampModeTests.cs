@@ -22,9 +22,13 @@ public class TimestampModeTests(DatabaseServers servers)
         database.Run(Sales, "INSERT INTO sales VALUES (1, '2024-10-27 00:50:00')");
         using var server = new MySqlSettings(database, MySqlSettings.Oslo);
         await using var source = await new TestSource(database.Url).StartAsync();
-        Assert.Equal(new DateTime(2024, 10, 27, 0, 50, 0), ((Struct)Assert.Single(await source.ReadAsync(1)).Value!)["updated_at"]);
+        Assert.Equal(
+            new DateTime(2024, 10, 27, 0, 50, 0),
+            ((Struct)Assert.Single(await source.ReadAsync(1)).Value!)["updated_at"]);
 
-        database.Run("SET time_zone = '+00:00'", "INSERT INTO sales VALUES (2, '2024-10-27 01:10:00'), (3, '2024-10-27 02:10:00')");
+        database.Run(
+            "SET time_zone = '+00:00'",
+            "INSERT INTO sales VALUES (2, '2024-10-27 01:10:00'), (3, '2024-10-27 02:10:00')");
         await source.RestartAsync();
 
         Assert.Equal([2, 3], Ids(await source.ReadAsync(1)));
@@ -38,10 +42,13 @@ public class TimestampModeTests(DatabaseServers servers)
     [InlineData(MySqlSettings.Oslo, "UTC", 2, new[] { 3 })]
     [InlineData("-05:00", "UTC", -5, new[] { 1, 2, 3 })]
     [InlineData("-05:00", "UTC", 0, new[] { 3 })]
-    public async Task An_offset_that_was_taken_by_the_servers_clock_skips_no_row(string zone, string setting, int storedHours, int[] expected)
+    public async Task An_offset_that_was_taken_by_the_servers_clock_skips_no_row(
+        string zone, string setting, int storedHours, int[] expected)
     {
         var database = servers.Create("mariadb");
-        database.Run(Sales, "INSERT INTO sales VALUES (1, '2024-07-01 11:00:00'), (2, '2024-07-01 12:00:00'), (3, '2024-07-01 12:00:01')");
+        database.Run(
+            Sales,
+            "INSERT INTO sales VALUES (1, '2024-07-01 11:00:00'), (2, '2024-07-01 12:00:00'), (3, '2024-07-01 12:00:01')");
         using var server = new MySqlSettings(database, zone);
         await using var source = new TestSource(database.Url, ("db.timezone", setting));
         source.Offsets[TestSource.KeyOf(new Dictionary<string, object?> { ["table"] = "sales" })] =
@@ -83,7 +90,8 @@ public class TimestampModeTests(DatabaseServers servers)
         await using var source = await new TestSource(database.Url, ("db.timezone", "UTC")).StartAsync();
         Assert.Equal([1], Ids(await source.ReadAsync(1)));
 
-        database.Run("INSERT INTO sales VALUES (2, NULL, NOW() - INTERVAL 2 MINUTE), (3, NOW() - INTERVAL 1 MINUTE, NOW() - INTERVAL 1 DAY)");
+        database.Run(
+            "INSERT INTO sales VALUES (2, NULL, NOW() - INTERVAL 2 MINUTE), (3, NOW() - INTERVAL 1 MINUTE, NOW() - INTERVAL 1 DAY)");
 
         Assert.Equal([2, 3], Ids(await source.ReadAsync(1)));
     }
@@ -92,8 +100,11 @@ public class TimestampModeTests(DatabaseServers servers)
     public async Task A_task_continues_behind_times_before_the_year_1()
     {
         var database = servers.Create("postgresql");
-        database.Run(Sales, "INSERT INTO sales VALUES (1, '-infinity'), (2, '-infinity'), (3, '0044-03-15 12:00:00.000001 BC'), (4, '0001-01-02')");
-        await using var source = await new TestSource(database.Url, ("batch.max.rows", "1"), ("db.timezone", "Europe/Oslo")).StartAsync();
+        database.Run(
+            Sales,
+            "INSERT INTO sales VALUES (1, '-infinity'), (2, '-infinity'), (3, '0044-03-15 12:00:00.000001 BC'), (4, '0001-01-02')");
+        await using var source =
+            await new TestSource(database.Url, ("batch.max.rows", "1"), ("db.timezone", "Europe/Oslo")).StartAsync();
 
         for (var id = 1; id <= 4; id++)
         {
@@ -102,5 +113,6 @@ public class TimestampModeTests(DatabaseServers servers)
         }
     }
 
-    private static IEnumerable<int> Ids(IEnumerable<SourceRecord> records) => records.Select(record => (int)((Struct)record.Value!)["id"]!);
+    private static IEnumerable<int> Ids(IEnumerable<SourceRecord> records) =>
+        records.Select(record => (int)((Struct)record.Value!)["id"]!);
 }

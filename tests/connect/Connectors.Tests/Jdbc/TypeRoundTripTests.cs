@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>What goes in comes out, or an error names the value and the fix. Each type has a column, and each value a row.</summary>
+/// <summary>
+/// What goes in comes out, or an error names the value and the fix. Each type has a column, and each value a row.
+/// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public class TypeRoundTripTests(DatabaseServers servers)
@@ -35,8 +37,11 @@ public class TypeRoundTripTests(DatabaseServers servers)
             sample.Values.Select(entry => (Column: $"c{at}", sample.Type, entry.Sql, entry.Value))).ToList();
         var columns = string.Join(", ", samples.Select((sample, at) => $"c{at} {sample.Type} NULL"));
         database.Run([
-            .. new[] { "things", "copies", "plain_copies" }.Select(table => $"CREATE TABLE {table} (id INT PRIMARY KEY, {columns})"), "BEGIN",
-            .. cells.Select((cell, id) => $"INSERT INTO things (id, {cell.Column}) VALUES ({id}, {cell.Sql})"), "COMMIT"]);
+            .. new[] { "things", "copies", "plain_copies" }.Select(
+                table => $"CREATE TABLE {table} (id INT PRIMARY KEY, {columns})"),
+            "BEGIN",
+            .. cells.Select((cell, id) => $"INSERT INTO things (id, {cell.Column}) VALUES ({id}, {cell.Sql})"),
+            "COMMIT"]);
         using var server = new MySqlSettings(database, MySqlSettings.Oslo, seed % 2 == 0 ? "" : "NO_BACKSLASH_ESCAPES");
 
         var rows = await ReadAsync(database, "things", cells.Count, InOslo);
@@ -59,7 +64,9 @@ public class TypeRoundTripTests(DatabaseServers servers)
         {
             await using var sink = await TestSink.StartAsync(database, ("table.name.format", table), InOslo);
             await sink.PutAsync([.. values.Select((value, offset) => Record(offset, value))]);
-            AssertNone(sink.Rejected.Select(entry => $"{cells[(int)entry.Offset]}: {entry.Cause}").Concat(sink.Reported.Values.OfType<string>()));
+            AssertNone(
+                sink.Rejected.Select(entry => $"{cells[(int)entry.Offset]}: {entry.Cause}")
+                    .Concat(sink.Reported.Values.OfType<string>()));
         }
     }
 
@@ -69,20 +76,34 @@ public class TypeRoundTripTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         var samples = new ColumnSamples(kind, seed).OfRecords();
-        var cells = samples.SelectMany((sample, at) => sample.Values.Select(value => (Column: $"c{at}", sample.Schema, Value: value))).ToList();
+        var cells = samples.SelectMany(
+            (sample, at) => sample.Values.Select(value => (Column: $"c{at}", sample.Schema, Value: value))).ToList();
         var schema = Schema.OfStruct("thing",
-            [new("id", Schema.Int32), .. samples.Select((sample, at) => new Field($"c{at}", sample.Schema.Optional()))]);
+            [
+                new("id", Schema.Int32),
+                .. samples.Select((sample, at) => new Field($"c{at}", sample.Schema.Optional())),
+            ]);
         using var server = new MySqlSettings(database, MySqlSettings.Oslo, seed % 2 == 0 ? "" : "NO_BACKSLASH_ESCAPES");
         await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
 
-        await sink.PutAsync([.. cells.Select((cell, id) => Record(id, new Struct(schema) { ["id"] = id, [cell.Column] = cell.Value }))]);
+        await sink.PutAsync(
+        [
+            .. cells.Select((cell, id) => Record(id, new Struct(schema) { ["id"] = id, [cell.Column] = cell.Value })),
+        ]);
 
-        Assert.Equal(cells.Index().Where(entry => !CanStore(entry.Item.Schema, entry.Item.Value)).Select(entry => (long)entry.Index),
+        Assert.Equal(
+            cells.Index()
+                .Where(entry => !CanStore(entry.Item.Schema, entry.Item.Value))
+                .Select(entry => (long)entry.Index),
             sink.Rejected.Select(entry => entry.Offset));
-        Assert.All(sink.Rejected, entry => Assert.Matches($"'{cells[(int)entry.Offset].Column}'.* cannot hold \\S+.*fields.whitelist", entry.Cause));
+        Assert.All(
+            sink.Rejected,
+            entry => Assert.Matches(
+                $"'{cells[(int)entry.Offset].Column}'.* cannot hold \\S+.*fields.whitelist", entry.Cause));
         if (kind == "sqlite")
         {
-            // The sink keeps decimals and times as texts there. A view would lose the names of types, so a second table gives them back.
+            // The sink keeps decimals and times as texts there. A view would lose the names of types, so a second table
+            // gives them back.
             database.Run(
                 "ALTER TABLE sales RENAME TO texts",
                 "CREATE TABLE sales (id INT, c0 INT, c1 INT, c2 INT, c3 INT, c4 REAL, c5 REAL, c6 TEXT, c7 TEXT, c8 TEXT, c9 BLOB, "
@@ -92,17 +113,22 @@ public class TypeRoundTripTests(DatabaseServers servers)
 
         var rows = await ReadAsync(database, "sales", cells.Count - sink.Rejected.Count);
         AssertNone(rows.Select(row => (Sent: cells[Convert.ToInt32(row["id"], CultureInfo.InvariantCulture)], Row: row))
-            .Where(entry => !DataValues.AreEqual(entry.Sent.Value, NarrowToSentType(entry.Sent.Value, entry.Row[entry.Sent.Column])))
-            .Select(entry => $"{entry.Sent.Schema}: {JavaText.Of(entry.Row[entry.Sent.Column])}, not {JavaText.Of(entry.Sent.Value)}"));
+            .Where(
+                entry => !DataValues.AreEqual(
+                    entry.Sent.Value, NarrowToSentType(entry.Sent.Value, entry.Row[entry.Sent.Column])))
+            .Select(
+                entry => $"{entry.Sent.Schema}: {JavaText.Of(entry.Row[entry.Sent.Column])}, not {JavaText.Of(entry.Sent.Value)}"));
 
         bool CanStore(Schema type, object value) => (kind, type.Name, value) switch
         {
             ("postgresql", _, string text) => !text.Contains('\0'),
             ("sqlite", _, float.NaN or double.NaN) => false,
-            ("mariadb" or "mysql", _, float or double) => double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
+            ("mariadb" or "mysql", _, float or double) =>
+                double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
             ("mariadb" or "mysql", _, BigDecimal number) => number.Unscaled < System.Numerics.BigInteger.Pow(10, 65),
             ("mariadb" or "mysql", LogicalTypes.Date, int day) => day is < 0 and >= ColumnSamples.FirstDay - 306,
-            ("mariadb" or "mysql", LogicalTypes.Timestamp, long ms) => ms is < 0 and >= (ColumnSamples.FirstDay - 306) * ColumnSamples.DayMs,
+            ("mariadb" or "mysql", LogicalTypes.Timestamp, long ms) =>
+                ms is < 0 and >= (ColumnSamples.FirstDay - 306) * ColumnSamples.DayMs,
             _ => true,
         };
 
@@ -119,12 +145,14 @@ public class TypeRoundTripTests(DatabaseServers servers)
     [InlineData("postgresql", "NUMERIC", "'NaN'", "NaN", "CAST")]
     [InlineData("mariadb", "TIME", "'-838:59:59'", "-838:59:59", "milena.column.types")]
     [InlineData("mysql", "TIME", "'-838:59:59'", "-838:59:59", "milena.column.types")]
-    [InlineData("mariadb", "BIGINT UNSIGNED", "18446744073709551615", "18446744073709551615", "bigint.unsigned.mapping")]
+    [InlineData(
+        "mariadb", "BIGINT UNSIGNED", "18446744073709551615", "18446744073709551615", "bigint.unsigned.mapping")]
     [InlineData("mysql", "BIGINT UNSIGNED", "18446744073709551615", "18446744073709551615", "bigint.unsigned.mapping")]
     [InlineData("sqlite", "INTEGER", "2.5", "2.5", "CAST")]
     [InlineData("sqlite", "INTEGER", "'many'", "many", "CAST")]
     [InlineData("sqlite", "TEXT", "x'ff00'", "FF00", "CAST")]
-    public async Task A_value_that_its_field_cannot_hold_is_named(string kind, string type, string sql, string shown, string fix)
+    public async Task A_value_that_its_field_cannot_hold_is_named(
+        string kind, string type, string sql, string shown, string fix)
     {
         var database = servers.Create(kind);
         database.Run($"CREATE TABLE things (id INT, odd {type})", $"INSERT INTO things VALUES (1, {sql})");
@@ -143,18 +171,24 @@ public class TypeRoundTripTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
-        (object Price, object Weight)[] sales = [(10L, 0.5), (2.5, 0.5), ("0.1", 0.5), (3.0, 2L), (4L, 9_007_199_254_740_993L), ("many", 0.5)];
+        (object Price, object Weight)[] sales =
+            [(10L, 0.5), (2.5, 0.5), ("0.1", 0.5), (3.0, 2L), (4L, 9_007_199_254_740_993L), ("many", 0.5)];
 
         await sink.PutAsync([.. sales.Select((sale, id) => Json(id, ("price", sale.Price), ("weight", sale.Weight)))]);
 
         // SQLite keeps any value in an INTEGER column.
-        Assert.Equal(kind == "sqlite" ? ["10", "2.5", "0.1", "3", "many"] : ["10", "3"], database.Query("SELECT price FROM sales ORDER BY id"));
+        Assert.Equal(
+            kind == "sqlite" ? ["10", "2.5", "0.1", "3", "many"] : ["10", "3"],
+            database.Query("SELECT price FROM sales ORDER BY id"));
         Assert.All(sink.Rejected, entry => Assert.Contains(
-            JavaText.Of(entry.Offset == 4 ? sales[4].Weight : sales[entry.Offset].Price), entry.Cause, StringComparison.Ordinal));
+            JavaText.Of(entry.Offset == 4 ? sales[4].Weight : sales[entry.Offset].Price),
+            entry.Cause,
+            StringComparison.Ordinal));
         Assert.All(sink.Rejected, entry => Assert.Contains("ALTER TABLE", entry.Cause, StringComparison.Ordinal));
         if (kind != "sqlite")
         {
-            database.Run($"ALTER TABLE sales {(database.IsMySql ? "MODIFY price" : "ALTER price TYPE")} DECIMAL(30,17)");
+            database.Run(
+                $"ALTER TABLE sales {(database.IsMySql ? "MODIFY price" : "ALTER price TYPE")} DECIMAL(30,17)");
             await sink.PutAsync(Json(9, ("price", 0.1 + 0.2), ("weight", 0.5)));
             Assert.Equal(["0.30000000000000004"], database.Query("SELECT price FROM sales WHERE id = 9"));
         }
@@ -187,7 +221,8 @@ public class TypeRoundTripTests(DatabaseServers servers)
 
         await sink.PutAsync(Json(0, ("small", 1e6)), Json(1, ("name", "Alice")), Json(2, ("name", "😀😀😀 ")));
 
-        Assert.Matches("1000000.*ALTER TABLE.*Alice.*ALTER TABLE", string.Concat(sink.Rejected.Select(entry => entry.Cause)));
+        Assert.Matches(
+            "1000000.*ALTER TABLE.*Alice.*ALTER TABLE", string.Concat(sink.Rejected.Select(entry => entry.Cause)));
         Assert.Equal(["😀😀😀"], database.Query("SELECT name FROM sales"));
     }
 
@@ -200,12 +235,15 @@ public class TypeRoundTripTests(DatabaseServers servers)
         database.Run("CREATE TABLE sales (id INT, small TINYINT, name VARCHAR(3), day DATE)");
         SinkRecord[] records = [Json(0, ("small", 300L)), Json(1, ("name", "Alice")), Json(2, ("day", 20115L))];
         await using var sink = await TestSink.StartAsync(database);
-        await using var lenient = await TestSink.StartAsync(new TestDatabase(kind, $"{database.Url}&jdbcCompliantTruncation=false"));
+        await using var lenient =
+            await TestSink.StartAsync(new TestDatabase(kind, $"{database.Url}&jdbcCompliantTruncation=false"));
 
         await sink.PutAsync(records);
         await lenient.PutAsync(records[..2]);
 
-        Assert.Matches("cannot hold 300.*cannot hold Alice.*cannot hold 20115", string.Concat(sink.Rejected.Select(entry => entry.Cause)));
+        Assert.Matches(
+            "cannot hold 300.*cannot hold Alice.*cannot hold 20115",
+            string.Concat(sink.Rejected.Select(entry => entry.Cause)));
         Assert.Equal(["127,null", "null,Ali"], database.Query("SELECT small, name FROM sales ORDER BY id"));
     }
 
@@ -220,9 +258,12 @@ public class TypeRoundTripTests(DatabaseServers servers)
 
         var usual = (Struct)(await source.ReadAsync(1))[0].Value!;
         var plain = (await ReadAsync(database, "things", 1, ("milena.column.types", "plain")))[0];
-        var mixed = (await ReadAsync(database, "things", 1, ("milena.column.types", "plain"), ("numeric.mapping", "none")))[0];
+        var mixed =
+            (await ReadAsync(database, "things", 1, ("milena.column.types", "plain"), ("numeric.mapping", "none")))[0];
 
-        Assert.Equal([BigDecimal.Parse("0.14"), new DateOnly(2026, 11, 2), DateOnly.MaxValue], [usual["price"], usual["day"], usual["until"]]);
+        Assert.Equal(
+            [BigDecimal.Parse("0.14"), new DateOnly(2026, 11, 2), DateOnly.MaxValue],
+            [usual["price"], usual["day"], usual["until"]]);
         Assert.Contains("milena.column.types=plain", source.Reported["types"], StringComparison.Ordinal);
         Assert.Equal(
             "Struct{id=1,price=0.14,free=2.50,day=2026-11-02,hour=09:30:00,born=2026-11-02T09:30:00.5,moment=2026-11-02T08:30:00Z,until=infinity}",
@@ -234,10 +275,12 @@ public class TypeRoundTripTests(DatabaseServers servers)
     public async Task The_infinite_times_of_Javas_driver_are_written_as_such()
     {
         var database = servers.Create("postgresql");
-        var schema = Schema.OfStruct("sale", new Field("day", LogicalTypes.DateSchema), new Field("moment", LogicalTypes.TimestampSchema));
+        var schema = Schema.OfStruct(
+            "sale", new Field("day", LogicalTypes.DateSchema), new Field("moment", LogicalTypes.TimestampSchema));
         await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"), InOslo);
 
-        await sink.PutAsync(Record(0, new Struct(schema) { ["day"] = int.MinValue, ["moment"] = 9_223_372_036_825_200_000 }));
+        await sink.PutAsync(
+            Record(0, new Struct(schema) { ["day"] = int.MinValue, ["moment"] = 9_223_372_036_825_200_000 }));
 
         Assert.Equal(["-infinity,infinity"], database.Query("SELECT day::text, moment::text FROM sales"));
     }
@@ -252,12 +295,22 @@ public class TypeRoundTripTests(DatabaseServers servers)
         new(new RecordOrigin("sales", 0, offset), null, null, (value as Struct)?.Schema, value);
 
     private static SinkRecord Json(long id, params (string Name, object Value)[] fields) =>
-        Record(id, fields.Prepend((Name: "id", Value: id)).ToDictionary(field => (object)field.Name, field => (object?)field.Value));
+        Record(
+            id,
+            fields.Prepend((Name: "id", Value: id))
+                .ToDictionary(field => (object)field.Name, field => (object?)field.Value));
 
-    private static async Task<IReadOnlyList<Struct>> ReadAsync(TestDatabase database, string table, int count, params (string, string)[] settings)
+    private static async Task<IReadOnlyList<Struct>> ReadAsync(
+        TestDatabase database, string table, int count, params (string, string)[] settings)
     {
         await using var source = await new TestSource(
-            database.Url, [("table.whitelist", table), ("mode", "incrementing"), ("incrementing.column.name", "id"), .. settings]).StartAsync();
+            database.Url,
+            [
+                ("table.whitelist", table),
+                ("mode", "incrementing"),
+                ("incrementing.column.name", "id"),
+                .. settings,
+            ]).StartAsync();
         return [.. (await source.ReadAsync(count)).Select(record => (Struct)record.Value!)];
     }
 }

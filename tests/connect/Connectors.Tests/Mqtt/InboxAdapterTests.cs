@@ -16,7 +16,8 @@ public sealed class InboxAdapterTests
         var end = new MqttDisconnectPacket();
         var messages = Enumerable.Range(0, Inbox.MaxMessages + 1).Select(_ => new MqttPublishPacket { Topic = "heat" });
         var inbox = new Inbox();
-        using var adapter = new InboxAdapter(new Connection(new Queue<MqttPacket>([.. messages, new MqttPingRespPacket(), end])), inbox);
+        using var adapter = new InboxAdapter(
+            new Connection(new Queue<MqttPacket>([.. messages, new MqttPingRespPacket(), end])), inbox);
 
         var receiving = adapter.ReceivePacketAsync(default);
         await adapter.SendPacketAsync(new MqttPingReqPacket(), default);
@@ -51,7 +52,8 @@ public sealed class InboxAdapterTests
 
         public Task SendPacketAsync(MqttPacket packet, CancellationToken cancellationToken) => Task.CompletedTask;
 
-        public Task<MqttPacket> ReceivePacketAsync(CancellationToken cancellationToken) => Task.FromResult(incoming.Dequeue());
+        public Task<MqttPacket> ReceivePacketAsync(CancellationToken cancellationToken) =>
+            Task.FromResult(incoming.Dequeue());
 
         public void ResetStatistics() => throw new NotSupportedException();
 

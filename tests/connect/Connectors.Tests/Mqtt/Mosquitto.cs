@@ -18,7 +18,9 @@ internal sealed class Mosquitto : IDisposable
     /// <param name="listener">Settings of its one listener.</param>
     public Mosquitto(string listener = "allow_anonymous true")
     {
-        Assert.True(File.Exists(Program) || Environment.GetEnvironmentVariable("CI") is null, "The package mosquitto is missing.");
+        Assert.True(
+            File.Exists(Program) || Environment.GetEnvironmentVariable("CI") is null,
+            "The package mosquitto is missing.");
         Skip.IfNot(File.Exists(Program), "the package mosquitto is missing");
         File.WriteAllText(
             Path.Combine(_folder, "conf"),
@@ -35,17 +37,20 @@ internal sealed class Mosquitto : IDisposable
     {
         get
         {
-            using var file = new StreamReader(new FileStream(Path.Combine(_folder, "log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
+            using var file = new StreamReader(
+                new FileStream(Path.Combine(_folder, "log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
             return file.ReadToEnd();
         }
     }
 
     /// <summary>Polls the log until a pattern is in it so many times.</summary>
-    public Task UntilLoggedAsync(string pattern, int times = 1) => Wait.UntilAsync(() => Regex.Count(Log, pattern) >= times, () => Log, pattern);
+    public Task UntilLoggedAsync(string pattern, int times = 1) =>
+        Wait.UntilAsync(() => Regex.Count(Log, pattern) >= times, () => Log, pattern);
 
     public void Start()
     {
-        _process = Process.Start(new ProcessStartInfo(Program, ["-c", Path.Combine(_folder, "conf")]) { RedirectStandardError = true })!;
+        _process = Process.Start(
+            new ProcessStartInfo(Program, ["-c", Path.Combine(_folder, "conf")]) { RedirectStandardError = true })!;
         Wait.Until(() => ServerProcess.Listens(Port), () => $"mosquitto responds: {Log}");
     }
 
@@ -53,7 +58,8 @@ internal sealed class Mosquitto : IDisposable
     public void Stop()
     {
         using var process = _process!;
-        using var kill = Process.Start("kill", ["-TERM", process.Id.ToString(System.Globalization.CultureInfo.InvariantCulture)]);
+        using var kill = Process.Start(
+            "kill", ["-TERM", process.Id.ToString(System.Globalization.CultureInfo.InvariantCulture)]);
         Assert.True(process.WaitForExit(Wait.Timeout), "mosquitto does not end.");
         _process = null;
     }
@@ -63,13 +69,16 @@ internal sealed class Mosquitto : IDisposable
     {
         var client = new MqttClientFactory().CreateMqttClient();
         await client.ConnectAsync(
-            new MqttClientOptionsBuilder().WithTcpServer("127.0.0.1", Port).WithProtocolVersion(MQTTnet.Formatter.MqttProtocolVersion.V500)
+            new MqttClientOptionsBuilder()
+                .WithTcpServer("127.0.0.1", Port)
+                .WithProtocolVersion(MQTTnet.Formatter.MqttProtocolVersion.V500)
                 .WithTlsOptions(tls => tls.UseTls(false)).Build());
         return client;
     }
 
     /// <summary>Publishes texts, each of which the broker confirms.</summary>
-    public Task PublishAsync(string topic, params string[] texts) => PublishAsync(MqttQualityOfServiceLevel.AtLeastOnce, topic, texts);
+    public Task PublishAsync(string topic, params string[] texts) =>
+        PublishAsync(MqttQualityOfServiceLevel.AtLeastOnce, topic, texts);
 
     /// <summary>With QoS 2, messages of one call may change their order.</summary>
     public async Task PublishAsync(MqttQualityOfServiceLevel qos, string topic, params string[] texts)
@@ -127,7 +136,10 @@ internal sealed class Mosquitto : IDisposable
         }
 
         public async Task<IReadOnlyList<string>> WhenCountAsync(int count) =>
-            [.. (await _messages.WhenCountAsync(count)).Select(message => $"{message.Topic}={message.ConvertPayloadToString()}")];
+            [
+                .. (await _messages.WhenCountAsync(count))
+                    .Select(message => $"{message.Topic}={message.ConvertPayloadToString()}"),
+            ];
 
         public void Dispose() => client.Dispose();
     }

@@ -24,7 +24,8 @@ public sealed class MqttSecurityTests : IDisposable
         File.WriteAllBytes(PathOf("java.jks"), [0xFE, 0xED, 0xFE, 0xED, 0, 0, 0, 2]);
     }
 
-    private string Listener => $"allow_anonymous true\ncafile {PathOf("root.pem")}\ncertfile {PathOf("server.pem")}\nkeyfile {PathOf("server.key")}\nrequire_certificate true\nuse_identity_as_username true";
+    private string Listener =>
+        $"allow_anonymous true\ncafile {PathOf("root.pem")}\ncertfile {PathOf("server.pem")}\nkeyfile {PathOf("server.key")}\nrequire_certificate true\nuse_identity_as_username true";
 
     [SkippableFact]
     [Trait("Set", "Full")]
@@ -114,7 +115,12 @@ public sealed class MqttSecurityTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     private static RunningSource Source(Mosquitto broker, params (string Name, string Value)[] settings) =>
-        new(() => new MqttSourceConnector(), [("mqtt.server.uri", $"ssl://127.0.0.1:{broker.Port}"), ("mqtt.topics", "heat"), .. settings]);
+        new(() => new MqttSourceConnector(),
+        [
+            ("mqtt.server.uri", $"ssl://127.0.0.1:{broker.Port}"),
+            ("mqtt.topics", "heat"),
+            .. settings,
+        ]);
 
     /// <param name="issuer">Null for one that signs others.</param>
     private static X509Certificate2 CreateCertificate(string name, X509Certificate2? issuer)

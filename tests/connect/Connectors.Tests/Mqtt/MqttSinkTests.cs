@@ -20,12 +20,18 @@ public class MqttSinkTests
             new MqttSinkConnector(), ("mqtt.server.uri", broker.Address), ("mqtt.qos", qos), ("mqtt.version", version));
 
         await sink.PutAsync(
-            [.. Enumerable.Range(0, 100).Select(offset => Record(offset, $"{offset}") with { Headers = [new Header("unit", Schema.String, "C")] })]);
+            [
+                .. Enumerable.Range(0, 100)
+                    .Select(
+                        offset =>
+                            Record(offset, $"{offset}") with { Headers = [new Header("unit", Schema.String, "C")] }),
+            ]);
 
         Assert.Equal(Enumerable.Range(0, 100).Select(offset => $"orders={offset}"), await listener.WhenCountAsync(100));
         Assert.Equal(
             version == "5" ? ["C"] : [],
-            (listener.Messages[0].UserProperties ?? []).Select(property => Encoding.UTF8.GetString(property.ValueBuffer.Span)));
+            (listener.Messages[0].UserProperties ?? [])
+                .Select(property => Encoding.UTF8.GetString(property.ValueBuffer.Span)));
     }
 
     [SkippableFact]
@@ -33,14 +39,22 @@ public class MqttSinkTests
     {
         using var broker = new Mosquitto();
         using var listener = await broker.ListenAsync("#");
-        var schema = Schema.OfStruct("Order", new Field("id", Schema.Int64), new Field("tags", Schema.OfArray(Schema.String)));
+        var schema = Schema.OfStruct(
+            "Order", new Field("id", Schema.Int64), new Field("tags", Schema.OfArray(Schema.String)));
         await using var sink = await RunningSink.StartAsync(
-            new MqttSinkConnector(), ("mqtt.server.uri", broker.Address), ("mqtt.topic.format", "shop/${topic}/${key}"), ("mqtt.qos", "1"));
+            new MqttSinkConnector(),
+            ("mqtt.server.uri", broker.Address),
+            ("mqtt.topic.format", "shop/${topic}/${key}"),
+            ("mqtt.qos", "1"));
 
         await sink.PutAsync(
-            Record(0, "text", "a"), Record(1, "bytes"u8.ToArray(), "b"), Record(2, 1.5, "c"),
-            Record(3, new Struct(schema) { ["id"] = 7L, ["tags"] = new object?[] { "ä", "\"" } }, "d"), Record(4, "none", null),
-            Record(5, "wild", "#"), Record(6, "last", "f"));
+            Record(0, "text", "a"),
+            Record(1, "bytes"u8.ToArray(), "b"),
+            Record(2, 1.5, "c"),
+            Record(3, new Struct(schema) { ["id"] = 7L, ["tags"] = new object?[] { "ä", "\"" } }, "d"),
+            Record(4, "none", null),
+            Record(5, "wild", "#"),
+            Record(6, "last", "f"));
 
         Assert.Equal(
             [
@@ -63,7 +77,8 @@ public class MqttSinkTests
             ("connect.mqtt.hosts", broker.Address),
             ("connect.mqtt.retained.messages", "true"),
             ("connect.mqtt.service.quality", "1"),
-            ("connect.mqtt.kcql", "INSERT INTO `/shop/_key` SELECT * FROM other; INSERT INTO _key SELECT * FROM orders"));
+            ("connect.mqtt.kcql",
+                "INSERT INTO `/shop/_key` SELECT * FROM other; INSERT INTO _key SELECT * FROM orders"));
 
         await sink.PutAsync(Record(0, "1", "a"), Record(1, "2", "b"), Record(2, null, "a"));
 
@@ -83,7 +98,8 @@ public class MqttSinkTests
         broker.Stop();
 
         await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Record(1, "1")));
-        Assert.Contains($"Waits for {gone.Address}, {broker.Address}", sink.Reported["broker"], StringComparison.Ordinal);
+        Assert.Contains(
+            $"Waits for {gone.Address}, {broker.Address}", sink.Reported["broker"], StringComparison.Ordinal);
         broker.Start();
         using var listener = await broker.ListenAsync("#");
         await sink.PutAsync(Record(1, "1"));

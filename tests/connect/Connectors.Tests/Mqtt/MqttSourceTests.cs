@@ -19,11 +19,17 @@ public class MqttSourceTests
         using (var device = await broker.ConnectAsync())
         {
             await device.PublishAsync(
-                new MqttApplicationMessageBuilder().WithTopic("sensors/cellar/heat").WithPayload("12.5").WithRetainFlag()
-                    .WithQualityOfServiceLevel(MqttQualityOfServiceLevel.AtLeastOnce).WithUserProperty("unit", "C"u8.ToArray()).Build());
+                new MqttApplicationMessageBuilder()
+                    .WithTopic("sensors/cellar/heat")
+                    .WithPayload("12.5")
+                    .WithRetainFlag()
+                    .WithQualityOfServiceLevel(MqttQualityOfServiceLevel.AtLeastOnce)
+                    .WithUserProperty("unit", "C"u8.ToArray())
+                    .Build());
         }
 
-        await using var source = await Source(broker, ("mqtt.topics", "sensors/+/heat, lights/#"), ("mqtt.qos", "1"), ("mqtt.version", version))
+        await using var source = await Source(
+            broker, ("mqtt.topics", "sensors/+/heat, lights/#"), ("mqtt.qos", "1"), ("mqtt.version", version))
             .StartAsync();
         var retained = Assert.Single(await source.ReadAsync(1));
         await broker.PublishAsync("lights/attic/left", "on");
@@ -33,9 +39,14 @@ public class MqttSourceTests
         Assert.Equal(("mqtt", "lights/attic/left", "on"), (next.Topic, next.Key, TextOf(next)));
         Assert.Equal(
             ["sensors/cellar/heat", true],
-            retained.Headers.Where(header => header.Name is "mqtt.topic" or "mqtt.retained").Select(header => header.Value));
-        Assert.Equal([1, false], next.Headers.Where(header => header.Name is "mqtt.qos" or "mqtt.retained").Select(header => header.Value));
-        Assert.Equal(version == "5" ? ["C"] : [], retained.Headers.Where(header => header.Name == "unit").Select(header => header.Value));
+            retained.Headers.Where(header => header.Name is "mqtt.topic" or "mqtt.retained")
+                .Select(header => header.Value));
+        Assert.Equal(
+            [1, false],
+            next.Headers.Where(header => header.Name is "mqtt.qos" or "mqtt.retained").Select(header => header.Value));
+        Assert.Equal(
+            version == "5" ? ["C"] : [],
+            retained.Headers.Where(header => header.Name == "unit").Select(header => header.Value));
     }
 
     [SkippableTheory]
@@ -84,7 +95,10 @@ public class MqttSourceTests
         await using var source = new RunningSource(
             () => new MqttSourceConnector(),
             [
-                ("mqtt.server.uri", broker.Address), ("mqtt.topics", "heat"), ("mqtt.qos", qos), ("mqtt.clean.session.enabled", "false")
+                ("mqtt.server.uri", broker.Address),
+                ("mqtt.topics", "heat"),
+                ("mqtt.qos", qos),
+                ("mqtt.clean.session.enabled", "false")
             ])
         { HoldsBack = true };
         await source.StartAsync();
@@ -112,7 +126,8 @@ public class MqttSourceTests
         await using var source = await Source(broker, ("mqtt.topics", "heat"), ("mqtt.qos", "1")).StartAsync();
         await WaitForSubscriptionAsync(broker, source, "heat");
 
-        await broker.PublishAsync("heat", [.. Enumerable.Range(0, Count).Select(number => number.ToString(CultureInfo.InvariantCulture))]);
+        await broker.PublishAsync(
+            "heat", [.. Enumerable.Range(0, Count).Select(number => number.ToString(CultureInfo.InvariantCulture))]);
         var texts = (await source.ReadAsync(Count)).Select(TextOf);
 
         Assert.Equal(Enumerable.Range(0, Count).Select(number => number.ToString(CultureInfo.InvariantCulture)), texts);
@@ -123,7 +138,8 @@ public class MqttSourceTests
     public async Task Tasks_share_the_messages_of_a_shared_subscription()
     {
         using var broker = new Mosquitto();
-        await using var source = await Source(broker, ("mqtt.topics", "$share/readers/sensors/#,lights"), ("mqtt.qos", "1")).StartAsync(tasks: 3);
+        await using var source = await Source(
+            broker, ("mqtt.topics", "$share/readers/sensors/#,lights"), ("mqtt.qos", "1")).StartAsync(tasks: 3);
         Assert.Equal(3, source.Tasks.Count);
         await broker.UntilLoggedAsync("SUBSCRIBE from", times: 3);
 
@@ -133,7 +149,10 @@ public class MqttSourceTests
 
         Assert.Equal(31, records.Select(TextOf).Distinct().Count());
         Assert.True(
-            records.Where(record => (string?)record.Key == "sensors/heat").GroupBy(record => record.SourcePartition["client"]).Count() > 1,
+            records.Where(record => (string?)record.Key == "sensors/heat")
+                .GroupBy(record => record.SourcePartition["client"])
+                .Count()
+                > 1,
             "One task got all messages.");
     }
 
@@ -143,9 +162,14 @@ public class MqttSourceTests
         using var broker = new Mosquitto();
         await using var source = await new RunningSource(
             () => new MqttSourceConnector(),
-            ("connect.mqtt.hosts", broker.Address), ("connect.mqtt.service.quality", "1"), ("connect.mqtt.client.id", "reader"),
-            ("connect.mqtt.keep.alive", "30000"), ("connect.mqtt.timeout", "60000"), ("connect.mqtt.clean", "false"),
-            ("connect.mqtt.kcql", "INSERT INTO heat SELECT * FROM /sensors/+/heat; insert into `$` select * from '/doors/#'")).StartAsync();
+            ("connect.mqtt.hosts", broker.Address),
+            ("connect.mqtt.service.quality", "1"),
+            ("connect.mqtt.client.id", "reader"),
+            ("connect.mqtt.keep.alive", "30000"),
+            ("connect.mqtt.timeout", "60000"),
+            ("connect.mqtt.clean", "false"),
+            ("connect.mqtt.kcql",
+                "INSERT INTO heat SELECT * FROM /sensors/+/heat; insert into `$` select * from '/doors/#'")).StartAsync();
         await broker.UntilLoggedAsync("SUBSCRIBE from reader");
 
         await broker.PublishAsync("/sensors/attic/heat", "30");
@@ -158,7 +182,8 @@ public class MqttSourceTests
     public async Task Topics_that_are_no_longer_wanted_are_left()
     {
         using var broker = new Mosquitto();
-        await using var source = await Source(broker, ("mqtt.topics", "heat,noise"), ("mqtt.qos", "1"), ("mqtt.clean.session.enabled", "false"))
+        await using var source = await Source(
+            broker, ("mqtt.topics", "heat,noise"), ("mqtt.qos", "1"), ("mqtt.clean.session.enabled", "false"))
             .StartAsync();
         await WaitForSubscriptionAsync(broker, source, "heat");
 
@@ -178,12 +203,18 @@ public class MqttSourceTests
     [InlineData("mqtt.server.uri", "", "required setting \"mqtt.server.uri\"")]
     [InlineData("mqtt.server.uri", "http://127.0.0.1:1", "'http' is none of tcp, ssl, ws and wss")]
     [InlineData("connect.mqtt.service.quality", "3", "Value must be 0, 1 or 2")]
-    [InlineData("connect.mqtt.kcql", "SELECT * FROM a", "A statement looks like INSERT INTO target SELECT * FROM source")]
+    [InlineData(
+        "connect.mqtt.kcql", "SELECT * FROM a", "A statement looks like INSERT INTO target SELECT * FROM source")]
     [InlineData("connect.mqtt.kcql", "INSERT INTO a SELECT * FROM b WITHKEY(id)", "'WITHKEY(id)' is not supported")]
     public async Task Wrong_settings_are_named(string name, string value, string problem)
     {
         var connector = new MqttSourceConnector();
-        var settings = new Dictionary<string, string?> { ["mqtt.server.uri"] = "tcp://127.0.0.1:1", ["mqtt.topics"] = "a", [name] = value };
+        var settings = new Dictionary<string, string?>
+        {
+            ["mqtt.server.uri"] = "tcp://127.0.0.1:1",
+            ["mqtt.topics"] = "a",
+            [name] = value,
+        };
 
         var found = Assert.Single(await connector.FindProblemsAsync(connector.Config.Parse(settings), default));
 
@@ -206,7 +237,8 @@ public class MqttSourceTests
     {
         foreach (var text in texts)
         {
-            await broker.PublishAsync((MqttQualityOfServiceLevel)int.Parse(qos, CultureInfo.InvariantCulture), "heat", text);
+            await broker.PublishAsync(
+                (MqttQualityOfServiceLevel)int.Parse(qos, CultureInfo.InvariantCulture), "heat", text);
         }
     }
 

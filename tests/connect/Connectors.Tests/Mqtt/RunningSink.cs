@@ -17,25 +17,29 @@ internal sealed class RunningSink : IConnectorContext, ISinkTaskContext, IAsyncD
 
     public List<(long Offset, string Cause)> Rejected { get; } = [];
 
-    public static async Task<RunningSink> StartAsync(SinkConnector connector, params (string Name, string Value)[] settings)
+    public static async Task<RunningSink> StartAsync(
+        SinkConnector connector, params (string Name, string Value)[] settings)
     {
         Assert.Empty(await connector.FindProblemsAsync(ConfigOf(connector, settings), default));
         return await StartUncheckedAsync(connector, settings);
     }
 
     /// <summary>Starts without validation, which may need the server.</summary>
-    public static async Task<RunningSink> StartUncheckedAsync(SinkConnector connector, params (string Name, string Value)[] settings)
+    public static async Task<RunningSink> StartUncheckedAsync(
+        SinkConnector connector, params (string Name, string Value)[] settings)
     {
         var sink = new RunningSink();
         await connector.StartAsync(sink, ConfigOf(connector, settings), default);
         sink._task = connector.CreateTask();
-        await sink._task.StartAsync(sink, connector.Config.Parse((await connector.DivideAsync(1, default))[0]), default);
+        await sink._task.StartAsync(
+            sink, connector.Config.Parse((await connector.DivideAsync(1, default))[0]), default);
         return sink;
     }
 
     public void Tell(string subject, string? sentence) => Reported[subject] = sentence;
 
-    public void Seek(SinkPartition partition, long offset) => throw new InvalidOperationException("No sink of these seeks.");
+    public void Seek(SinkPartition partition, long offset) =>
+        throw new InvalidOperationException("No sink of these seeks.");
 
     public void RequestCommit()
     {

@@ -6,11 +6,14 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Mqtt;
 
-/// <summary>Runs a source as a worker does: what was polled has arrived before the next poll, unless the test holds it back.</summary>
+/// <summary>
+/// Runs a source as a worker does: what was polled has arrived before the next poll, unless the test holds it back.
+/// </summary>
 internal sealed class RunningSource(Func<SourceConnector> create, params (string Name, string Value)[] settings)
     : IConnectorContext, ISourceTaskContext, IAsyncDisposable
 {
-    private readonly Dictionary<string, string?> _settings = settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value);
+    private readonly Dictionary<string, string?> _settings = settings.ToDictionary(
+        setting => setting.Name, setting => (string?)setting.Value);
     private readonly Dictionary<string, IReadOnlyDictionary<string, object?>> _offsets = [];
     private readonly List<(SourceTask Task, SourceRecord Record)> _inFlight = [];
     private SourceConnector _connector = create();
@@ -40,7 +43,8 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
         }
     }
 
-    public void ReportDropped(string position, string cause, long count = 1) => Dropped.Enqueue((position, cause, count));
+    public void ReportDropped(string position, string cause, long count = 1) =>
+        Dropped.Enqueue((position, cause, count));
 
     public void RequestNewTasks()
     {
@@ -49,7 +53,8 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
     public void Fail(Exception cause) => throw new InvalidOperationException("The connector fails.", cause);
 
     public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
-        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new(_offsets.GetValueOrDefault(KeyOf(partition)));
+        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+            new(_offsets.GetValueOrDefault(KeyOf(partition)));
 
     public void Change(string name, string value) => _settings[name] = value;
 
@@ -76,7 +81,8 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
     }
 
     /// <summary>Reads until there are so many records.</summary>
-    public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count) => await ReadUntilAsync(records => records.Count >= count);
+    public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count) =>
+        await ReadUntilAsync(records => records.Count >= count);
 
     /// <param name="isDone">Gets all records that were polled.</param>
     public Task<List<SourceRecord>> ReadUntilAsync(Func<List<SourceRecord>, bool> isDone) =>
@@ -115,7 +121,8 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
         await _connector.DisposeAsync();
     }
 
-    private static string KeyOf(IReadOnlyDictionary<string, object?> partition) => JsonSerializer.Serialize(partition.OrderBy(pair => pair.Key));
+    private static string KeyOf(IReadOnlyDictionary<string, object?> partition) =>
+        JsonSerializer.Serialize(partition.OrderBy(pair => pair.Key));
 
     private async Task<IReadOnlyList<SourceRecord>> PollAsync()
     {

@@ -42,7 +42,8 @@ public sealed class AddedTableTests(DatabaseServers servers)
         await using var locker = await db.OpenAsync();
         await locker.QueryAsync($"LOCK TABLES {db.Name}.late WRITE", default);
         await AddLateAsync(db);
-        await db.ReadNothingUntilAsync(() => db.Notes.GetValueOrDefault("incremental snapshot")?.Contains("not read yet") == true);
+        await db.ReadNothingUntilAsync(
+            () => db.Notes.GetValueOrDefault("incremental snapshot")?.Contains("not read yet") == true);
 
         db.Run("INSERT INTO t VALUES (1, 'a')");
         await db.ExpectAsync("c 1|a");
@@ -53,7 +54,8 @@ public sealed class AddedTableTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Kinds))]
-    public async Task A_table_that_is_created_is_not_read_twice_and_one_that_is_renamed_into_the_lists_is_read(string kind)
+    public async Task A_table_that_is_created_is_not_read_twice_and_one_that_is_renamed_into_the_lists_is_read(
+        string kind)
     {
         await using var db = await StartAsync(kind, (Tables, @".*\.(t|new.*)"));
         db.Run("CREATE TABLE IF NOT EXISTS new1 (n INT)", "INSERT INTO new1 VALUES (9)");
@@ -93,7 +95,8 @@ public sealed class AddedTableTests(DatabaseServers servers)
         await using var db = await StartAsync(kind, ("incremental.snapshot.chunk.size", "3"));
         var random = new Random(1);
         string[] letters = ["61", "61", "73", "09", "20", "00", .. bytes.Split(',')];
-        var rows = Enumerable.Range(0, 30).Select(id => $"({id}, x'{string.Concat(random.GetItems(letters, random.Next(4)))}')");
+        var rows = Enumerable.Range(0, 30)
+            .Select(id => $"({id}, x'{string.Concat(random.GetItems(letters, random.Next(4)))}')");
         db.Run(
             "DROP TABLE late", $"CREATE TABLE other (id INT, k {type} NOT NULL, PRIMARY KEY (k, id))",
             $"INSERT IGNORE INTO other VALUES {string.Join(", ", rows)}", "RENAME TABLE other TO late");
@@ -101,7 +104,9 @@ public sealed class AddedTableTests(DatabaseServers servers)
         await AddLateAsync(db);
 
         var driver = new KillDriver(db, random, isExactlyOnce: true);
-        var expected = Enumerable.Range(0, 30).Select(id => new Dictionary<string, string> { ["id"] = $"{id}" }).ToList();
+        var expected = Enumerable.Range(0, 30)
+            .Select(id => new Dictionary<string, string> { ["id"] = $"{id}" })
+            .ToList();
         await driver.PollUntilEqualAsync(() => driver.Topics.FindDifferences($"shop.{db.Name}.late", expected, "id"));
     }
 
@@ -111,7 +116,9 @@ public sealed class AddedTableTests(DatabaseServers servers)
         var database = servers.Create("mariadb");
         database.Run("CREATE TABLE t (k TIMESTAMP(3) PRIMARY KEY)", "INSERT INTO t VALUES (0)");
 
-        Assert.Equal(database.Query("SELECT CAST(k AS CHAR) FROM t"), [StoredValues.ReadTimestamp(new ByteReader(new byte[6]), digits: 3)]);
+        Assert.Equal(
+            database.Query("SELECT CAST(k AS CHAR) FROM t"),
+            [StoredValues.ReadTimestamp(new ByteReader(new byte[6]), digits: 3)]);
     }
 
     private static Task AddLateAsync(CapturedServer db)

@@ -17,20 +17,29 @@ public sealed class BinlogTests(DatabaseServers servers)
     [MemberData(nameof(Kinds))]
     public async Task Rows_come_first_and_then_their_changes_in_Debeziums_envelope(string kind)
     {
-        await using var db = new CapturedServer(servers.Create(kind), "FULL", ("skipped.operations", "none"), ("table.exclude.list", @".*\.other"));
+        await using var db = new CapturedServer(
+            servers.Create(kind), "FULL", ("skipped.operations", "none"), ("table.exclude.list", @".*\.other"));
         await db.StartWithTableAsync();
         db.Run(
-            "CREATE TABLE other (id INT)", "INSERT INTO other VALUES (1)", "INSERT INTO t VALUES (1, 'apple')",
-            "UPDATE t SET a = 'pear' WHERE id = 1", "UPDATE t SET id = 2 WHERE id = 1", "DELETE FROM t WHERE id = 0", "TRUNCATE TABLE t");
+            "CREATE TABLE other (id INT)",
+            "INSERT INTO other VALUES (1)",
+            "INSERT INTO t VALUES (1, 'apple')",
+            "UPDATE t SET a = 'pear' WHERE id = 1",
+            "UPDATE t SET id = 2 WHERE id = 1",
+            "DELETE FROM t WHERE id = 0",
+            "TRUNCATE TABLE t");
 
-        var records = await db.ExpectAsync("c 1|apple", "u 1|pear", "d 1|pear", "tombstone 1", "c 2|pear", "d 0|old", "tombstone 0", "t ");
+        var records = await db.ExpectAsync(
+            "c 1|apple", "u 1|pear", "d 1|pear", "tombstone 1", "c 2|pear", "d 0|old", "tombstone 0", "t ");
 
         var update = (Struct)records[1].Value!;
         var source = (Struct)((Struct)records[1].Value!)["source"]!;
         Assert.Equal("1|apple", CapturedServer.Show((Struct?)update["before"]));
         Assert.Equal(($"shop.{db.Name}.t", $"shop.{db.Name}.t.Envelope"), (records[1].Topic, update.Schema.Name));
         Assert.Equal($"io.debezium.connector.{kind}.Source", source.Schema.Name);
-        Assert.Equal([kind, db.Name, "t", db.End[0]], new[] { source["connector"], source["db"], source["table"], source["file"] });
+        Assert.Equal(
+            [kind, db.Name, "t", db.End[0]],
+            new[] { source["connector"], source["db"], source["table"], source["file"] });
         Assert.Matches(@"^(0-\d+-\d+|[-0-9a-f]{36}:\d+)$", (string)source["gtid"]!);
         Assert.InRange((long)source["ts_ms"]!, (long)update["ts_ms"]! - 3_600_000, (long)update["ts_ms"]!);
     }
@@ -76,7 +85,8 @@ public sealed class BinlogTests(DatabaseServers servers)
         await using var db = new CapturedServer(servers.Create(kind));
         db.Run("CREATE TABLE t (id INT PRIMARY KEY)");
         await db.StartAsync();
-        var writing = Task.Run(() => db.Run([.. Enumerable.Range(0, Rows).Select(id => $"INSERT INTO t SELECT {id} + SLEEP(0.001)")]));
+        var writing = Task.Run(
+            () => db.Run([.. Enumerable.Range(0, Rows).Select(id => $"INSERT INTO t SELECT {id} + SLEEP(0.001)")]));
 
         var records = await db.ReadAsync(Rows);
 
@@ -90,22 +100,29 @@ public sealed class BinlogTests(DatabaseServers servers)
     {
         await using var db = new CapturedServer(servers.Create(kind), metadata, ("table.include.list", @".*\.t"));
         await db.StartWithTableAsync();
-        db.Run("INSERT INTO t VALUES (1, 'a')", "ALTER TABLE t ADD n INT NOT NULL DEFAULT 7 FIRST", "INSERT INTO t VALUES (8, 2, 'b')");
+        db.Run(
+            "INSERT INTO t VALUES (1, 'a')",
+            "ALTER TABLE t ADD n INT NOT NULL DEFAULT 7 FIRST",
+            "INSERT INTO t VALUES (8, 2, 'b')");
         var added = await db.ExpectAsync("c 1|a", "c 8|2|b");
         Assert.Equal(7, added[1].ValueSchema!.FieldOf("after")!.Schema.FieldOf("n")!.Schema.Default);
 
-        db.Run("CREATE TABLE fresh (n INT, id INT, b VARCHAR(500), PRIMARY KEY (id, n))", "RENAME TABLE t TO gone, fresh TO t");
+        db.Run(
+            "CREATE TABLE fresh (n INT, id INT, b VARCHAR(500), PRIMARY KEY (id, n))",
+            "RENAME TABLE t TO gone, fresh TO t");
         db.Run("INSERT INTO t VALUES (9, 3, 'c')");
 
         // The name has other rows now, so they are read too.
         var swapped = (await db.ExpectAsync("c 9|3|c", "r 9|3|c"))[0];
-        Assert.Equal(["n", "id", "b"], swapped.ValueSchema!.FieldOf("after")!.Schema.Fields.Select(field => field.Name));
+        Assert.Equal(
+            ["n", "id", "b"], swapped.ValueSchema!.FieldOf("after")!.Schema.Fields.Select(field => field.Name));
         Assert.Equal("3|9", CapturedServer.Show((Struct?)swapped.Key));
     }
 
     [SkippableTheory]
     [MemberData(nameof(KindsAndMetadata))]
-    public async Task A_row_from_before_a_change_of_its_table_has_its_old_columns_or_stops_the_task(string kind, string metadata)
+    public async Task A_row_from_before_a_change_of_its_table_has_its_old_columns_or_stops_the_task(
+        string kind, string metadata)
     {
         await using var db = new CapturedServer(servers.Create(kind), metadata);
         db.Run("CREATE TABLE t (id INT PRIMARY KEY, price INT, weight INT)", "INSERT INTO t VALUES (0, 0, 0)");
@@ -123,7 +140,8 @@ public sealed class BinlogTests(DatabaseServers servers)
         }
         else
         {
-            Assert.Matches("cannot be known: the table was changed later.*binlog_row_metadata=FULL", await db.FailAsync());
+            Assert.Matches(
+                "cannot be known: the table was changed later.*binlog_row_metadata=FULL", await db.FailAsync());
         }
     }
 
@@ -145,7 +163,8 @@ public sealed class BinlogTests(DatabaseServers servers)
                 db.Run("FLUSH BINARY LOGS", "FLUSH ENGINE LOGS");
                 var last = db.End[0];
                 db.Run($"PURGE BINARY LOGS TO '{last}'");
-                return string.CompareOrdinal(db.Query("SHOW BINARY LOGS").Split(',')[0], (string)db.Offset!["file"]!) > 0;
+                return string.CompareOrdinal(db.Query("SHOW BINARY LOGS").Split(',')[0], (string)db.Offset!["file"]!)
+                    > 0;
             },
             () => "the old files are purged");
 
@@ -176,7 +195,8 @@ public sealed class BinlogTests(DatabaseServers servers)
 
         await db.RestartAsync(offset);
         await db.ExpectAsync("c 2");
-        await db.RestartAsync(new Dictionary<string, object?>(offset) { ["file"] = "elsewhere.000009", ["gtids"] = gtids });
+        await db.RestartAsync(
+            new Dictionary<string, object?>(offset) { ["file"] = "elsewhere.000009", ["gtids"] = gtids });
         await db.ExpectAsync("c 2");
         await db.RestartAsync(new Dictionary<string, object?>(offset) { ["log_of_server"] = "another" });
         Assert.Contains("Only GTIDs are valid on another server", await db.FailAsync());
@@ -186,12 +206,19 @@ public sealed class BinlogTests(DatabaseServers servers)
     [InlineData("mariadb", "SET binlog_row_image = MINIMAL;UPDATE t SET a = 'b'", "binlog_row_image=FULL")]
     [InlineData("mariadb", "SET binlog_format = STATEMENT;UPDATE t SET a = 'b'", "binlog_format=ROW")]
     [InlineData("mariadb", "ALTER TABLE t ADD SYSTEM VERSIONING;UPDATE t SET a = 'b'", "system-versioned")]
-    [InlineData("mariadb", "SET sql_log_bin = 0;ALTER TABLE t ADD n INT;SET sql_log_bin = 1;UPDATE t SET a = 'b'", "they differ")]
+    [InlineData(
+        "mariadb",
+        "SET sql_log_bin = 0;ALTER TABLE t ADD n INT;SET sql_log_bin = 1;UPDATE t SET a = 'b'",
+        "they differ")]
     [InlineData("mariadb", "ALTER TABLE t ADD e ENUM('😀');UPDATE t SET e = 1", "does not show label 1")]
     [InlineData("mysql", "SET binlog_row_image = MINIMAL;UPDATE t SET a = 'b'", "binlog_row_image=FULL")]
     [InlineData("mysql", "SET binlog_format = STATEMENT;UPDATE t SET a = 'b'", "binlog_format=ROW")]
-    [InlineData("mysql", "ALTER TABLE t ADD j JSON;SET binlog_row_value_options = PARTIAL_JSON;UPDATE t SET a = 'b'", "parts of JSON")]
-    public async Task Changes_that_the_log_does_not_have_in_full_stop_the_task_by_name(string kind, string statements, string named)
+    [InlineData(
+        "mysql",
+        "ALTER TABLE t ADD j JSON;SET binlog_row_value_options = PARTIAL_JSON;UPDATE t SET a = 'b'",
+        "parts of JSON")]
+    public async Task Changes_that_the_log_does_not_have_in_full_stop_the_task_by_name(
+        string kind, string statements, string named)
     {
         await using var db = new CapturedServer(servers.Create(kind), "MINIMAL");
         await db.StartWithTableAsync();
@@ -209,7 +236,13 @@ public sealed class BinlogTests(DatabaseServers servers)
     {
         await using var db = new CapturedServer(servers.Create("mariadb"), "FULL", ("table.include.list", @".*\.t"));
         await db.StartWithTableAsync();
-        db.Run("BEGIN", "INSERT INTO t VALUES (1, 'a')", "SAVEPOINT s", "INSERT INTO t VALUES (2, 'b')", "ROLLBACK TO s", "COMMIT");
+        db.Run(
+            "BEGIN",
+            "INSERT INTO t VALUES (1, 'a')",
+            "SAVEPOINT s",
+            "INSERT INTO t VALUES (2, 'b')",
+            "ROLLBACK TO s",
+            "COMMIT");
         await db.ExpectAsync("c 1|a");
 
         db.Run(
@@ -230,8 +263,12 @@ public sealed class BinlogTests(DatabaseServers servers)
         var setting = db.IsMariaDb ? "GLOBAL log_bin_compress" : "binlog_transaction_compression";
 
         db.Run(
-            $"SET {setting} = ON", $"ALTER TABLE t ADD n INT COMMENT '{text}'", $"INSERT INTO t VALUES (1, '{text}', 1), (2, '{text}', 2)",
-            "UPDATE t SET n = 3 WHERE id = 1", "DELETE FROM t WHERE id = 2", $"SET {setting} = OFF");
+            $"SET {setting} = ON",
+            $"ALTER TABLE t ADD n INT COMMENT '{text}'",
+            $"INSERT INTO t VALUES (1, '{text}', 1), (2, '{text}', 2)",
+            "UPDATE t SET n = 3 WHERE id = 1",
+            "DELETE FROM t WHERE id = 2",
+            $"SET {setting} = OFF");
 
         await db.ExpectAsync($"c 1|{text}|1", $"c 2|{text}|2", $"u 1|{text}|3", $"d 2|{text}|2", "tombstone 2");
         Assert.Matches("_compressed|Transaction_payload", db.Query($"SHOW BINLOG EVENTS IN '{db.End[0]}'"));

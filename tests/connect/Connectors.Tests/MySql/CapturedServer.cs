@@ -8,13 +8,17 @@ namespace Milena.Connectors.Tests.MySql;
 internal sealed class CapturedServer : Capture
 {
     /// <param name="metadata">The server's <c>binlog_row_metadata</c>.</param>
-    public CapturedServer(TestDatabase database, string metadata = "FULL", params (string Name, string Value)[] settings)
+    public CapturedServer(
+        TestDatabase database, string metadata = "FULL", params (string Name, string Value)[] settings)
         : base(database)
     {
         var url = new Uri(database.Url["jdbc:".Length..]);
         Name = url.AbsolutePath[1..];
         Set(
-            ("database.hostname", url.Host), ("database.port", $"{url.Port}"), ("database.user", "root"), ("database.include.list", Name),
+            ("database.hostname", url.Host),
+            ("database.port", $"{url.Port}"),
+            ("database.user", "root"),
+            ("database.include.list", Name),
             ("topic.prefix", "shop"));
         Set(settings);
         Run($"SET GLOBAL binlog_row_metadata = {metadata}");
@@ -35,7 +39,8 @@ internal sealed class CapturedServer : Capture
         _ => $"tombstone {Show((Struct)record.Key!)}",
     };
 
-    public static string Show(Struct? row) => string.Join('|', row?.Schema.Fields.Select(field => ShowValue(row[field.Name])) ?? []);
+    public static string Show(Struct? row) =>
+        string.Join('|', row?.Schema.Fields.Select(field => ShowValue(row[field.Name])) ?? []);
 
     public static string ShowValue(object? value) => value switch
     {
@@ -79,5 +84,6 @@ internal sealed class CapturedServer : Capture
 
     public async Task<string> FailAsync() => (await Assert.ThrowsAsync<ConnectException>(() => ReadAsync(1))).Message;
 
-    protected override SourceConnector CreateConnector() => IsMariaDb ? new MariaDbConnector() : new Connectors.MySql.MySqlConnector();
+    protected override SourceConnector CreateConnector() =>
+        IsMariaDb ? new MariaDbConnector() : new Connectors.MySql.MySqlConnector();
 }

@@ -18,7 +18,8 @@ public sealed class MySqlCertificateTests
         var pem = certificates.Write("server.pem", TestCertificates.PemOf(ofServer));
         var store = Path.Combine(certificates.Folder, "client.p12");
         await File.WriteAllBytesAsync(store, ofClient.Export(X509ContentType.Pkcs12, TestCertificates.Password));
-        using var server = new MySqlServer(kind, $"--ssl-ca={certificates.Authority}", $"--ssl-cert={pem}", $"--ssl-key={pem}");
+        using var server =
+            new MySqlServer(kind, $"--ssl-ca={certificates.Authority}", $"--ssl-cert={pem}", $"--ssl-key={pem}");
         await using var db = new CapturedServer(
             server.Create("shop"), "FULL", ("database.user", "capture"), ("database.ssl.mode", "verify_ca"),
             ("database.ssl.truststore", certificates.Authority), ("database.ssl.keystore", store),

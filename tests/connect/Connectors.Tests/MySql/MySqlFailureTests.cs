@@ -34,7 +34,8 @@ public sealed class MySqlFailureTests
     {
         Skip.IfNot(TestProfile.IsNightly, Nightly);
         using var primary = new MySqlServer(kind);
-        using var replica = new MySqlServer(kind, "--log-bin=other", "--relay-log=relay", "--binlog-row-event-max-size=256");
+        using var replica =
+            new MySqlServer(kind, "--log-bin=other", "--relay-log=relay", "--binlog-row-event-max-size=256");
         await using var db = new CapturedServer(primary.Create("shop"), "MINIMAL");
         await db.StartWithTableAsync();
         var text = new string('x', 200);
@@ -67,7 +68,8 @@ public sealed class MySqlFailureTests
     [InlineData("mysql", "--gtid-mode=ON", false, "")]
     [InlineData("mysql", "--gtid-mode=ON", false, " TO 100")]
     [InlineData("mysql", "--gtid-mode=OFF", true, "")]
-    public async Task A_reset_log_is_noticed_when_it_has_passed_the_offset(string kind, string option, bool rotates, string to)
+    public async Task A_reset_log_is_noticed_when_it_has_passed_the_offset(
+        string kind, string option, bool rotates, string to)
     {
         Skip.IfNot(TestProfile.IsNightly, Nightly);
         using var server = new MySqlServer(kind, option);

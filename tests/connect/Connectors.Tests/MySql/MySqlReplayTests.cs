@@ -4,7 +4,10 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.MySql;
 
-/// <summary>Random tables, changes and definitions, during and after the snapshot, with kills. Replaying the topics must give the tables.</summary>
+/// <summary>
+/// Random tables, changes and definitions, during and after the snapshot, with kills. Replaying the topics must give
+/// the tables.
+/// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public sealed class MySqlReplayTests(DatabaseServers servers)
@@ -45,15 +48,20 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
         // Without the columns in the log, the connector must have read a table's rows before the table is altered.
         var logsColumns = seed % 3 != 0;
         await using var db = new CapturedServer(
-            database, logsColumns ? "FULL" : "MINIMAL", ("table.include.list", @".*\.t\d+"), ("skipped.operations", "none"),
-            ("bigint.unsigned.handling.mode", "precise"), ("max.batch.size", $"{random.Next(1, 20)}"),
+            database,
+            logsColumns ? "FULL" : "MINIMAL",
+            ("table.include.list", @".*\.t\d+"),
+            ("skipped.operations", "none"),
+            ("bigint.unsigned.handling.mode", "precise"),
+            ("max.batch.size", $"{random.Next(1, 20)}"),
             ("incremental.snapshot.chunk.size", $"{random.Next(2, 12)}"));
         await using var writer = await db.OpenAsync();
         var driver = new KillDriver(db, random, isExactlyOnce: !logsColumns || random.Next(2) == 0);
         var tables = new List<RandomTable>();
         var names = 0;
         var isStarted = false;
-        await RunAsync($"USE {db.Name}", "SET sql_mode = 'ALLOW_INVALID_DATES'", "CREATE TABLE t0 (uid INT PRIMARY KEY)");
+        await RunAsync(
+            $"USE {db.Name}", "SET sql_mode = 'ALLOW_INVALID_DATES'", "CREATE TABLE t0 (uid INT PRIMARY KEY)");
         foreach (var prefix in new[] { "t", "t", "late", "late", "hidden" })
         {
             await CreateAsync(prefix);
@@ -90,14 +98,21 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
                     await RunAsync(end);
                     break;
                 case 4:
-                    await RunAsync("BEGIN", table.Change(), "SAVEPOINT s", table.Change(), "ROLLBACK TO s", table.Change(), "COMMIT");
+                    await RunAsync(
+                        "BEGIN", table.Change(), "SAVEPOINT s", table.Change(), "ROLLBACK TO s", table.Change(),
+                        "COMMIT");
                     break;
                 case 5:
                     await RunAsync(random.Next(2) == 0 ? "FLUSH BINARY LOGS" : table.Change());
                     await driver.KillAsync();
                     break;
                 default:
-                    await RunAsync(["BEGIN", .. Enumerable.Range(0, 4).Select(_ => tables[random.Next(tables.Count)].Change()), "COMMIT"]);
+                    await RunAsync(
+                    [
+                        "BEGIN",
+                        .. Enumerable.Range(0, 4).Select(_ => tables[random.Next(tables.Count)].Change()),
+                        "COMMIT",
+                    ]);
                     break;
             }
 
@@ -127,7 +142,8 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
         await CatchUpAsync();
         Assert.Empty(FindDifferences());
 
-        IEnumerable<string> FindDifferences() => expected.SelectMany(table => driver.Topics.FindDifferences(table.Key, table.Value, "uid"));
+        IEnumerable<string> FindDifferences() =>
+            expected.SelectMany(table => driver.Topics.FindDifferences(table.Key, table.Value, "uid"));
 
         async Task RunAsync(params string[] statements)
         {

@@ -3,37 +3,58 @@ using System.Text;
 
 namespace Milena.Connectors.Tests.MySql;
 
-/// <summary>A table with random columns, key and indexes, and random statements on it. The column <c>uid</c> tells its rows apart.</summary>
+/// <summary>
+/// A table with random columns, key and indexes, and random statements on it. The column <c>uid</c> tells its rows
+/// apart.
+/// </summary>
 internal sealed class RandomTable
 {
-    /// <summary>The type, its values in SQL, and the expression for the text that a record has of the column $.</summary>
+    /// <summary>
+    /// The type, its values in SQL, and the expression for the text that a record has of the column $.
+    /// </summary>
     private static readonly (string Type, string[] Values, string Shown)[] Types =
     [
-        ("INT", ["-2147483648", "0", "7"], "$"), ("BIGINT UNSIGNED", ["18446744073709551615", "1"], "$"), ("TINYINT ZEROFILL", ["5", "255"], "$ + 0"),
-        ("DECIMAL(30,10)", ["-0.0000000001", "99999999999999999999.5"], "$"), ("DOUBLE", ["0.25", "-3"], "$"), ("YEAR", ["0", "2155"], "$ + 0"),
-        ("VARCHAR(300)", ["''", "'it''s \\\\ 😀 '", "REPEAT('é', 300)"], "$"), ("CHAR(9) CHARSET latin1", ["'€ä'", "'a '"], "$"),
-        ("MEDIUMTEXT", ["'a'", "'b'", "REPEAT('ab😀', 12000)"], "$"), ("BLOB", ["0x00FF", "REPEAT(0xFE, 65535)"], "HEX($)"),
-        ("BINARY(3)", ["0x01", "0x000000"], "HEX($)"), ("ENUM('a', 'b,c', 'ü')", ["1", "2", "3"], "$"), ("SET('x', 'y')", ["0", "3"], "$"),
+        ("INT", ["-2147483648", "0", "7"], "$"),
+        ("BIGINT UNSIGNED", ["18446744073709551615", "1"], "$"),
+        ("TINYINT ZEROFILL", ["5", "255"], "$ + 0"),
+        ("DECIMAL(30,10)", ["-0.0000000001", "99999999999999999999.5"], "$"),
+        ("DOUBLE", ["0.25", "-3"], "$"),
+        ("YEAR", ["0", "2155"], "$ + 0"),
+        ("VARCHAR(300)", ["''", "'it''s \\\\ 😀 '", "REPEAT('é', 300)"], "$"),
+        ("CHAR(9) CHARSET latin1", ["'€ä'", "'a '"], "$"),
+        ("MEDIUMTEXT", ["'a'", "'b'", "REPEAT('ab😀', 12000)"], "$"),
+        ("BLOB", ["0x00FF", "REPEAT(0xFE, 65535)"], "HEX($)"),
+        ("BINARY(3)", ["0x01", "0x000000"], "HEX($)"),
+        ("ENUM('a', 'b,c', 'ü')", ["1", "2", "3"], "$"),
+        ("SET('x', 'y')", ["0", "3"], "$"),
         ("JSON", ["""'{"a": [1, "é", null]}'""", "'[]'"], "$"),
         ("TIME(3)", ["'-838:59:59'", "'00:00:05.5'"], "FLOOR(TIME_TO_SEC($)) * 1000000 + MICROSECOND($)"),
         ("DATE", ["'1969-12-25'", "'2025-02-30'", "'2025-00-01'", "0", "'9999-12-31'"],
             "IF(DAY($) <= DAY(LAST_DAY($)), DATEDIFF($, '1970-01-01'), NULL)"),
-        ("DATETIME(6)", ["'1000-01-01 00:00:00.000001'", "'2024-02-29 23:59:59'", "0"], "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', $)"),
+        ("DATETIME(6)", ["'1000-01-01 00:00:00.000001'", "'2024-02-29 23:59:59'", "0"],
+            "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', $)"),
     ];
 
-    /// <summary>The columns of a key, its constraint, and its values for a number. Their order differs from that of the numbers.</summary>
+    /// <summary>
+    /// The columns of a key, its constraint, and its values for a number. Their order differs from that of the numbers.
+    /// </summary>
     private static readonly (string Columns, string Constraint, Func<int, (string, string)> Values)[] Keys =
     [
         ("k1 INT, k2 INT", "PRIMARY KEY (k1)", n => ($"{Scatter(n) - 5000}", "0")),
-        ("k1 BIGINT UNSIGNED ZEROFILL, k2 INT", "PRIMARY KEY (k1 DESC)", n => ($"{(n % 2 == 0 ? (ulong)n : ulong.MaxValue - (ulong)n)}", "0")),
+        ("k1 BIGINT UNSIGNED ZEROFILL, k2 INT", "PRIMARY KEY (k1 DESC)",
+            n => ($"{(n % 2 == 0 ? (ulong)n : ulong.MaxValue - (ulong)n)}", "0")),
         ("k1 VARCHAR(20), k2 INT", "PRIMARY KEY (k1)", n => (Word(n), "0")),
-        ("k1 VARCHAR(20) CHARSET latin1 COLLATE latin1_german2_ci, k2 INT", "PRIMARY KEY (k2, k1)", n => (Word(n), $"{n % 3}")),
-        ("k1 VARBINARY(9), k2 DECIMAL(25,5)", "PRIMARY KEY (k1, k2)", n => ($"REPEAT(0x00, {n % 3})", $"10000000000000000000.{n:00000}")),
+        ("k1 VARCHAR(20) CHARSET latin1 COLLATE latin1_german2_ci, k2 INT", "PRIMARY KEY (k2, k1)",
+            n => (Word(n), $"{n % 3}")),
+        ("k1 VARBINARY(9), k2 DECIMAL(25,5)", "PRIMARY KEY (k1, k2)",
+            n => ($"REPEAT(0x00, {n % 3})", $"10000000000000000000.{n:00000}")),
         ("k1 DATE, k2 INT", "PRIMARY KEY (k1, k2)", n => ($"'2025-{n % 4:00}-{28 + (n % 3)}'", $"{n}")),
-        ("k1 TIMESTAMP(3), k2 TIME(1)", "PRIMARY KEY (k1, k2)", n => ($"FROM_UNIXTIME(1.5 + {n % 5})", $"SEC_TO_TIME({Scatter(n) - 5000})")),
+        ("k1 TIMESTAMP(3), k2 TIME(1)", "PRIMARY KEY (k1, k2)",
+            n => ($"FROM_UNIXTIME(1.5 + {n % 5})", $"SEC_TO_TIME({Scatter(n) - 5000})")),
         ("k1 INT NOT NULL, k2 YEAR NOT NULL", "UNIQUE (k2, k1)", n => ($"{n}", $"{n % 2 * 2000}")),
         ("k1 TEXT, k2 ENUM('z', 'a')", "PRIMARY KEY (k2, k1(20))", n => (Word(n), $"{1 + (n % 2)}")),
-        ("k1 UUID, k2 INET6", "PRIMARY KEY (k2, k1)", n => ($"'{Scatter(n):x8}-e89b-12d3-a456-{n:x12}'", $"'::{n % 3}'")),
+        ("k1 UUID, k2 INET6", "PRIMARY KEY (k2, k1)",
+            n => ($"'{Scatter(n):x8}-e89b-12d3-a456-{n:x12}'", $"'::{n % 3}'")),
     ];
 
     private readonly Random _random;
@@ -115,7 +136,10 @@ internal sealed class RandomTable
                 _counter++;
                 return [$"CREATE INDEX i{_counter} ON {Name} ((uid + 1))"];
             case 5:
-                return [$"ALTER TABLE {Name} ADD v{++_counter} BIGINT AS (uid * 2) {(_random.Next(2) == 0 ? "VIRTUAL" : "STORED")}"];
+                return
+                [
+                    $"ALTER TABLE {Name} ADD v{++_counter} BIGINT AS (uid * 2) {(_random.Next(2) == 0 ? "VIRTUAL" : "STORED")}",
+                ];
             case 6:
                 return [$"TRUNCATE {Name}", Insert(10)];
             case 7:
@@ -133,7 +157,9 @@ internal sealed class RandomTable
 
     public string Rename(string name)
     {
-        var statement = _random.Next(2) == 0 ? $"RENAME TABLE {Name} TO {name}" : $"ALTER TABLE {Name} RENAME TO {name}";
+        var statement = _random.Next(2) == 0
+            ? $"RENAME TABLE {Name} TO {name}"
+            : $"ALTER TABLE {Name} RENAME TO {name}";
         Name = name;
         return statement;
     }
@@ -154,5 +180,6 @@ internal sealed class RandomTable
         return $"{_columns[^1].Name} {Types[_columns[^1].Type].Type}{(_random.Next(6) == 0 ? " INVISIBLE" : "")}";
     }
 
-    private string PickValue(int type) => _random.Next(5) == 0 ? "NULL" : Types[type].Values[_random.Next(Types[type].Values.Length)];
+    private string PickValue(int type) =>
+        _random.Next(5) == 0 ? "NULL" : Types[type].Values[_random.Next(Types[type].Values.Length)];
 }

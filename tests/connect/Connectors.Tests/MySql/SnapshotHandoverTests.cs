@@ -19,10 +19,15 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
     [MemberData(nameof(Kinds))]
     public async Task A_table_that_is_swapped_for_its_copy_during_the_snapshot_keeps_its_rows(string kind)
     {
-        await using var db = new CapturedServer(servers.Create(kind), "FULL", ("max.batch.size", "1"), ("table.exclude.list", @".*\._.*"));
+        await using var db = new CapturedServer(
+            servers.Create(kind), "FULL", ("max.batch.size", "1"), ("table.exclude.list", @".*\._.*"));
         db.Run(
-            "CREATE TABLE a (id INT PRIMARY KEY)", "INSERT INTO a VALUES (1), (2), (3)", "CREATE TABLE t LIKE a", "INSERT INTO t VALUES (8), (9)",
-            "CREATE TABLE _t_gho LIKE t", "INSERT INTO _t_gho VALUES (8)");
+            "CREATE TABLE a (id INT PRIMARY KEY)",
+            "INSERT INTO a VALUES (1), (2), (3)",
+            "CREATE TABLE t LIKE a",
+            "INSERT INTO t VALUES (8), (9)",
+            "CREATE TABLE _t_gho LIKE t",
+            "INSERT INTO _t_gho VALUES (8)");
         await db.StartAsync();
         await db.ExpectAsync("r 1");
 
@@ -35,11 +40,14 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
     [InlineData("mariadb", "DROP x", "r 8|2")]
     [InlineData("mysql", "DROP x", "r 8|2")]
     [InlineData("mysql", "RENAME COLUMN x TO y, RENAME COLUMN y TO x", "r 8|one|2")]
-    public async Task A_table_that_is_altered_before_the_snapshot_reaches_it_keeps_its_rows(string kind, string change, string row)
+    public async Task A_table_that_is_altered_before_the_snapshot_reaches_it_keeps_its_rows(
+        string kind, string change, string row)
     {
         await using var db = new CapturedServer(servers.Create(kind), "FULL", ("max.batch.size", "1"));
         db.Run(
-            "CREATE TABLE a (id INT PRIMARY KEY)", "INSERT INTO a VALUES (1), (2), (3)", "CREATE TABLE t (id INT PRIMARY KEY, x TEXT, y INT)",
+            "CREATE TABLE a (id INT PRIMARY KEY)",
+            "INSERT INTO a VALUES (1), (2), (3)",
+            "CREATE TABLE t (id INT PRIMARY KEY, x TEXT, y INT)",
             "INSERT INTO t VALUES (8, 'one', 2)");
         await db.StartAsync();
         await db.ExpectAsync("r 1");
@@ -52,7 +60,9 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("mariadb", "ALTER TABLE t MODIFY n INT")]
     [InlineData("mysql", "ALTER TABLE t MODIFY n INT")]
-    [InlineData("mariadb", "CREATE TABLE _new LIKE t; INSERT INTO _new SELECT id, ROUND(n) FROM t; RENAME TABLE t TO _old, _new TO t")]
+    [InlineData(
+        "mariadb",
+        "CREATE TABLE _new LIKE t; INSERT INTO _new SELECT id, ROUND(n) FROM t; RENAME TABLE t TO _old, _new TO t")]
     public async Task The_changes_after_a_repeated_snapshot_do_not_undo_a_migration(string kind, string migration)
     {
         await using var db = new CapturedServer(
@@ -77,7 +87,10 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
         await db.StartAsync();
         await db.ExpectAsync("r 1|1");
         await db.DisposeAsync();
-        db.Run("CREATE TABLE u (id INT PRIMARY KEY, n DOUBLE)", "INSERT INTO u VALUES (9, 5.75)", "ALTER TABLE u MODIFY n INT");
+        db.Run(
+            "CREATE TABLE u (id INT PRIMARY KEY, n DOUBLE)",
+            "INSERT INTO u VALUES (9, 5.75)",
+            "ALTER TABLE u MODIFY n INT");
 
         await db.StartAsync();
 
@@ -91,7 +104,13 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
         await using var db = new CapturedServer(servers.Create("mariadb"), "FULL", ("max.batch.size", "1"));
         db.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
         await using var writer = await db.OpenAsync();
-        foreach (var statement in new[] { "XA START 'w'", $"INSERT INTO {db.Name}.t VALUES (2)", "XA END 'w'", "XA PREPARE 'w'" })
+        foreach (var statement in new[]
+        {
+            "XA START 'w'",
+            $"INSERT INTO {db.Name}.t VALUES (2)",
+            "XA END 'w'",
+            "XA PREPARE 'w'",
+        })
         {
             await writer.QueryAsync(statement, default);
         }
@@ -113,7 +132,8 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
     [MemberData(nameof(Kinds))]
     public async Task With_always_each_start_reads_the_rows_and_then_the_changes_since_the_last_run(string kind)
     {
-        await using var db = new CapturedServer(servers.Create(kind), "FULL", ("snapshot.mode", "always"), ("snapshot.locking.mode", "none"));
+        await using var db = new CapturedServer(
+            servers.Create(kind), "FULL", ("snapshot.mode", "always"), ("snapshot.locking.mode", "none"));
         await db.StartWithTableAsync();
         await db.DisposeAsync();
         db.Run("INSERT INTO t VALUES (1, 'a')", "DELETE FROM t WHERE id = 0");
@@ -132,7 +152,8 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
         db.Run("INSERT INTO t VALUES (1, 'a')");
         await db.RestartAsync();
         await db.ReadNothingUntilAsync(
-            () => db.Notes.GetValueOrDefault("snapshot")?.Contains("no changes follow", StringComparison.Ordinal) == true);
+            () => db.Notes.GetValueOrDefault("snapshot")?.Contains("no changes follow", StringComparison.Ordinal)
+                == true);
 
         db.Set(("snapshot.mode", "initial"));
         await db.RestartAsync();
@@ -158,7 +179,11 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
         // The domains stay on the shared server, as they would on any.
         await using var db = new CapturedServer(servers.Create("mariadb"));
         await db.StartWithTableAsync();
-        db.Run("SET gtid_domain_id = 7", "INSERT INTO t VALUES (1, 'a'), (2, 'b')", "SET gtid_domain_id = 0", "INSERT INTO t VALUES (3, 'c')");
+        db.Run(
+            "SET gtid_domain_id = 7",
+            "INSERT INTO t VALUES (1, 'a'), (2, 'b')",
+            "SET gtid_domain_id = 0",
+            "INSERT INTO t VALUES (3, 'c')");
         var records = await db.ExpectAsync("c 1|a", "c 2|b", "c 3|c");
 
         await db.RestartAsync(records[0].SourceOffset);
@@ -169,19 +194,44 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
     }
 
     [SkippableTheory]
-    [InlineData("FULL", "(id INT PRIMARY KEY, h INT INVISIBLE DEFAULT 5, v INT AS (id * 2) VIRTUAL, s INT AS (id + 1) STORED)", "(id) VALUES (1)")]
-    [InlineData("NO_LOG", "(id INT PRIMARY KEY, h INT INVISIBLE DEFAULT 5, v INT AS (id * 2) VIRTUAL, s INT AS (id + 1) STORED)", "(id) VALUES (1)")]
+    [InlineData(
+        "FULL",
+        "(id INT PRIMARY KEY, h INT INVISIBLE DEFAULT 5, v INT AS (id * 2) VIRTUAL, s INT AS (id + 1) STORED)",
+        "(id) VALUES (1)")]
+    [InlineData(
+        "NO_LOG",
+        "(id INT PRIMARY KEY, h INT INVISIBLE DEFAULT 5, v INT AS (id * 2) VIRTUAL, s INT AS (id + 1) STORED)",
+        "(id) VALUES (1)")]
     [InlineData("FULL", "(id TEXT NOT NULL, n INT, UNIQUE (id))", "VALUES ('a', 1)")]
     [InlineData("FULL", "(id VARCHAR(9) NOT NULL, n INT NOT NULL, UNIQUE (id(3)), UNIQUE (n))", "VALUES ('abcd', 1)")]
     [InlineData("FULL", "(a INT NOT NULL, b INT NOT NULL, UNIQUE (b, a), UNIQUE (a, b))", "VALUES (1, 2)")]
-    [InlineData("FULL", "(id INT, s DATE, e DATE, PERIOD FOR p(s, e), PRIMARY KEY (id, p WITHOUT OVERLAPS))", "VALUES (1, 20200101, 20210101)")]
-    [InlineData("FULL", "(a UUID, b UUID)", "VALUES ('123e4567-e89b-12d3-a456-426655440000', '123e4567-e89b-72d3-a456-426655440000')")]
+    [InlineData(
+        "FULL",
+        "(id INT, s DATE, e DATE, PERIOD FOR p(s, e), PRIMARY KEY (id, p WITHOUT OVERLAPS))",
+        "VALUES (1, 20200101, 20210101)")]
+    [InlineData(
+        "FULL",
+        "(a UUID, b UUID)",
+        "VALUES ('123e4567-e89b-12d3-a456-426655440000', '123e4567-e89b-72d3-a456-426655440000')")]
     [InlineData("FULL", "(a SET('', 'x', 'y'), b SET('x', '', 'y'))", "VALUES (3, 7)")]
-    [InlineData("NO_LOG", "(a ENUM('a\\\\b', 'it''s', 'x,y', 'ü'), b ENUM('a\\\\b', 'it''s'), `c``.d ü` INT)", "VALUES (1, 2, 3)")]
-    [InlineData("FULL", "(a BIT(3), b BIT(11), y YEAR(2), u INT UNSIGNED, c CHAR(5) CHARSET utf32) ENGINE=MyISAM", "VALUES (5, 999, 24, 4e9, 'a ')")]
-    [InlineData("NO_LOG", "(id INT PRIMARY KEY, a INT); CREATE TABLE T (x INT, y INT PRIMARY KEY, z INT)", "VALUES (1, 2)")]
-    [InlineData("FULL", "(id INT, v DECIMAL(4,1) AS (id / 3) VIRTUAL, w TEXT AS (REPEAT('x', id)) VIRTUAL) ENGINE = Aria", "(id) VALUES (2)")]
-    [InlineData("NO_LOG", "(id TEXT NOT NULL, n INT, b BLOB, UNIQUE (id), UNIQUE (b, n)); ALTER TABLE t ADD z INT", "VALUES ('a', 1, 'b', 2)")]
+    [InlineData(
+        "NO_LOG",
+        "(a ENUM('a\\\\b', 'it''s', 'x,y', 'ü'), b ENUM('a\\\\b', 'it''s'), `c``.d ü` INT)",
+        "VALUES (1, 2, 3)")]
+    [InlineData(
+        "FULL",
+        "(a BIT(3), b BIT(11), y YEAR(2), u INT UNSIGNED, c CHAR(5) CHARSET utf32) ENGINE=MyISAM",
+        "VALUES (5, 999, 24, 4e9, 'a ')")]
+    [InlineData(
+        "NO_LOG", "(id INT PRIMARY KEY, a INT); CREATE TABLE T (x INT, y INT PRIMARY KEY, z INT)", "VALUES (1, 2)")]
+    [InlineData(
+        "FULL",
+        "(id INT, v DECIMAL(4,1) AS (id / 3) VIRTUAL, w TEXT AS (REPEAT('x', id)) VIRTUAL) ENGINE = Aria",
+        "(id) VALUES (2)")]
+    [InlineData(
+        "NO_LOG",
+        "(id TEXT NOT NULL, n INT, b BLOB, UNIQUE (id), UNIQUE (b, n)); ALTER TABLE t ADD z INT",
+        "VALUES ('a', 1, 'b', 2)")]
     [InlineData("NO_LOG", "(id INT PRIMARY KEY, DB_ROW_HASH_1 INT UNIQUE) ENGINE = MEMORY", "VALUES (1, 2)")]
     [InlineData("FULL", "(a TEXT UNIQUE, DB_ROW_HASH_1 BIGINT)", "VALUES ('a', 2)")]
     [InlineData("FULL", Expressions, ExpressionRow, "mysql")]
@@ -198,6 +248,8 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
 
         db.Run("DELETE FROM t", $"INSERT INTO t {row}");
 
-        Assert.All(await db.ExpectAsync($"d {shown}", $"c {shown}"), record => Assert.Equal(key, CapturedServer.Show((Struct?)record.Key)));
+        Assert.All(
+            await db.ExpectAsync($"d {shown}", $"c {shown}"),
+            record => Assert.Equal(key, CapturedServer.Show((Struct?)record.Key)));
     }
 }

@@ -7,7 +7,8 @@ namespace Milena.Connectors.Tests.MySql;
 [Trait("Set", "Full")]
 public sealed class UnloggedChangeTests(DatabaseServers servers)
 {
-    private const string Trigger = "CREATE TRIGGER copy AFTER INSERT ON other FOR EACH ROW INSERT INTO t VALUES (NEW.id, 'copy')";
+    private const string Trigger =
+        "CREATE TRIGGER copy AFTER INSERT ON other FOR EACH ROW INSERT INTO t VALUES (NEW.id, 'copy')";
     private const string Procedure = "CREATE PROCEDURE p() INSERT INTO t VALUES (7, 'p')";
     private const string Function = "CREATE FUNCTION f() RETURNS INT DETERMINISTIC BEGIN CALL p(); RETURN 1; END";
 
@@ -19,7 +20,11 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
             foreach (var kind in new[] { "mariadb", "mysql" })
             {
                 cases.Add(kind, [Trigger], "INSERT INTO other VALUES (1)", "through a trigger of");
-                cases.Add(kind, ["CREATE VIEW v AS SELECT * FROM t", "CREATE VIEW w AS SELECT * FROM v"], "DELETE FROM w", "through the view");
+                cases.Add(
+                    kind,
+                    ["CREATE VIEW v AS SELECT * FROM t", "CREATE VIEW w AS SELECT * FROM v"],
+                    "DELETE FROM w",
+                    "through the view");
                 cases.Add(kind, [Procedure], "CALL p()", ".t in place of its rows");
                 cases.Add(kind, [Procedure, Function], "DO f()", "through the routine");
                 cases.Add(kind, [Procedure, Function], "INSERT INTO other VALUES (f())", "through the routine");
@@ -33,7 +38,8 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
 
     [SkippableTheory]
     [MemberData(nameof(Statements))]
-    public async Task A_logged_statement_that_reaches_a_captured_table_stops_the_task(string kind, string[] programs, string statement, string named)
+    public async Task A_logged_statement_that_reaches_a_captured_table_stops_the_task(
+        string kind, string[] programs, string statement, string named)
     {
         await using var db = new CapturedServer(servers.Create(kind), "FULL", ("table.exclude.list", @".*\.other"));
         await db.StartWithTableAsync();
@@ -49,7 +55,9 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
     public async Task A_user_who_may_not_see_triggers_is_warned_of_logged_statements(string kind)
     {
         await using var db = new CapturedServer(servers.Create(kind), "FULL", ("table.exclude.list", @".*\.other"));
-        db.Run($"CREATE USER {db.Name}@localhost", $"GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {db.Name}@localhost");
+        db.Run(
+            $"CREATE USER {db.Name}@localhost",
+            $"GRANT SELECT, RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {db.Name}@localhost");
         db.Set(("database.user", db.Name));
         await db.StartWithTableAsync();
 
@@ -71,16 +79,19 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
     [InlineData("ALTER TABLE p ADD PRIMARY KEY (id)", true)]
     [InlineData("ALTER IGNORE TABLE p ADD UNIQUE (id)", true)]
     [InlineData("ALTER TABLE p ADD n INT", false)]
-    public async Task A_definition_that_changes_rows_without_records_is_named_in_the_status(string statement, bool warns)
+    public async Task A_definition_that_changes_rows_without_records_is_named_in_the_status(
+        string statement, bool warns)
     {
         await using var db = new CapturedServer(servers.Create("mariadb"));
-        db.Run("CREATE TABLE p (id INT) PARTITION BY RANGE (id) (PARTITION low VALUES LESS THAN (9), PARTITION high VALUES LESS THAN MAXVALUE)");
+        db.Run(
+            "CREATE TABLE p (id INT) PARTITION BY RANGE (id) (PARTITION low VALUES LESS THAN (9), PARTITION high VALUES LESS THAN MAXVALUE)");
         await db.StartWithTableAsync();
 
         db.Run(statement, "INSERT INTO t VALUES (1, 'a')");
 
         await db.ExpectAsync("c 1|a");
-        Assert.Equal(warns, db.Notes.GetValueOrDefault("definitions", "")!.Contains($"{db.Name}.p", StringComparison.Ordinal));
+        Assert.Equal(
+            warns, db.Notes.GetValueOrDefault("definitions", "")!.Contains($"{db.Name}.p", StringComparison.Ordinal));
     }
 
     [SkippableTheory]
@@ -88,7 +99,8 @@ public sealed class UnloggedChangeTests(DatabaseServers servers)
     [InlineData("mysql")]
     public async Task A_cascade_arrives_or_is_named_in_the_status(string kind)
     {
-        await using var db = new CapturedServer(servers.Create(kind), "FULL", ("table.include.list", @".*\.t"), ("tombstones.on.delete", "false"));
+        await using var db = new CapturedServer(
+            servers.Create(kind), "FULL", ("table.include.list", @".*\.t"), ("tombstones.on.delete", "false"));
         db.Run(
             "CREATE TABLE parent (id INT PRIMARY KEY)",
             "CREATE TABLE t (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE)",

@@ -35,7 +35,12 @@ public sealed class XaTransactionTests(DatabaseServers servers)
     public async Task A_transaction_that_was_prepared_before_the_first_start_arrives(string kind, string snapshot)
     {
         await using var db = new CapturedServer(servers.Create(kind), "MINIMAL", ("snapshot.mode", snapshot));
-        db.Run("CREATE TABLE t (id INT PRIMARY KEY, a TEXT)", "XA START 'a'", "INSERT INTO t VALUES (0, 'old')", "XA END 'a'", "XA PREPARE 'a'",
+        db.Run(
+            "CREATE TABLE t (id INT PRIMARY KEY, a TEXT)",
+            "XA START 'a'",
+            "INSERT INTO t VALUES (0, 'old')",
+            "XA END 'a'",
+            "XA PREPARE 'a'",
             "XA ROLLBACK 'a'");
         await using var first = await PrepareAsync(db, "a", "(1, 'a')");
         await using var second = await PrepareAsync(db, "b", "(2, 'b')");
@@ -67,7 +72,13 @@ public sealed class XaTransactionTests(DatabaseServers servers)
     private static async Task<Session> PrepareAsync(CapturedServer db, string xid, string rows)
     {
         var session = await db.OpenAsync();
-        foreach (var statement in new[] { $"XA START '{xid}'", $"INSERT INTO {db.Name}.t VALUES {rows}", $"XA END '{xid}'", $"XA PREPARE '{xid}'" })
+        foreach (var statement in new[]
+        {
+            $"XA START '{xid}'",
+            $"INSERT INTO {db.Name}.t VALUES {rows}",
+            $"XA END '{xid}'",
+            $"XA PREPARE '{xid}'",
+        })
         {
             await session.QueryAsync(statement, default);
         }

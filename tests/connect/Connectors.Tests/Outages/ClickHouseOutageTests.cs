@@ -26,7 +26,8 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
     {
         var target = await CreateTargetAsync(server.Port);
         var database = target.Database;
-        await server.RunAsync($"CREATE MATERIALIZED VIEW {database}.view {Engine} AS SELECT intDiv(1, id - 5) AS n FROM {database}.orders");
+        await server.RunAsync(
+            $"CREATE MATERIALIZED VIEW {database}.view {Engine} AS SELECT intDiv(1, id - 5) AS n FROM {database}.orders");
         await server.RunAsync($"CREATE TABLE {database}.others (id Int32) {Engine}");
         await server.RunAsync($"CREATE MATERIALIZED VIEW {database}.vie {Engine} AS SELECT id FROM {database}.others");
         await using var sink = await RunningSink.StartAsync(target.Connector, [.. target.Settings]);
@@ -34,7 +35,8 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
 
         await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(records));
         await server.RunAsync($"DROP TABLE {database}.vie");
-        await server.RunAsync($"CREATE MATERIALIZED VIEW {database}.view2 {Engine} AS SELECT id FROM {database}.others");
+        await server.RunAsync(
+            $"CREATE MATERIALIZED VIEW {database}.view2 {Engine} AS SELECT id FROM {database}.others");
         var error = await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(records));
 
         Assert.Contains($"{database}.view", error.Message, StringComparison.Ordinal);
@@ -51,14 +53,17 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
     {
         var target = await CreateTargetAsync(server.Port);
         await using var sink = await RunningSink.StartAsync(
-            target.Connector, [.. target.Settings, ("clickhouseSettings", "max_insert_block_size=4,min_insert_block_size_rows=1")]);
+            target.Connector,
+            [.. target.Settings, ("clickhouseSettings", "max_insert_block_size=4,min_insert_block_size_rows=1")]);
 
         await sink.PutAsync([.. Enumerable.Range(0, 16).Select(id => target.Record(id, isBad: id == 14))]);
 
         Assert.Equal(Enumerable.Range(0, 16).Except([14]), (await target.ReadIdsAsync(15)).Order());
     }
 
-    /// <remarks>Debian's server has neither the limit of partitions nor tokens, so a mock stands for newer ones.</remarks>
+    /// <remarks>
+    /// Debian's server has neither the limit of partitions nor tokens, so a mock stands for newer ones.
+    /// </remarks>
     [Fact]
     public async Task A_batch_with_too_many_partitions_is_halved_and_a_part_without_a_response_keeps_its_token()
     {
@@ -73,7 +78,8 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
             var rows = request.Body.Split('\n')[1..^1];
             if (rows.Length > 100)
             {
-                return new TestResponse("Code: 252. DB::Exception: Too many partitions for single INSERT block (more than 100).", 500);
+                return new TestResponse(
+                    "Code: 252. DB::Exception: Too many partitions for single INSERT block (more than 100).", 500);
             }
 
             var isNew = written.TryAdd(request.Query("insert_deduplication_token")!, rows);
@@ -82,9 +88,12 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
         var target = new Target(server, "default", service.Address.Port, null);
         await using var sink = await TestSink.StartAsync(target.Connector, [.. target.Settings]);
 
-        Assert.Equal(2, await sink.PutUntilTakenAsync([.. Enumerable.Range(0, 300).Select(id => target.Record(id, isBad: false))]));
+        Assert.Equal(
+            2,
+            await sink.PutUntilTakenAsync([.. Enumerable.Range(0, 300).Select(id => target.Record(id, isBad: false))]));
 
-        Assert.Equal(Enumerable.Range(0, 300).Select(id => $$"""{"id":{{id}}}"""), written.Values.SelectMany(rows => rows));
+        Assert.Equal(
+            Enumerable.Range(0, 300).Select(id => $$"""{"id":{{id}}}"""), written.Values.SelectMany(rows => rows));
     }
 
     private async Task<Target> CreateTargetAsync(int port, FaultyLink? link = null)
@@ -103,19 +112,28 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
         public override SinkConnector Connector => new ClickHouseSinkConnector();
 
         public override IEnumerable<(string Name, string Value)> Settings =>
-            [("hostname", "127.0.0.1"), ("port", $"{port}"), ("ssl", "false"), ("database", database), ("timeoutSeconds", "600")];
+            [
+                ("hostname", "127.0.0.1"),
+                ("port", $"{port}"),
+                ("ssl", "false"),
+                ("database", database),
+                ("timeoutSeconds", "600"),
+            ];
 
         public override async Task<ActiveOutage> BeginAsync(Outage outage) => outage switch
         {
             Outage.ReadOnly => new ActiveOutage(() => Task.CompletedTask, [("clickhouseSettings", "readonly=2")]),
-            Outage.Full => await ReplaceTableAsync($"{Engine} SETTINGS parts_to_delay_insert = 0, parts_to_throw_insert = 0"),
+            Outage.Full =>
+                await ReplaceTableAsync($"{Engine} SETTINGS parts_to_delay_insert = 0, parts_to_throw_insert = 0"),
             Outage.Slow => link!.Begin(outage, [("timeoutSeconds", "1")]),
             Outage.Gone => link!.Begin(outage),
             _ => await ReplaceTableAsync($"ENGINE = Merge({database}, '^hidden$')"),
         };
 
         public override async Task<IEnumerable<int>> ReadIdsAsync(int last) =>
-            (await server.RunAsync($"SELECT id FROM {database}.orders")).Split('\n').Select(id => int.Parse(id, CultureInfo.InvariantCulture));
+            (await server.RunAsync($"SELECT id FROM {database}.orders"))
+                .Split('\n')
+                .Select(id => int.Parse(id, CultureInfo.InvariantCulture));
 
         private async Task<ActiveOutage> ReplaceTableAsync(string engine)
         {

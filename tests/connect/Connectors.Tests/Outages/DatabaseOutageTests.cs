@@ -30,7 +30,9 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
 
         using var link = new FaultyLink(AddressOf(database).Port);
         await OutageScenario.RunAsync(
-            database.IsMySql ? new MySql(database, link, exactlyOnce) : new PostgreSql(database, link, exactlyOnce), outage, seed);
+            database.IsMySql ? new MySql(database, link, exactlyOnce) : new PostgreSql(database, link, exactlyOnce),
+            outage,
+            seed);
     }
 
     /// <remarks>A rollback leaves the rows that such a table has taken before the bad one.</remarks>
@@ -80,7 +82,9 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("postgresql", "CREATE TABLE other (id INT)")]
     [InlineData("postgresql", "CREATE TABLE sales (id INT) PARTITION BY RANGE (id)")]
-    [InlineData("postgresql", "CREATE TABLE sales (id INT, n INT GENERATED ALWAYS AS IDENTITY (MAXVALUE 2)); SELECT setval('sales_n_seq', 2)")]
+    [InlineData(
+        "postgresql",
+        "CREATE TABLE sales (id INT, n INT GENERATED ALWAYS AS IDENTITY (MAXVALUE 2)); SELECT setval('sales_n_seq', 2)")]
     [InlineData("mariadb", "CREATE TABLE sales (id INT, n TINYINT AUTO_INCREMENT PRIMARY KEY) AUTO_INCREMENT = 128")]
     [InlineData("duckdb", "CREATE VIEW sales AS SELECT 1 AS id")]
     public async Task A_table_that_takes_no_row_ends_the_task_and_rejects_no_record(string kind, string table)
@@ -97,7 +101,12 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
     private static SinkRecord[] CreateSales(params long[] ids) =>
     [
         .. ids.Select((id, offset) =>
-            new SinkRecord(new RecordOrigin("sales", 0, offset), null, null, null, new Dictionary<object, object?> { ["id"] = id })),
+            new SinkRecord(
+                new RecordOrigin("sales", 0, offset),
+                null,
+                null,
+                null,
+                new Dictionary<object, object?> { ["id"] = id })),
     ];
 
     private static Uri AddressOf(TestDatabase database) => new(database.Url["jdbc:".Length..]);
@@ -113,7 +122,8 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
         protected string Url => url;
 
         public override Task<IEnumerable<int>> ReadIdsAsync(int last) =>
-            Task.FromResult(database.Query("SELECT id FROM orders").Select(id => int.Parse(id, CultureInfo.InvariantCulture)));
+            Task.FromResult(
+                database.Query("SELECT id FROM orders").Select(id => int.Parse(id, CultureInfo.InvariantCulture)));
 
         protected static string Through(FaultyLink link, TestDatabase database) =>
             database.Url.Replace($":{AddressOf(database).Port}/", $":{link.Port}/", StringComparison.Ordinal);
@@ -141,7 +151,10 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
             var alter = $"ALTER DATABASE {AddressOf(Database).Segments[^1]}";
             return Task.FromResult(outage switch
             {
-                Outage.ReadOnly => Run($"{alter} SET default_transaction_read_only = on", $"BEGIN READ WRITE; {alter} RESET ALL; COMMIT", []),
+                Outage.ReadOnly => Run(
+                    $"{alter} SET default_transaction_read_only = on",
+                    $"BEGIN READ WRITE; {alter} RESET ALL; COMMIT",
+                    []),
                 Outage.Full => BeginTriggerOutage("RAISE disk_full"),
                 Outage.Slow => BeginTriggerOutage("PERFORM pg_cancel_backend(pg_backend_pid()); PERFORM pg_sleep(600)"),
                 Outage.Gone => _link.Begin(outage),
@@ -157,13 +170,15 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
 
     private sealed class MySql : Target
     {
-        private const string Trigger = "CREATE TRIGGER outage BEFORE INSERT ON orders FOR EACH ROW SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO =";
+        private const string Trigger =
+            "CREATE TRIGGER outage BEFORE INSERT ON orders FOR EACH ROW SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO =";
 
         private readonly FaultyLink _link;
 
         // The user root may write to a server that is read-only.
         public MySql(TestDatabase database, FaultyLink link, (string, string) setting)
-            : base(database, Through(link, database).Replace("user=root", "user=sink", StringComparison.Ordinal), setting)
+            : base(
+                database, Through(link, database).Replace("user=root", "user=sink", StringComparison.Ordinal), setting)
         {
             _link = link;
             database.Run(Table, "CREATE USER IF NOT EXISTS sink@'127.0.0.1'", "GRANT ALL ON * TO sink@'127.0.0.1'");
@@ -183,7 +198,8 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
     {
         public Sqlite(TestDatabase database, (string, string) setting)
             : base(database, database.Url, setting) =>
-            database.Run("CREATE TABLE orders (row INTEGER PRIMARY KEY AUTOINCREMENT, id INT, number INT CHECK (number = 1))");
+            database.Run(
+                "CREATE TABLE orders (row INTEGER PRIMARY KEY AUTOINCREMENT, id INT, number INT CHECK (number = 1))");
 
         private string Path => Url["jdbc:sqlite:".Length..];
 
@@ -192,10 +208,14 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
             Outage.ReadOnly => new ActiveOutage(() => Task.CompletedTask, [("connection.url", $"{Url}?mode=ro")]),
 
             // A table that has no row numbers left gives the error of a full disk.
-            Outage.Full => Run($"UPDATE sqlite_sequence SET seq = {long.MaxValue}", "UPDATE sqlite_sequence SET seq = 0"),
+            Outage.Full =>
+                Run($"UPDATE sqlite_sequence SET seq = {long.MaxValue}", "UPDATE sqlite_sequence SET seq = 0"),
             Outage.Slow => LockDatabase(),
-            Outage.Gone => new ActiveOutage(() => Task.CompletedTask, [("connection.url", $"{Url}.unmounted/orders.db")]),
-            _ => Run("CREATE TRIGGER outage BEFORE INSERT ON orders BEGIN SELECT RAISE(ABORT, 'closed'); END", "DROP TRIGGER outage"),
+            Outage.Gone =>
+                new ActiveOutage(() => Task.CompletedTask, [("connection.url", $"{Url}.unmounted/orders.db")]),
+            _ => Run(
+                "CREATE TRIGGER outage BEFORE INSERT ON orders BEGIN SELECT RAISE(ABORT, 'closed'); END",
+                "DROP TRIGGER outage"),
         });
 
         private ActiveOutage LockDatabase()
@@ -203,7 +223,9 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
             var other = new Microsoft.Data.Sqlite.SqliteConnection($"Data Source={Path};Pooling=false");
             other.Open();
             other.BeginTransaction();
-            return ActiveOutage.Until(other.Dispose, [("connection.url", $"Data Source={Path};Default Timeout=1"), ("dialect.name", "Sqlite")]);
+            return ActiveOutage.Until(
+                other.Dispose,
+                [("connection.url", $"Data Source={Path};Default Timeout=1"), ("dialect.name", "Sqlite")]);
         }
     }
 }

@@ -4,7 +4,10 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Outages;
 
-/// <summary>A TCP proxy in front of a server on this machine. It makes the server gone or silent for one client, and for no other test.</summary>
+/// <summary>
+/// A TCP proxy in front of a server on this machine. It makes the server gone or silent for one client, and for no
+/// other test.
+/// </summary>
 internal sealed class FaultyLink : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -22,7 +25,10 @@ internal sealed class FaultyLink : IDisposable
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
-    /// <summary>Closes all connections. New ones are closed at once for <see cref="Outage.Gone"/>, and otherwise get no response.</summary>
+    /// <summary>
+    /// Closes all connections. New ones are closed at once for <see cref="Outage.Gone"/>, and otherwise get no
+    /// response.
+    /// </summary>
     public ActiveOutage Begin(Outage outage, (string Name, string Value)[]? settings = null)
     {
         SetOutageAndCloseClients(outage);
@@ -37,7 +43,10 @@ internal sealed class FaultyLink : IDisposable
         _ending.Dispose();
     }
 
-    /// <summary>Closes the connections that wait to be accepted, so that no request is forwarded after its client has given it up.</summary>
+    /// <summary>
+    /// Closes the connections that wait to be accepted, so that no request is forwarded after its client has given it
+    /// up.
+    /// </summary>
     private async Task EndAsync()
     {
         SetOutageAndCloseClients(Outage.Gone);
@@ -84,7 +93,8 @@ internal sealed class FaultyLink : IDisposable
             using var server = new TcpClient { NoDelay = true };
             client.NoDelay = true;
             await server.ConnectAsync(IPAddress.Loopback, _serverPort);
-            await Task.WhenAny(client.GetStream().CopyToAsync(server.GetStream()), server.GetStream().CopyToAsync(client.GetStream()));
+            await Task.WhenAny(
+                client.GetStream().CopyToAsync(server.GetStream()), server.GetStream().CopyToAsync(client.GetStream()));
         }
     }
 }

@@ -19,7 +19,8 @@ public sealed class MqttOutageTests
         {
             await File.WriteAllTextAsync(acl, "topic readwrite #\nuser reader\ntopic read #\n");
 
-            // With a queue without a limit, Debian's Mosquitto closes the connection after each message that it refuses.
+            // With a queue without a limit, Debian's Mosquitto closes the connection after each message that it
+            // refuses.
             using var broker = new Mosquitto(
                 $"allow_anonymous true\nacl_file {acl}\nmessage_size_limit 500\nmax_packet_size {Target.MaxPacket}\nmax_queued_messages 10000");
             using var link = new FaultyLink(broker.Port);
@@ -40,7 +41,12 @@ public sealed class MqttOutageTests
         public override SinkConnector Connector => new MqttSinkConnector();
 
         public override IEnumerable<(string Name, string Value)> Settings =>
-            [("mqtt.server.uri", $"tcp://127.0.0.1:{link.Port}"), ("mqtt.version", "5"), ("mqtt.qos", "1"), ("mqtt.connect.timeout.seconds", "600")];
+            [
+                ("mqtt.server.uri", $"tcp://127.0.0.1:{link.Port}"),
+                ("mqtt.version", "5"),
+                ("mqtt.qos", "1"),
+                ("mqtt.connect.timeout.seconds", "600"),
+            ];
 
         /// <remarks>A bad record is above one of the broker's two limits.</remarks>
         public override SinkRecord Record(int id, bool isBad)
@@ -57,7 +63,8 @@ public sealed class MqttOutageTests
         public override Task<ActiveOutage> BeginAsync(Outage outage) => Task.FromResult(outage switch
         {
             Outage.ReadOnly or Outage.Unknown =>
-                new ActiveOutage(() => Task.CompletedTask, [("mqtt.username", outage == Outage.ReadOnly ? "reader" : "stranger")]),
+                new ActiveOutage(
+                    () => Task.CompletedTask, [("mqtt.username", outage == Outage.ReadOnly ? "reader" : "stranger")]),
             Outage.Full => UseFullBroker(),
             Outage.Slow => link.Begin(outage, [("mqtt.connect.timeout.seconds", "1")]),
             _ => link.Begin(outage),
@@ -69,7 +76,10 @@ public sealed class MqttOutageTests
             while (!ids.Contains(last))
             {
                 var messages = await listener.WhenCountAsync(ids.Count + 1);
-                ids = [.. messages.Select(message => int.Parse(message["orders=".Length..], CultureInfo.InvariantCulture))];
+                ids =
+                [
+                    .. messages.Select(message => int.Parse(message["orders=".Length..], CultureInfo.InvariantCulture)),
+                ];
             }
 
             return ids;
@@ -80,7 +90,8 @@ public sealed class MqttOutageTests
         {
             var full = new TcpListener(IPAddress.Loopback, 0);
             full.Start();
-            _ = Task.Factory.StartNew(() => ReportQuota(full), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            _ = Task.Factory.StartNew(
+                () => ReportQuota(full), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             return ActiveOutage.Until(full.Dispose, [("mqtt.server.uri", $"tcp://{full.LocalEndpoint}")]);
         }
 

@@ -25,11 +25,17 @@ public sealed class ObjectStoreOutageTests(TestStores stores)
 
         public override IEnumerable<(string Name, string Value)> Settings =>
         [
-            ("s3.bucket.name", bucket.Name), ("store.url", $"http://127.0.0.1:{link.Port}"), ("aws.access.key.id", ObjectServer.Key),
-            ("aws.secret.access.key", ObjectServer.Key), ("flush.size", "1"), ("s3.part.retries", "0"), ("behavior.on.null.values", "fail"),
+            ("s3.bucket.name", bucket.Name),
+            ("store.url", $"http://127.0.0.1:{link.Port}"),
+            ("aws.access.key.id", ObjectServer.Key),
+            ("aws.secret.access.key", ObjectServer.Key),
+            ("flush.size", "1"),
+            ("s3.part.retries", "0"),
+            ("behavior.on.null.values", "fail"),
         ];
 
-        public override SinkRecord Record(int id, bool isBad) => isBad ? base.Record(id, isBad) with { Value = null } : base.Record(id, isBad);
+        public override SinkRecord Record(int id, bool isBad) =>
+            isBad ? base.Record(id, isBad) with { Value = null } : base.Record(id, isBad);
 
         public override Task<ActiveOutage> BeginAsync(Outage outage)
         {

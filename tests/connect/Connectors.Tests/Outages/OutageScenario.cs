@@ -4,7 +4,10 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Outages;
 
-/// <summary>Puts good and bad records before, during and after an outage. It retries and restarts the task as a tolerant worker does.</summary>
+/// <summary>
+/// Puts good and bad records before, during and after an outage. It retries and restarts the task as a tolerant worker
+/// does.
+/// </summary>
 internal sealed class OutageScenario(SinkTarget target)
 {
     private readonly List<long> _rejected = [];
@@ -13,7 +16,8 @@ internal sealed class OutageScenario(SinkTarget target)
     private List<SinkRecord> _pending = [];
 
     public static IEnumerable<(Outage Outage, int Seed)> Cases =>
-        Enum.GetValues<Outage>().SelectMany(outage => TestProfile.Seeds(1, 4).Select(seed => (outage, (seed * 10) + (int)outage)));
+        Enum.GetValues<Outage>()
+            .SelectMany(outage => TestProfile.Seeds(1, 4).Select(seed => (outage, (seed * 10) + (int)outage)));
 
     /// <summary>Checks that the server has each good record once, and that exactly the bad ones are rejected.</summary>
     public static async Task RunAsync(SinkTarget target, Outage outage, int seed)
@@ -39,7 +43,9 @@ internal sealed class OutageScenario(SinkTarget target)
         }
 
         // A sink that buffers gets all records since the last commit again, and so rejects them again.
-        var rejected = target.Connector.CreateTask() is BatchSinkTask ? scenario._rejected : scenario._rejected.Distinct();
+        var rejected = target.Connector.CreateTask() is BatchSinkTask
+            ? scenario._rejected
+            : scenario._rejected.Distinct();
         Assert.Equal(bad.Order(), rejected.Select(offset => (int)offset).Order());
         Assert.Equal(Enumerable.Range(0, count).Except(bad), (await target.ReadIdsAsync(count - 1)).Order());
     }

@@ -51,7 +51,9 @@ public sealed class SearchOutageTests(OpenSearchServer server) : IClassFixture<O
         {
             engine.Faults.Enqueue(Fail);
             var items = Enumerable.Repeat(item, engine.Bulks.Last().Body.Count('\n') / 2);
-            return new TestResponse(new JsonObject { ["errors"] = true, ["items"] = JsonNode.Parse($"[{string.Join(',', items)}]") }.ToJsonString());
+            return new TestResponse(
+                new JsonObject { ["errors"] = true, ["items"] = JsonNode.Parse($"[{string.Join(',', items)}]") }
+                    .ToJsonString());
         }
     }
 
@@ -68,8 +70,12 @@ public sealed class SearchOutageTests(OpenSearchServer server) : IClassFixture<O
 
         public override IEnumerable<(string Name, string Value)> Settings =>
         [
-            ("connection.url", $"http://127.0.0.1:{link.Port}"), ("behavior.on.malformed.documents", "warn"), ("errors.log.enable", "true"),
-            ("max.retries", "0"), ("read.timeout.ms", "600000"), ("connection.timeout.ms", "600000"),
+            ("connection.url", $"http://127.0.0.1:{link.Port}"),
+            ("behavior.on.malformed.documents", "warn"),
+            ("errors.log.enable", "true"),
+            ("max.retries", "0"),
+            ("read.timeout.ms", "600000"),
+            ("connection.timeout.ms", "600000"),
         ];
 
         public override Task<ActiveOutage> BeginAsync(Outage outage) => Task.FromResult(outage switch

@@ -11,15 +11,18 @@ namespace Milena.Connectors.Tests.Outages;
 [Trait("Set", "Full")]
 public sealed class ServiceOutageTests
 {
-    public static IEnumerable<object[]> Cases => OutageScenario.Cases.Select(test => new object[] { test.Outage, test.Seed });
+    public static IEnumerable<object[]> Cases =>
+        OutageScenario.Cases.Select(test => new object[] { test.Outage, test.Seed });
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public Task The_HTTP_sink_skips_and_doubles_no_good_record(Outage outage, int seed) => RunAsync(new Http(), outage, seed);
+    public Task The_HTTP_sink_skips_and_doubles_no_good_record(Outage outage, int seed) =>
+        RunAsync(new Http(), outage, seed);
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public Task The_Salesforce_sink_skips_and_doubles_no_good_record(Outage outage, int seed) => RunAsync(new Salesforce(), outage, seed);
+    public Task The_Salesforce_sink_skips_and_doubles_no_good_record(Outage outage, int seed) =>
+        RunAsync(new Salesforce(), outage, seed);
 
     private static async Task RunAsync(Target target, Outage outage, int seed)
     {
@@ -64,7 +67,8 @@ public sealed class ServiceOutageTests
         public override IEnumerable<(string Name, string Value)> Settings =>
             [("http.url", $"{Url}/${{topic}}"), ("batching.enabled", "true"), ("http.timeout", "600")];
 
-        protected override (string, string)[] ShortTimeouts => [("http.request.timeout.ms", "100"), ("http.connect.timeout.ms", "100")];
+        protected override (string, string)[] ShortTimeouts =>
+            [("http.request.timeout.ms", "100"), ("http.connect.timeout.ms", "100")];
 
         public override TestResponse Respond(TestRequest request)
         {
@@ -96,8 +100,12 @@ public sealed class ServiceOutageTests
 
         public override IEnumerable<(string Name, string Value)> Settings =>
         [
-            ("salesforce.instance", Url), ("salesforce.object", "Lead"), ("salesforce.version", "65.0"), ("salesforce.consumer.key", "app"),
-            ("salesforce.consumer.secret", "secret"), ("connection.timeout", "600000"),
+            ("salesforce.instance", Url),
+            ("salesforce.object", "Lead"),
+            ("salesforce.version", "65.0"),
+            ("salesforce.consumer.key", "app"),
+            ("salesforce.consumer.secret", "secret"),
+            ("connection.timeout", "600000"),
         ];
 
         protected override (string, string)[] ShortTimeouts => [("connection.timeout", "100")];
@@ -122,8 +130,10 @@ public sealed class ServiceOutageTests
             "token" => new TestResponse($$"""{"access_token": "session", "instance_url": "{{Url}}"}"""),
             "describe" => new TestResponse(Lead),
             _ when request.Body.Contains("unreadable", StringComparison.Ordinal) =>
-                new TestResponse("""[{"errorCode": "JSON_PARSER_ERROR", "message": "A value has another type."}]""", 400),
-            _ => new TestResponse($"[{string.Join(',', JsonNode.Parse(request.Body)!["records"]!.AsArray().Select(Save))}]"),
+                new TestResponse(
+                    """[{"errorCode": "JSON_PARSER_ERROR", "message": "A value has another type."}]""", 400),
+            _ => new TestResponse(
+                $"[{string.Join(',', JsonNode.Parse(request.Body)!["records"]!.AsArray().Select(Save))}]"),
         };
 
         private string Save(JsonNode? record)

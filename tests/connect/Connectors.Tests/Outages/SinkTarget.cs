@@ -15,7 +15,9 @@ public enum Outage
 }
 
 /// <param name="EndAsync">Makes the server work again.</param>
-/// <param name="Settings">For an outage that needs a task with other settings, such as a short timeout, or a new connection.</param>
+/// <param name="Settings">
+/// For an outage that needs a task with other settings, such as a short timeout, or a new connection.
+/// </param>
 internal sealed record ActiveOutage(Func<Task> EndAsync, (string Name, string Value)[]? Settings = null)
 {
     public static ActiveOutage Until(Action end, (string Name, string Value)[]? settings = null) => new(
@@ -34,10 +36,16 @@ internal abstract class SinkTarget
 
     public abstract IEnumerable<(string Name, string Value)> Settings { get; }
 
-    /// <summary>A record whose id is its offset. The server does not take a bad one: its <c>number</c> is a text.</summary>
+    /// <summary>
+    /// A record whose id is its offset. The server does not take a bad one: its <c>number</c> is a text.
+    /// </summary>
     public virtual SinkRecord Record(int id, bool isBad) => new(
-        new RecordOrigin("orders", 0, id), null, $"{id}", null,
-        new Dictionary<object, object?> { ["id"] = (long)id, ["number"] = isBad ? "n/a" : 1L }, DateTimeOffset.UnixEpoch);
+        new RecordOrigin("orders", 0, id),
+        null,
+        $"{id}",
+        null,
+        new Dictionary<object, object?> { ["id"] = (long)id, ["number"] = isBad ? "n/a" : 1L },
+        DateTimeOffset.UnixEpoch);
 
     public abstract Task<ActiveOutage> BeginAsync(Outage outage);
 

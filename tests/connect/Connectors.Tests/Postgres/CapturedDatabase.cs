@@ -23,16 +23,25 @@ internal sealed class CapturedDatabase : Capture
         var url = new Uri(Database.Url["jdbc:".Length..]);
         Slot = $"slot_{url.AbsolutePath[1..]}";
         Set(
-            ("database.hostname", url.Host), ("database.port", $"{url.Port}"), ("database.user", "postgres"),
-            ("database.dbname", url.AbsolutePath[1..]), ("topic.prefix", "shop"), ("slot.name", Slot), ("status.update.interval.ms", "50"));
+            ("database.hostname", url.Host),
+            ("database.port", $"{url.Port}"),
+            ("database.user", "postgres"),
+            ("database.dbname", url.AbsolutePath[1..]),
+            ("topic.prefix", "shop"),
+            ("slot.name", Slot),
+            ("status.update.interval.ms", "50"));
         Set(settings);
     }
 
     public string Slot { get; }
 
-    /// <summary>Polls until the server sends changes. A slot is active earlier, while it is created, and misses what is committed then.</summary>
+    /// <summary>
+    /// Polls until the server sends changes. A slot is active earlier, while it is created, and misses what is
+    /// committed then.
+    /// </summary>
     public Task WaitForStreamingAsync() => WaitForAsync(
-        $"SELECT state FROM pg_stat_replication JOIN pg_replication_slots ON pid = active_pid WHERE slot_name = '{Slot}'", "streaming");
+        $"SELECT state FROM pg_stat_replication JOIN pg_replication_slots ON pid = active_pid WHERE slot_name = '{Slot}'",
+        "streaming");
 
     /// <summary>A connection that stays open between statements.</summary>
     public NpgsqlConnection Open()
@@ -54,7 +63,9 @@ internal sealed class CapturedDatabase : Capture
     public async Task DropSlotAsync()
     {
         await DisposeAsync();
-        Wait.Until(() => Query($"SELECT active FROM pg_replication_slots WHERE slot_name = '{Slot}'") != "True", () => "the slot has no reader");
+        Wait.Until(
+            () => Query($"SELECT active FROM pg_replication_slots WHERE slot_name = '{Slot}'") != "True",
+            () => "the slot has no reader");
         Run($"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '{Slot}'");
     }
 

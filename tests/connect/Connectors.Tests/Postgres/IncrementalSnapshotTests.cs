@@ -15,9 +15,12 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     [SkippableFact]
     public async Task A_table_that_is_added_is_read_between_changes_and_each_row_comes_once_over_kills()
     {
-        await using var database = new CapturedDatabase(servers, ("incremental.snapshot.chunk.size", "100"), ("max.batch.size", "70"));
+        await using var database =
+            new CapturedDatabase(servers, ("incremental.snapshot.chunk.size", "100"), ("max.batch.size", "70"));
         var driver = await StartAsync(
-            database, "CREATE TABLE later (id INT PRIMARY KEY, n INT)", "INSERT INTO later SELECT generate_series(1, 3000), 0");
+            database,
+            "CREATE TABLE later (id INT PRIMARY KEY, n INT)",
+            "INSERT INTO later SELECT generate_series(1, 3000), 0");
 
         database.Run(Publish);
         for (var kill = 1; kill <= 3; kill++)
@@ -30,11 +33,16 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         await PollUntilTopicsMatchTablesAsync(database, driver, "later");
         var rows = GetSnapshotRecords(driver).ConvertAll(row => (int)((Struct)row.Key!)["id"]!);
         Assert.Equal(rows.Distinct().Order(), rows);
-        Assert.All(GetSnapshotRecords(driver), row => Assert.Equal("incremental", ((Struct)((Struct)row.Value!)["source"]!)["snapshot"]));
-        Assert.True(driver.Records.FindIndex(record => record.Topic == "shop.public.t") < driver.Records.IndexOf(GetSnapshotRecords(driver)[^1]));
+        Assert.All(
+            GetSnapshotRecords(driver),
+            row => Assert.Equal("incremental", ((Struct)((Struct)row.Value!)["source"]!)["snapshot"]));
+        Assert.True(
+            driver.Records.FindIndex(record => record.Topic == "shop.public.t")
+                < driver.Records.IndexOf(GetSnapshotRecords(driver)[^1]));
         // No record of a key is older than the one before it.
         Assert.All(
-            driver.Records.Where(record => record.Topic == "shop.public.later").Select(record => (Struct)((Struct)record.Value!)["after"]!)
+            driver.Records.Where(record => record.Topic == "shop.public.later")
+                .Select(record => (Struct)((Struct)record.Value!)["after"]!)
                 .GroupBy(row => row["id"], row => (int)row["n"]!),
             versions => Assert.Equal(versions.Order(), versions));
     }
@@ -43,8 +51,10 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     public async Task An_offset_of_an_earlier_version_counts_all_captured_tables_as_read()
     {
         await using var database = new CapturedDatabase(servers);
-        var driver = await StartAsync(database, "CREATE TABLE later (id INT PRIMARY KEY)", "INSERT INTO later VALUES (1)");
-        await database.RestartAsync(database.Offset!.Where(entry => entry.Key is not ("snapshot_tables" or "snapshot_scope")).ToDictionary());
+        var driver =
+            await StartAsync(database, "CREATE TABLE later (id INT PRIMARY KEY)", "INSERT INTO later VALUES (1)");
+        await database.RestartAsync(
+            database.Offset!.Where(entry => entry.Key is not ("snapshot_tables" or "snapshot_scope")).ToDictionary());
         await database.WaitForOffsetAsync(offset => offset.ContainsKey("snapshot_tables"));
 
         database.Run(Publish);
@@ -68,14 +78,17 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
             "CREATE UNLOGGED TABLE unlogged (id INT PRIMARY KEY); INSERT INTO unlogged VALUES (1); ALTER TABLE unlogged SET LOGGED");
 
         await PollUntilTopicsMatchTablesAsync(database, driver, "created", "swapped", "unlogged");
-        Assert.Equal(["shop.public.swapped", "shop.public.unlogged"], GetSnapshotRecords(driver).Select(row => row.Topic).Order());
+        Assert.Equal(
+            ["shop.public.swapped", "shop.public.unlogged"],
+            GetSnapshotRecords(driver).Select(row => row.Topic).Order());
     }
 
     [SkippableFact]
     public async Task Rows_wait_for_a_transaction_that_wrote_before_the_table_was_published_and_changes_do_not()
     {
         await using var database = new CapturedDatabase(servers);
-        var driver = await StartAsync(database, "CREATE TABLE later (id INT PRIMARY KEY)", "INSERT INTO later VALUES (1)");
+        var driver =
+            await StartAsync(database, "CREATE TABLE later (id INT PRIMARY KEY)", "INSERT INTO later VALUES (1)");
         using var writer = database.Open();
         CapturedDatabase.Run(writer, "BEGIN; INSERT INTO later VALUES (2)");
 
@@ -100,7 +113,8 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
             "INSERT INTO parted VALUES (1), (2), (3); ALTER PUBLICATION dbz_publication SET (publish_via_partition_root = true)");
 
         database.Run($"{Publish}, parted");
-        await driver.PollUntilAsync(() => Show(driver, "parted") == "1;2;3" && database.Failures.GetValueOrDefault(Subject) is not null);
+        await driver.PollUntilAsync(
+            () => Show(driver, "parted") == "1;2;3" && database.Failures.GetValueOrDefault(Subject) is not null);
         Assert.Equal(3, driver.Records.Count);
         database.Run("GRANT SELECT ON later TO few_rights");
 
@@ -121,7 +135,9 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         await driver.PollUntilAsync(() => driver.Records.Count >= 17 && database.Notes[Subject] is null);
         Assert.Equal("0;0;1;1;2;2;3;3;4;4", Show(driver, "later"));
         Assert.Equal("1,1;9,9", Show(driver, "few"));
-        Assert.Equal(Enumerable.Repeat(6_000_000, 5), driver.Topics.RowsOf("shop.public.huge").Select(row => row["body"].Length));
+        Assert.Equal(
+            Enumerable.Repeat(6_000_000, 5),
+            driver.Topics.RowsOf("shop.public.huge").Select(row => row["body"].Length));
     }
 
     [SkippableFact]
@@ -130,7 +146,8 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         await using var database = new CapturedDatabase(servers);
         var driver = await StartAsync(database);
 
-        database.Run("ALTER PUBLICATION dbz_publication DROP TABLE t; INSERT INTO t VALUES (1); ALTER PUBLICATION dbz_publication ADD TABLE t");
+        database.Run(
+            "ALTER PUBLICATION dbz_publication DROP TABLE t; INSERT INTO t VALUES (1); ALTER PUBLICATION dbz_publication ADD TABLE t");
 
         await PollUntilTopicsMatchTablesAsync(database, driver, "t");
     }
@@ -138,7 +155,8 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     [SkippableFact]
     public async Task Tables_whose_rows_DDL_has_replaced_are_read_again_after_their_older_changes()
     {
-        await using var database = new CapturedDatabase(servers, ("table.exclude.list", "public.staged"), ("max.batch.size", "1"));
+        await using var database =
+            new CapturedDatabase(servers, ("table.exclude.list", "public.staged"), ("max.batch.size", "1"));
         database.Run(
             "CREATE TABLE altered (id INT PRIMARY KEY, n INT); INSERT INTO altered VALUES (1, 1)",
             "CREATE TABLE swapped (LIKE altered INCLUDING ALL); CREATE TABLE staged (LIKE altered INCLUDING ALL)",
@@ -150,49 +168,67 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         database.Run(
             "INSERT INTO swapped VALUES (1, 0); INSERT INTO staged VALUES (1, -1)",
             "DO $$ BEGIN FOR i IN 1..300 LOOP UPDATE altered SET n = i; UPDATE swapped SET n = i; COMMIT; END LOOP; END $$",
-            "ALTER TABLE altered ALTER n TYPE INT USING n * 10", "DROP TABLE swapped; ALTER TABLE staged RENAME TO swapped",
-            "VACUUM FULL packed", "ALTER TABLE wider ADD note TEXT");
+            "ALTER TABLE altered ALTER n TYPE INT USING n * 10",
+            "DROP TABLE swapped; ALTER TABLE staged RENAME TO swapped",
+            "VACUUM FULL packed",
+            "ALTER TABLE wider ADD note TEXT");
 
         await database.StartAsync();
 
         var driver = new KillDriver(database, new Random(1), isExactlyOnce: true);
         await PollUntilTopicsMatchTablesAsync(database, driver, "altered", "swapped");
-        Assert.Equal(["shop.public.altered", "shop.public.swapped"], GetSnapshotRecords(driver).Select(row => row.Topic).Order());
+        Assert.Equal(
+            ["shop.public.altered", "shop.public.swapped"],
+            GetSnapshotRecords(driver).Select(row => row.Topic).Order());
     }
 
     [SkippableTheory]
     [InlineData("ALTER TABLE t SET UNLOGGED", "t", "ALTER TABLE t SET LOGGED")]
     [InlineData("ALTER TABLE t RENAME TO away", "away", "ALTER TABLE away RENAME TO t")]
     [InlineData("CREATE SCHEMA away; ALTER TABLE t SET SCHEMA away", "away.t", "ALTER TABLE away.t SET SCHEMA public")]
-    [InlineData($"{Unpublish}; CREATE PUBLICATION dbz_publication", "t", $"{Unpublish}; CREATE PUBLICATION dbz_publication FOR ALL TABLES")]
-    public async Task Rows_that_were_written_while_their_table_was_not_captured_are_read(string leave, string name, string comeBack)
+    [InlineData(
+        $"{Unpublish}; CREATE PUBLICATION dbz_publication",
+        "t",
+        $"{Unpublish}; CREATE PUBLICATION dbz_publication FOR ALL TABLES")]
+    public async Task Rows_that_were_written_while_their_table_was_not_captured_are_read(
+        string leave, string name, string comeBack)
     {
-        await using var database = new CapturedDatabase(servers, ("table.include.list", "public.t"), ("max.batch.size", "1"));
+        await using var database =
+            new CapturedDatabase(servers, ("table.include.list", "public.t"), ("max.batch.size", "1"));
         database.Run("CREATE TABLE t (id INT PRIMARY KEY, a TEXT); INSERT INTO t VALUES (0, 'old')");
         await database.StartAsync();
         await database.ReadAsync(1);
         await database.DisposeAsync();
-        database.Run(leave, $"UPDATE {name} SET a = 'new'; INSERT INTO {name} VALUES (1, 'new')", comeBack, "INSERT INTO t VALUES (2, 'last')");
+        database.Run(
+            leave,
+            $"UPDATE {name} SET a = 'new'; INSERT INTO {name} VALUES (1, 'new')",
+            comeBack,
+            "INSERT INTO t VALUES (2, 'last')");
 
         await database.StartAsync();
         var last = Assert.Single(await database.ReadAsync(1));
         await database.RestartAsync(last.SourceOffset);
 
-        await PollUntilTopicsMatchTablesAsync(database, new KillDriver(database, new Random(1), isExactlyOnce: true), "t");
+        await PollUntilTopicsMatchTablesAsync(
+            database, new KillDriver(database, new Random(1), isExactlyOnce: true), "t");
     }
 
     [SkippableFact]
     public async Task The_status_names_tables_that_may_have_been_unlogged_and_are_not_read_again()
     {
         await using var database = new CapturedDatabase(servers);
-        database.Run("CREATE TABLE narrow (id INT PRIMARY KEY); INSERT INTO narrow VALUES (0)", "CREATE TABLE keyless (a TEXT)");
+        database.Run(
+            "CREATE TABLE narrow (id INT PRIMARY KEY); INSERT INTO narrow VALUES (0)", "CREATE TABLE keyless (a TEXT)");
         database.Run("CREATE TABLE packed (id INT PRIMARY KEY, a TEXT)", "CREATE TABLE untouched (id INT)");
         await database.StartAsync();
         await database.ReadAsync(1);
         await database.DisposeAsync();
         foreach (var table in new[] { "narrow", "keyless" })
         {
-            database.Run($"ALTER TABLE {table} SET UNLOGGED", $"INSERT INTO {table} VALUES (1)", $"ALTER TABLE {table} SET LOGGED");
+            database.Run(
+                $"ALTER TABLE {table} SET UNLOGGED",
+                $"INSERT INTO {table} VALUES (1)",
+                $"ALTER TABLE {table} SET LOGGED");
         }
 
         database.Run("VACUUM FULL packed", "INSERT INTO narrow VALUES (2)");
@@ -238,7 +274,8 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     {
         await using var database = new CapturedDatabase(servers, ("incremental.snapshot.chunk.size", "1"));
         var driver = await StartAsync(
-            database, "CREATE TYPE letter AS ENUM ('b', 'c', 'a'); CREATE DOMAIN inside AS letter; CREATE DOMAIN outside AS inside",
+            database,
+            "CREATE TYPE letter AS ENUM ('b', 'c', 'a'); CREATE DOMAIN inside AS letter; CREATE DOMAIN outside AS inside",
             "CREATE TABLE later (id INT, k outside PRIMARY KEY); INSERT INTO later VALUES (1, 'a'), (2, 'b'), (3, 'c')");
 
         database.Run(Publish);
@@ -257,7 +294,8 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
             "ALTER PUBLICATION dbz_publication SET (publish_via_partition_root = true)", Publish);
 
         database.Run("TRUNCATE t");
-        await driver.PollUntilAsync(() => database.Notes.GetValueOrDefault("definitions")?.EndsWith("Tables: public.t.") == true);
+        await driver.PollUntilAsync(
+            () => database.Notes.GetValueOrDefault("definitions")?.EndsWith("Tables: public.t.") == true);
         database.Run("DROP TABLE p1");
         await driver.PollUntilAsync(() => database.Notes["definitions"]!.EndsWith("Tables: public.t, public.later."));
 
@@ -267,7 +305,8 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
     /// <summary>Starts with the table <c>t</c> in the publication, and reads its row.</summary>
     private static async Task<KillDriver> StartAsync(CapturedDatabase database, params string[] statements)
     {
-        database.Run("CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (0); CREATE PUBLICATION dbz_publication FOR TABLE t");
+        database.Run(
+            "CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (0); CREATE PUBLICATION dbz_publication FOR TABLE t");
         database.Run(statements);
         await database.StartAsync();
         await database.ReadAsync(1);
@@ -275,17 +314,22 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         return new KillDriver(database, new Random(1), isExactlyOnce: true);
     }
 
-    private static Task PollUntilTopicsMatchTablesAsync(CapturedDatabase database, KillDriver driver, params string[] tables)
+    private static Task PollUntilTopicsMatchTablesAsync(
+        CapturedDatabase database, KillDriver driver, params string[] tables)
     {
-        var expected = tables.ToDictionary(table => table, table => database.Query($"SELECT * FROM {table} ORDER BY id"));
+        var expected = tables.ToDictionary(
+            table => table, table => database.Query($"SELECT * FROM {table} ORDER BY id"));
         return driver.PollUntilAsync(
-            () => tables.All(table => Show(driver, table) == expected[table]) && database.Notes.GetValueOrDefault(Subject) is null);
+            () => tables.All(table => Show(driver, table) == expected[table])
+                && database.Notes.GetValueOrDefault(Subject) is null);
     }
 
     private static Task WaitForNoteAsync(CapturedDatabase database, KillDriver driver, string part) =>
-        driver.PollUntilAsync(() => database.Notes.GetValueOrDefault(Subject)?.Contains(part, StringComparison.Ordinal) == true);
+        driver.PollUntilAsync(
+            () => database.Notes.GetValueOrDefault(Subject)?.Contains(part, StringComparison.Ordinal) == true);
 
     private static string Show(KillDriver driver, string table) => SnapshotMigrationTests.Show(driver, table);
 
-    private static List<SourceRecord> GetSnapshotRecords(KillDriver driver) => driver.Records.FindAll(record => (record.Value as Struct)?["op"] is "r");
+    private static List<SourceRecord> GetSnapshotRecords(KillDriver driver) =>
+        driver.Records.FindAll(record => (record.Value as Struct)?["op"] is "r");
 }

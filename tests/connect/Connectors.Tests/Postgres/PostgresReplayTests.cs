@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace Milena.Connectors.Tests.Postgres;
 
-/// <summary>Random tables, DML and DDL, during and after the snapshot, with tables that are captured later, and with kills.</summary>
+/// <summary>
+/// Random tables, DML and DDL, during and after the snapshot, with tables that are captured later, and with kills.
+/// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelper output)
@@ -22,8 +24,11 @@ public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelp
         var isForAllTables = seed % 2 == 0;
         var isViaRoot = seed % 4 < 2;
         await using var database = new CapturedDatabase(
-            servers, ("skipped.operations", "none"), ("max.batch.size", $"{random.Next(3, 40)}"),
-            ("incremental.snapshot.chunk.size", $"{random.Next(2, 30)}"), ("provide.transaction.metadata", $"{random.Next(4) == 0}"));
+            servers,
+            ("skipped.operations", "none"),
+            ("max.batch.size", $"{random.Next(3, 40)}"),
+            ("incremental.snapshot.chunk.size", $"{random.Next(2, 30)}"),
+            ("provide.transaction.metadata", $"{random.Next(4) == 0}"));
         using var tables = new RandomTables(database, random);
         // Version 18 refuses updates under REPLICA IDENTITY FULL unless generated columns are published.
         var generated = database.Query("SELECT current_setting('server_version_num')::int >= 180000") == "True"
@@ -98,10 +103,13 @@ public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelp
         void CaptureNext()
         {
             if (waiting.TryPeek(out var next)
-                && (isForAllTables || tables.FindName(next) is not { } name || tables.Try($"ALTER PUBLICATION dbz_publication ADD TABLE {name}")))
+                && (isForAllTables
+                    || tables.FindName(next) is not { } name
+                    || tables.Try($"ALTER PUBLICATION dbz_publication ADD TABLE {name}")))
             {
                 waiting.Dequeue();
-                database.Set(("table.exclude.list", string.Join(',', Excluded().Select(table => $"public.{table}(_.*)?"))));
+                database.Set(
+                    ("table.exclude.list", string.Join(',', Excluded().Select(table => $"public.{table}(_.*)?"))));
             }
         }
 
@@ -112,7 +120,9 @@ public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelp
             var expected = database.Database.Query(
                     "SELECT tablename, relkind::text FROM pg_publication_tables JOIN pg_class ON relname = tablename").Select(row => row.Split(','))
                 .Where(table => !Excluded().Contains(table[0].Split('_')[0]))
-                .ToDictionary(table => $"shop.public.{table[0]}", table => tables.Read(table[1] == "p" ? table[0] : $"ONLY {table[0]}"));
+                .ToDictionary(
+                    table => $"shop.public.{table[0]}",
+                    table => tables.Read(table[1] == "p" ? table[0] : $"ONLY {table[0]}"));
             Assert.NotEmpty(expected.SelectMany(table => table.Value));
 
             // The topics may equal the tables by chance before the end, so compare again after a last change.
@@ -121,10 +131,12 @@ public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelp
             database.Run(isForAllTables ? [] : ["ALTER PUBLICATION dbz_publication ADD TABLE last"]);
             database.Run("INSERT INTO last VALUES (1)");
             await driver.PollUntilAsync(
-                () => driver.Topics.RowsOf("shop.public.last").Count > 0 && database.Notes.GetValueOrDefault("incremental snapshot") is null);
+                () => driver.Topics.RowsOf("shop.public.last").Count > 0
+                    && database.Notes.GetValueOrDefault("incremental snapshot") is null);
             Assert.Empty(FindDifferences());
 
-            IEnumerable<string> FindDifferences() => expected.SelectMany(table => driver.Topics.FindDifferences(table.Key, table.Value, "row_id"));
+            IEnumerable<string> FindDifferences() =>
+                expected.SelectMany(table => driver.Topics.FindDifferences(table.Key, table.Value, "row_id"));
         }
     }
 }

@@ -19,7 +19,9 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
             "CREATE TABLE notes (text TEXT)",
             "CREATE TABLE secrets (id INT)");
         database.Run(
-            "INSERT INTO orders VALUES (1, 'apple', 1.5), (2, 'pear', NULL)", "INSERT INTO notes VALUES ('hello')", "INSERT INTO secrets VALUES (1)");
+            "INSERT INTO orders VALUES (1, 'apple', 1.5), (2, 'pear', NULL)",
+            "INSERT INTO notes VALUES ('hello')",
+            "INSERT INTO secrets VALUES (1)");
         await database.StartAsync();
         var rows = await database.ReadAsync(3);
         Assert.Equal(["shop.public.notes", "shop.public.orders", "shop.public.orders"], rows.Select(row => row.Topic));
@@ -27,31 +29,40 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         Assert.Null(rows[0].Key);
         var first = (Struct)rows[1].Value!;
         Assert.Equal(
-            ("r", "shop.public.orders.Envelope", "shop.public.orders.Key"), (first["op"], rows[1].ValueSchema!.Name, rows[1].KeySchema!.Name));
+            ("r", "shop.public.orders.Envelope", "shop.public.orders.Key"),
+            (first["op"], rows[1].ValueSchema!.Name, rows[1].KeySchema!.Name));
         Assert.Equal((1, "apple", new BigDecimal(150, 2)), ValuesOf(first["after"]));
 
         // The second statement changes the key: a row is deleted, and another is created.
-        database.Run("BEGIN; INSERT INTO secrets VALUES (2); INSERT INTO orders VALUES (3, 'fig', 2); UPDATE orders SET id = 4 WHERE id = 3; UPDATE orders SET price = 3 WHERE id = 4; COMMIT", "DELETE FROM orders WHERE id = 4");
+        database.Run(
+            "BEGIN; INSERT INTO secrets VALUES (2); INSERT INTO orders VALUES (3, 'fig', 2); UPDATE orders SET id = 4 WHERE id = 3; UPDATE orders SET price = 3 WHERE id = 4; COMMIT",
+            "DELETE FROM orders WHERE id = 4");
 
         var changes = await database.ReadAsync(7);
         Assert.Equal(
-            ["c3", "d3", "3", "c4", "u4", "d4", "4"], changes.Select(change => $"{(change.Value as Struct)?["op"]}{((Struct)change.Key!)["id"]}"));
+            ["c3", "d3", "3", "c4", "u4", "d4", "4"],
+            changes.Select(change => $"{(change.Value as Struct)?["op"]}{((Struct)change.Key!)["id"]}"));
         Assert.Equal((4, "", null), ValuesOf(((Struct)changes[5].Value!)["before"]));
         Assert.Equal("shop.public.orders", changes[6].Topic);
         Assert.Equal("__debezium.newkey", Assert.Single(changes[1].Headers).Name);
         Assert.Equal("false", SourceOf(changes[0])["snapshot"]);
         Assert.True((long)SourceOf(changes[5])["lsn"]! > (long)SourceOf(changes[0])["lsn"]!);
 
-        static (object?, object?, object?) ValuesOf(object? row) => row is Struct values ? (values["id"], values["item"], values["price"]) : default;
+        static (object?, object?, object?) ValuesOf(object? row) =>
+            row is Struct values ? (values["id"], values["item"], values["price"]) : default;
     }
 
     [SkippableFact]
     public async Task Values_are_the_same_in_snapshots_and_in_changes()
     {
         await using var database = new CapturedDatabase(
-            servers, ("column.mask.with.4.chars", @"public\.t\.(o|f)"), ("column.truncate.to.2.chars", @"public\.t\.l"));
+            servers,
+            ("column.mask.with.4.chars", @"public\.t\.(o|f)"),
+            ("column.truncate.to.2.chars", @"public\.t\.l"));
         database.Run(
-            "CREATE EXTENSION hstore", "CREATE TYPE mood AS ENUM ('good', 'bad')", "CREATE DOMAIN price AS NUMERIC(6,1)",
+            "CREATE EXTENSION hstore",
+            "CREATE TYPE mood AS ENUM ('good', 'bad')",
+            "CREATE DOMAIN price AS NUMERIC(6,1)",
             "CREATE TABLE t (a BOOL, b BYTEA, c MONEY, d DATE, e TIME(3), f TIMETZ, g TIMESTAMP, h TIMESTAMPTZ, i INTERVAL, j BIT(10), k NUMERIC, l mood, m price, n TEXT[], o CHAR(3), p FLOAT4, q TIMESTAMP(0), r JSONB, s HSTORE)",
             """
             INSERT INTO t VALUES (true, '\x01ff', -1234.5, '0044-03-15 BC', '23:59:59.5', '01:00+02', '1969-12-31 23:59:59.999999', '2024-02-29 12:00:00.25+01', '1 mon -1 day 00:00:01.5', B'1000000001', 12.50, 'bad', 2.5, '{a,NULL,"b, \"c\""}', 'x', 0.1, 'infinity', '{"a": 1}', '"k"=>"ä, \"", "n"=>NULL')
@@ -64,7 +75,8 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         Assert.Equal(row, inserted);
         Assert.Equal(
             [
-                "True", "Af8=", "-1234.50", "-735160", "86399500", "****", "-1", "2024-02-29T11:00:00.25Z", "2543401500000", "AQI=", "2:BOI=", "ba",
+                "True", "Af8=", "-1234.50", "-735160", "86399500", "****", "-1", "2024-02-29T11:00:00.25Z",
+                "2543401500000", "AQI=", "2:BOI=", "ba",
                 "2.5", "a|null|b, \"c\"", "****", "0.1",
                 "9223372036825200000", "{\"a\": 1}", "{\"k\":\"ä, \\\"\",\"n\":null}",
             ],
@@ -105,7 +117,8 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
     public async Task The_server_forgets_its_log_only_when_records_have_arrived()
     {
         await using var database = new CapturedDatabase(servers);
-        var isConfirmed = $"SELECT confirmed_flush_lsn >= '{{0}}' FROM pg_replication_slots WHERE slot_name = '{database.Slot}'";
+        var isConfirmed =
+            $"SELECT confirmed_flush_lsn >= '{{0}}' FROM pg_replication_slots WHERE slot_name = '{database.Slot}'";
         database.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
         await database.StartAsync();
         await database.ReadAsync(1);
@@ -119,7 +132,8 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         database.Run("CREATE UNLOGGED TABLE u AS SELECT 1", "INSERT INTO t VALUES (3)");
         Assert.Equal(3, IdOf((await database.ReadAsync(1))[0]));
         database.Run("CREATE TABLE others AS SELECT 1 AS x WHERE false", "SELECT pg_switch_wal()");
-        await database.WaitForAsync(string.Format(null, isConfirmed, database.Query("SELECT pg_current_wal_lsn()::text")), "True");
+        await database.WaitForAsync(
+            string.Format(null, isConfirmed, database.Query("SELECT pg_current_wal_lsn()::text")), "True");
 
         // Its position is ahead of the last row then, and that counts as nothing missed.
         await database.RestartAsync();
@@ -134,7 +148,10 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
     public async Task A_table_that_leaves_the_publication_is_a_failure_until_it_is_back(string list, string reason)
     {
         await using var database = new CapturedDatabase(servers, ("table.include.list", list));
-        database.Run("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE TABLE other (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
+        database.Run(
+            "CREATE TABLE t (id INT PRIMARY KEY)",
+            "CREATE TABLE other (id INT PRIMARY KEY)",
+            "INSERT INTO t VALUES (1)");
         database.Run($"CREATE PUBLICATION dbz_publication FOR TABLE {(list.Length == 0 ? "t" : "t, other")}");
         await database.StartAsync();
         await database.ReadAsync(1);
@@ -154,7 +171,8 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
     public async Task Changes_that_another_connector_took_from_the_slot_are_missed()
     {
         await using var shop = new CapturedDatabase(servers);
-        await using var warehouse = new CapturedDatabase(shop, ("topic.prefix", "warehouse"), ("table.include.list", "public.t, public.typo"));
+        await using var warehouse =
+            new CapturedDatabase(shop, ("topic.prefix", "warehouse"), ("table.include.list", "public.t, public.typo"));
         shop.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)");
         await shop.StartAsync();
         await shop.ReadAsync(1);
@@ -165,7 +183,8 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         await warehouse.StartAsync();
         Assert.Equal([1, 2, 2], (await warehouse.ReadAsync(3)).Select(IdOf));
         Assert.Contains("table.include.list=public.typo", warehouse.Notes["tables"], StringComparison.Ordinal);
-        await warehouse.WaitForAsync($"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots WHERE slot_name = '{shop.Slot}'", "True");
+        await warehouse.WaitForAsync(
+            $"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots WHERE slot_name = '{shop.Slot}'", "True");
         await warehouse.DisposeAsync();
 
         await shop.StartAsync();
@@ -186,7 +205,8 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
 
         await warehouse.StartAsync();
         Assert.Equal([1, 2, 3, 4, 4], (await warehouse.ReadAsync(5)).Select(IdOf));
-        await warehouse.WaitForAsync($"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots WHERE slot_name = '{shop.Slot}'", "True");
+        await warehouse.WaitForAsync(
+            $"SELECT confirmed_flush_lsn >= '{end}' FROM pg_replication_slots WHERE slot_name = '{shop.Slot}'", "True");
         await warehouse.DisposeAsync();
 
         Assert.Equal([2, 3], (await shop.ReadAsync(2)).Select(IdOf));
@@ -200,7 +220,8 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         await using var database = new CapturedDatabase(
             servers, ("provide.transaction.metadata", "true"), ("publication.autocreate.mode", "filtered"));
         database.Run(
-            "CREATE TABLE t (id INT PRIMARY KEY, large TEXT)", "INSERT INTO t SELECT 1, string_agg(md5(i::text), '') FROM generate_series(1, 500) i");
+            "CREATE TABLE t (id INT PRIMARY KEY, large TEXT)",
+            "INSERT INTO t SELECT 1, string_agg(md5(i::text), '') FROM generate_series(1, 500) i");
         await database.StartAsync();
         await database.ReadAsync(1);
         database.Run("ALTER TABLE t ADD COLUMN mood TEXT DEFAULT 'fine' NOT NULL", "UPDATE t SET mood = 'better'");
@@ -231,7 +252,8 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         await database.DisposeAsync();
         // The server may take a moment to see that the reader has gone.
         Wait.Until(
-            () => database.Query($"SELECT active FROM pg_replication_slots WHERE slot_name = '{database.Slot}'") == "False",
+            () => database.Query($"SELECT active FROM pg_replication_slots WHERE slot_name = '{database.Slot}'")
+                == "False",
             () => "the slot has no reader");
         database.Run($"SELECT pg_drop_replication_slot('{database.Slot}')");
 
@@ -250,9 +272,13 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
     }
 
     [Theory]
-    [InlineData("column.mask.hash.SHA-256.with.salt.x", "public.t.name", "column.mask.hash.SHA-256.with.salt.x is not supported")]
+    [InlineData(
+        "column.mask.hash.SHA-256.with.salt.x",
+        "public.t.name",
+        "column.mask.hash.SHA-256.with.salt.x is not supported")]
     [InlineData("table.exclude.list", "public.t", "table.include.list and table.exclude.list exclude each other")]
-    public async Task Settings_that_would_change_records_and_are_not_there_are_refused(string name, string value, string problem)
+    public async Task Settings_that_would_change_records_and_are_not_there_are_refused(
+        string name, string value, string problem)
     {
         await using var connector = new PostgresConnector();
         var config = connector.Config.Parse(new Dictionary<string, string?>
@@ -264,7 +290,10 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
             ["table.include.list"] = "public.t",
             [name] = value,
         });
-        Assert.Contains(problem, Assert.Single(await connector.FindProblemsAsync(config, default)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            problem,
+            Assert.Single(await connector.FindProblemsAsync(config, default)).Message,
+            StringComparison.Ordinal);
     }
 
     private static Struct AfterOf(SourceRecord record) => (Struct)((Struct)record.Value!)["after"]!;

@@ -31,8 +31,10 @@ internal sealed class RandomTables : IDisposable
         _random = random;
         _connection = database.Open();
         _slow = database.Open();
-        CapturedDatabase.Run(_connection, $"SET lock_timeout = 20; SELECT setseed({random.Next(100)} / 100.0); CREATE SEQUENCE ids");
-        CapturedDatabase.Run(_connection, "CREATE TYPE moods AS ENUM ('sad', 'ok', 'glad'); CREATE DOMAIN mood AS moods");
+        CapturedDatabase.Run(
+            _connection, $"SET lock_timeout = 20; SELECT setseed({random.Next(100)} / 100.0); CREATE SEQUENCE ids");
+        CapturedDatabase.Run(
+            _connection, "CREATE TYPE moods AS ENUM ('sad', 'ok', 'glad'); CREATE DOMAIN mood AS moods");
         CapturedDatabase.Run(_slow, "SET lock_timeout = 20");
     }
 
@@ -45,7 +47,11 @@ internal sealed class RandomTables : IDisposable
     {
         var name = $"t{++_names}";
         var kind = _random.Next(5);
-        var table = new Table(name, Keys[kind == 0 ? 0 : _random.Next(Keys.Length)]) { IsPartitioned = kind == 0, HasChild = kind == 1 };
+        var table = new Table(name, Keys[kind == 0 ? 0 : _random.Next(Keys.Length)])
+        {
+            IsPartitioned = kind == 0,
+            HasChild = kind == 1,
+        };
         var columns = string.Join(", ", table.KeyNames.Zip(table.Key, (column, key) => $"{column} {key.Type}"));
         var key = $"PRIMARY KEY ({string.Join(", ", table.KeyNames)})";
         CapturedDatabase.Run(
@@ -106,7 +112,8 @@ internal sealed class RandomTables : IDisposable
             case 2:
                 Try($"TRUNCATE {name}; {BuildInsert(table, name, 0, 30)}");
                 break;
-            case 3 when Try($"ALTER TABLE {name} ADD {fresh} INT NOT NULL DEFAULT {(_random.Next(2) == 0 ? "7" : "random() * 100")}"):
+            case 3 when Try(
+                $"ALTER TABLE {name} ADD {fresh} INT NOT NULL DEFAULT {(_random.Next(2) == 0 ? "7" : "random() * 100")}"):
                 table.Added.Push(fresh);
                 break;
             case 4 when table.Added.TryPeek(out var added) && Try($"ALTER TABLE {name} DROP {added}"):
@@ -151,7 +158,8 @@ internal sealed class RandomTables : IDisposable
             return true;
         }
         catch (PostgresException e) when (
-            e.SqlState is PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.UniqueViolation or PostgresErrorCodes.QueryCanceled)
+            e.SqlState is PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.UniqueViolation
+                or PostgresErrorCodes.QueryCanceled)
         {
             CapturedDatabase.Run(connection ?? _connection, "ROLLBACK");
             return false;

@@ -32,7 +32,9 @@ public sealed class SnapshotMigrationTests(DatabaseServers servers)
             "CREATE TABLE parted (id INT PRIMARY KEY, n INT) PARTITION BY HASH (id)",
             "CREATE TABLE part PARTITION OF parted FOR VALUES WITH (MODULUS 1, REMAINDER 0); INSERT INTO parted VALUES (1, 3)",
             string.Concat(
-                Enumerable.Range(0, 8).Select(i => $"CREATE TABLE t{i} (id INT PRIMARY KEY, n INT); INSERT INTO t{i} VALUES (1, 3), (2, 4);")));
+                Enumerable.Range(0, 8)
+                    .Select(
+                        i => $"CREATE TABLE t{i} (id INT PRIMARY KEY, n INT); INSERT INTO t{i} VALUES (1, 3), (2, 4);")));
         await database.StartAsync();
         await database.ReadAsync(1);
 
@@ -40,8 +42,10 @@ public sealed class SnapshotMigrationTests(DatabaseServers servers)
 
         var driver = new KillDriver(database, new Random(1), isExactlyOnce: true);
         string[] tables = ["t0", "t1", "t2", "renamed", "t5", "t6", "t7", "parted"];
-        var expected = tables.Select(table => $"{table}: {database.Query($"SELECT * FROM {table} ORDER BY id")}").ToList();
-        await driver.PollUntilEqualAsync(() => tables.Select(table => $"{table}: {Show(driver, table)}").Except(expected));
+        var expected = tables.Select(table => $"{table}: {database.Query($"SELECT * FROM {table} ORDER BY id")}")
+            .ToList();
+        await driver.PollUntilEqualAsync(
+            () => tables.Select(table => $"{table}: {Show(driver, table)}").Except(expected));
         Assert.Empty(driver.Topics.RowsOf("shop.public.t4"));
     }
 
@@ -57,16 +61,23 @@ public sealed class SnapshotMigrationTests(DatabaseServers servers)
 
         await database.StartAsync();
 
-        Assert.Equal("5 50 20 30", string.Join(' ', (await database.ReadAsync(4)).Select(row => ((Struct)((Struct)row.Value!)["after"]!)["n"])));
+        Assert.Equal(
+            "5 50 20 30",
+            string.Join(
+                ' ', (await database.ReadAsync(4)).Select(row => ((Struct)((Struct)row.Value!)["after"]!)["n"])));
     }
 
     [SkippableFact]
     public async Task The_rows_of_a_child_go_only_to_its_own_topic()
     {
-        await using var database = new CapturedDatabase(servers, ("publication.autocreate.mode", "filtered"), ("table.exclude.list", "public.other"));
+        await using var database = new CapturedDatabase(
+            servers, ("publication.autocreate.mode", "filtered"), ("table.exclude.list", "public.other"));
         database.Run(
-            "CREATE TABLE parent (id INT PRIMARY KEY, note TEXT)", "CREATE TABLE child (PRIMARY KEY (id)) INHERITS (parent)",
-            "CREATE TABLE other () INHERITS (parent)", "INSERT INTO parent VALUES (1, 'parent')", "INSERT INTO child VALUES (1, 'child')",
+            "CREATE TABLE parent (id INT PRIMARY KEY, note TEXT)",
+            "CREATE TABLE child (PRIMARY KEY (id)) INHERITS (parent)",
+            "CREATE TABLE other () INHERITS (parent)",
+            "INSERT INTO parent VALUES (1, 'parent')",
+            "INSERT INTO child VALUES (1, 'child')",
             "INSERT INTO other VALUES (1, 'other')");
         await database.StartAsync();
         var rows = await database.ReadAsync(2);
@@ -77,7 +88,9 @@ public sealed class SnapshotMigrationTests(DatabaseServers servers)
         Assert.Equal(
             ["child r child", "parent r parent", "parent u new", "child u new"],
             rows.Concat(await database.ReadAsync(2)).Select(row => (Struct)row.Value!)
-                .Select(change => $"{((Struct)change["source"]!)["table"]} {change["op"]} {((Struct)change["after"]!)["note"]}"));
+                .Select(
+                    change =>
+                        $"{((Struct)change["source"]!)["table"]} {change["op"]} {((Struct)change["after"]!)["note"]}"));
     }
 
     internal static string Show(KillDriver driver, string table) => string.Join(

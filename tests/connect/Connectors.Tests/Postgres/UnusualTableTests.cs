@@ -30,8 +30,10 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     {
         await using var database = new CapturedDatabase(servers, ("tombstones.on.delete", "false"));
         database.Run(
-            "CREATE TABLE t (id INT PRIMARY KEY, large TEXT)", "ALTER TABLE t ALTER large SET STORAGE EXTERNAL",
-            "INSERT INTO t VALUES (1, repeat('x', 5000)), (-2, repeat('y', 5000))", "CREATE PUBLICATION dbz_publication FOR TABLE t WHERE (id > 0)");
+            "CREATE TABLE t (id INT PRIMARY KEY, large TEXT)",
+            "ALTER TABLE t ALTER large SET STORAGE EXTERNAL",
+            "INSERT INTO t VALUES (1, repeat('x', 5000)), (-2, repeat('y', 5000))",
+            "CREATE PUBLICATION dbz_publication FOR TABLE t WHERE (id > 0)");
         await database.StartAsync();
         await database.ReadAsync(1);
 
@@ -67,10 +69,13 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     public async Task Generated_columns_that_are_published_are_in_rows_and_keys()
     {
         await using var database = new CapturedDatabase(servers);
-        Skip.If(database.Query("SELECT current_setting('server_version_num')::int < 180000") == "True", "it needs PostgreSQL 18");
+        Skip.If(
+            database.Query("SELECT current_setting('server_version_num')::int < 180000") == "True",
+            "it needs PostgreSQL 18");
         database.Run(
             "CREATE TABLE users (mail TEXT, folded TEXT GENERATED ALWAYS AS (lower(mail)) STORED PRIMARY KEY, v TEXT GENERATED ALWAYS AS (mail))",
-            "INSERT INTO users VALUES ('Ann')", "CREATE PUBLICATION dbz_publication FOR TABLE users WITH (publish_generated_columns = stored)");
+            "INSERT INTO users VALUES ('Ann')",
+            "CREATE PUBLICATION dbz_publication FOR TABLE users WITH (publish_generated_columns = stored)");
         await database.StartAsync();
         var row = Assert.Single(await database.ReadAsync(1));
 
@@ -84,7 +89,10 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     public async Task A_deferrable_key_is_named_in_the_status()
     {
         await using var database = new CapturedDatabase(servers);
-        database.Run("CREATE TABLE t (id INT PRIMARY KEY DEFERRABLE)", "ALTER TABLE t REPLICA IDENTITY FULL", "INSERT INTO t VALUES (1)");
+        database.Run(
+            "CREATE TABLE t (id INT PRIMARY KEY DEFERRABLE)",
+            "ALTER TABLE t REPLICA IDENTITY FULL",
+            "INSERT INTO t VALUES (1)");
         await database.StartAsync();
         await database.ReadAsync(1);
 
@@ -99,11 +107,17 @@ public sealed class UnusualTableTests(DatabaseServers servers)
         await database.StartAsync();
         await database.WaitForStreamingAsync();
         await database.DisposeAsync();
-        database.Run("INSERT INTO t VALUES (1, 'good')", "ALTER TABLE t ALTER mood TYPE TEXT", "DROP TYPE mood", "INSERT INTO t VALUES (2, 'bad')");
+        database.Run(
+            "INSERT INTO t VALUES (1, 'good')",
+            "ALTER TABLE t ALTER mood TYPE TEXT",
+            "DROP TYPE mood",
+            "INSERT INTO t VALUES (2, 'bad')");
 
         await database.StartAsync();
 
-        Assert.Equal(["good", "bad"], (await database.ReadAsync(2)).Select(change => ((Struct)((Struct)change.Value!)["after"]!)["mood"]));
+        Assert.Equal(
+            ["good", "bad"],
+            (await database.ReadAsync(2)).Select(change => ((Struct)((Struct)change.Value!)["after"]!)["mood"]));
     }
 
     [SkippableFact]
@@ -122,7 +136,9 @@ public sealed class UnusualTableTests(DatabaseServers servers)
 
         await database.StartAsync();
 
-        var tags = (await database.ReadAsync(2)).Select(change => ((Struct)((Struct)change.Value!)["after"]!)["tags"]).ToList();
+        var tags = (await database.ReadAsync(2))
+            .Select(change => ((Struct)((Struct)change.Value!)["after"]!)["tags"])
+            .ToList();
         Assert.Equal("a", Assert.Single((IReadOnlyList<object?>)tags[0]!));
         Assert.Equal("[]", tags[1]);
     }
@@ -132,8 +148,11 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     {
         await using var database = new CapturedDatabase(servers);
         database.Run(
-            "CREATE TABLE a (n INT, id INT NOT NULL UNIQUE)", "ALTER TABLE a REPLICA IDENTITY USING INDEX a_id_key", "INSERT INTO a VALUES (5, 1)",
-            "CREATE TABLE b (id INT, item TEXT, PRIMARY KEY (id) INCLUDE (item))", "INSERT INTO b VALUES (1, 'apple')");
+            "CREATE TABLE a (n INT, id INT NOT NULL UNIQUE)",
+            "ALTER TABLE a REPLICA IDENTITY USING INDEX a_id_key",
+            "INSERT INTO a VALUES (5, 1)",
+            "CREATE TABLE b (id INT, item TEXT, PRIMARY KEY (id) INCLUDE (item))",
+            "INSERT INTO b VALUES (1, 'apple')");
         await database.StartAsync();
         var rows = await database.ReadAsync(2);
 
@@ -141,7 +160,9 @@ public sealed class UnusualTableTests(DatabaseServers servers)
 
         var deleted = await database.ReadAsync(4);
         Assert.All(rows, row => Assert.Equal("id", Assert.Single(row.KeySchema!.Fields).Name));
-        Assert.Equal(rows.Select(row => row.Key), deleted.Where(change => change.Value is not null).Select(change => change.Key));
+        Assert.Equal(
+            rows.Select(row => row.Key),
+            deleted.Where(change => change.Value is not null).Select(change => change.Key));
     }
 
     [SkippableFact]
@@ -149,14 +170,22 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     {
         await using var database = new CapturedDatabase(servers, ("snapshot.mode", "no_data"));
         database.Run(
-            "CREATE TABLE a (tenant INT, nr INT, n INT, PRIMARY KEY (nr, tenant))", "CREATE TABLE b (id INT PRIMARY KEY, n INT NOT NULL)",
-            "CREATE TABLE c (id INT PRIMARY KEY)", "ALTER TABLE c REPLICA IDENTITY FULL");
+            "CREATE TABLE a (tenant INT, nr INT, n INT, PRIMARY KEY (nr, tenant))",
+            "CREATE TABLE b (id INT PRIMARY KEY, n INT NOT NULL)",
+            "CREATE TABLE c (id INT PRIMARY KEY)",
+            "ALTER TABLE c REPLICA IDENTITY FULL");
         await database.StartAsync();
         await database.WaitForStreamingAsync();
         await database.DisposeAsync();
         database.Run(
-            "INSERT INTO a VALUES (1, 2, 3)", "DELETE FROM a", "INSERT INTO b VALUES (4, 5)", "INSERT INTO c VALUES (6)",
-            "ALTER TABLE a RENAME nr TO num", "ALTER TABLE b RENAME id TO num", "ALTER TABLE b RENAME TO renamed", "ALTER TABLE c RENAME id TO num");
+            "INSERT INTO a VALUES (1, 2, 3)",
+            "DELETE FROM a",
+            "INSERT INTO b VALUES (4, 5)",
+            "INSERT INTO c VALUES (6)",
+            "ALTER TABLE a RENAME nr TO num",
+            "ALTER TABLE b RENAME id TO num",
+            "ALTER TABLE b RENAME TO renamed",
+            "ALTER TABLE c RENAME id TO num");
 
         await database.StartAsync();
 
@@ -164,7 +193,9 @@ public sealed class UnusualTableTests(DatabaseServers servers)
         Assert.Equal(
             ["Struct{nr=2,tenant=1}", "Struct{nr=2,tenant=1}", "Struct{nr=2,tenant=1}", "Struct{id=4}", "Struct{id=6}"],
             changes.Select(change => $"{change.Key}"));
-        Assert.All(((Struct)((Struct)changes[3].Value!)["after"]!).Schema.Fields, field => Assert.False(field.Schema.IsOptional));
+        Assert.All(
+            ((Struct)((Struct)changes[3].Value!)["after"]!).Schema.Fields,
+            field => Assert.False(field.Schema.IsOptional));
     }
 
     [SkippableFact]
@@ -172,9 +203,12 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     {
         await using var database = new CapturedDatabase(servers, ("column.mask.with.3.chars", "public.t.masked"));
         database.Run(
-            "CREATE DOMAIN price AS NUMERIC(6,1)", "CREATE TABLE t (id SERIAL PRIMARY KEY, optional INT DEFAULT 1, random FLOAT8 NOT NULL DEFAULT random(), none FLOAT8 NOT NULL DEFAULT 'NaN')", "INSERT INTO t DEFAULT VALUES",
+            "CREATE DOMAIN price AS NUMERIC(6,1)",
+            "CREATE TABLE t (id SERIAL PRIMARY KEY, optional INT DEFAULT 1, random FLOAT8 NOT NULL DEFAULT random(), none FLOAT8 NOT NULL DEFAULT 'NaN')",
+            "INSERT INTO t DEFAULT VALUES",
             "ALTER TABLE t ADD a BIGINT NOT NULL DEFAULT -1, ADD b BOOL NOT NULL DEFAULT true, ADD c CHAR(3) NOT NULL DEFAULT 'x', ADD d price NOT NULL DEFAULT 2, ADD e DATE NOT NULL DEFAULT '1970-01-03'",
-            "ALTER TABLE t ADD f VARCHAR(9) NOT NULL DEFAULT 'it''s', ADD g INT NOT NULL DEFAULT abs(-7), ADD h NUMERIC NOT NULL DEFAULT 1.5, ADD masked TEXT NOT NULL DEFAULT 'secret'", "ALTER TABLE t ALTER g DROP DEFAULT");
+            "ALTER TABLE t ADD f VARCHAR(9) NOT NULL DEFAULT 'it''s', ADD g INT NOT NULL DEFAULT abs(-7), ADD h NUMERIC NOT NULL DEFAULT 1.5, ADD masked TEXT NOT NULL DEFAULT 'secret'",
+            "ALTER TABLE t ALTER g DROP DEFAULT");
         await database.StartAsync();
 
         var row = (Struct)((Struct)Assert.Single(await database.ReadAsync(1)).Value!)["after"]!;
@@ -182,8 +216,12 @@ public sealed class UnusualTableTests(DatabaseServers servers)
         Assert.Equal(
             "a=-1 b=True c=x   d=2.0 e=2 f=it's g=7 h=Struct{scale=1,value=System.Byte[]} masked=***",
             string.Join(
-                ' ', row.Schema.Fields.Where(field => field.Schema.Default is not null).Select(field => $"{field.Name}={field.Schema.Default}")));
-        Assert.All(row.Schema.Fields.Where(field => field.Schema.Default is not null), field => Assert.Equal(row[field.Name], field.Schema.Default));
+                ' ',
+                row.Schema.Fields.Where(field => field.Schema.Default is not null)
+                    .Select(field => $"{field.Name}={field.Schema.Default}")));
+        Assert.All(
+            row.Schema.Fields.Where(field => field.Schema.Default is not null),
+            field => Assert.Equal(row[field.Name], field.Schema.Default));
     }
 
     [SkippableFact]
@@ -198,7 +236,10 @@ public sealed class UnusualTableTests(DatabaseServers servers)
     }
 
     [SkippableTheory]
-    [InlineData("connect", "-735160|86400000|9224318015999999|-0043-03-15T12:00:00Z", "6585322|00:00:00.000Z|-63517824000000|+20000-01-01T00:00:00Z")]
+    [InlineData(
+        "connect",
+        "-735160|86400000|9224318015999999|-0043-03-15T12:00:00Z",
+        "6585322|00:00:00.000Z|-63517824000000|+20000-01-01T00:00:00Z")]
     [InlineData(
         "isostring", "-0043-03-15Z|24:00:00Z|+294276-12-31T23:59:59.999999Z|-0043-03-15T12:00:00Z",
         "+20000-01-01Z|00:00:00Z|-0043-03-15T00:00:00Z|+20000-01-01T00:00:00Z")]
@@ -213,8 +254,11 @@ public sealed class UnusualTableTests(DatabaseServers servers)
 
         database.Run("INSERT INTO t VALUES ('20000-01-01', '00:00', '0044-03-15 BC', '20000-01-01 00:00+00')");
 
-        Assert.Equal([row, change], records.Concat(await database.ReadAsync(1)).Select(record => (Struct)((Struct)record.Value!)["after"]!)
-            .Select(after => string.Join('|', after.Schema.Fields.Select(field => JavaText.Of(after[field.Name])))));
+        Assert.Equal(
+            [row, change],
+            records.Concat(await database.ReadAsync(1)).Select(record => (Struct)((Struct)record.Value!)["after"]!)
+                .Select(
+                    after => string.Join('|', after.Schema.Fields.Select(field => JavaText.Of(after[field.Name])))));
         Assert.Contains("decimal.handling.mode=string", database.Notes["types"], StringComparison.Ordinal);
     }
 
@@ -227,16 +271,20 @@ public sealed class UnusualTableTests(DatabaseServers servers)
         database.Run($"CREATE TABLE t (a {type})", $"INSERT INTO t VALUES ('{value}')");
         await database.StartAsync();
 
-        Assert.Matches($"{value}.*{fix}", (await Assert.ThrowsAsync<ConnectException>(() => database.ReadAsync(1))).Message);
+        Assert.Matches(
+            $"{value}.*{fix}", (await Assert.ThrowsAsync<ConnectException>(() => database.ReadAsync(1))).Message);
     }
 
     [SkippableFact]
     public async Task Changes_need_no_right_to_the_schema()
     {
-        await using var database = new CapturedDatabase(servers, ("snapshot.mode", "no_data"), ("database.user", "capture_only"));
+        await using var database =
+            new CapturedDatabase(servers, ("snapshot.mode", "no_data"), ("database.user", "capture_only"));
         database.Run(
             "DO $$ BEGIN CREATE ROLE capture_only LOGIN REPLICATION; EXCEPTION WHEN duplicate_object THEN NULL; END $$",
-            "CREATE SCHEMA inventory", "CREATE TABLE inventory.t (id INT PRIMARY KEY)", "CREATE PUBLICATION dbz_publication FOR TABLE inventory.t");
+            "CREATE SCHEMA inventory",
+            "CREATE TABLE inventory.t (id INT PRIMARY KEY)",
+            "CREATE PUBLICATION dbz_publication FOR TABLE inventory.t");
         await database.StartAsync();
         await database.WaitForStreamingAsync();
         database.Run("INSERT INTO inventory.t VALUES (1)");

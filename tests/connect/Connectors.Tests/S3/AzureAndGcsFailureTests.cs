@@ -75,7 +75,9 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
     [Theory]
     [InlineData(null, "responds with 401")]
     [InlineData(Secret, "needs the key of a service account")]
-    [InlineData($$"""{"type": "service_account", "client_email": "a@example.invalid", "private_key": "{{Secret}}"}""", "needs the key")]
+    [InlineData(
+        $$"""{"type": "service_account", "client_email": "a@example.invalid", "private_key": "{{Secret}}"}""",
+        "needs the key")]
     public async Task Wrong_credentials_for_Google_end_the_task_and_are_not_shown(string? key, string expected)
     {
         var store = await stores.CreateAsync(new GcsMock());
@@ -90,16 +92,21 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
     [InlineData(503, "ServerBusy", typeof(RetriableException))]
     [InlineData(0, "", typeof(RetriableException))]
     [InlineData(403, "AuthenticationFailed", typeof(ConnectException))]
-    public async Task Azure_gets_signed_objects_with_their_MD5_and_its_rejections_are_distinguished(int status, string code, Type? expected)
+    public async Task Azure_gets_signed_objects_with_their_MD5_and_its_rejections_are_distinguished(
+        int status, string code, Type? expected)
     {
         await using var azure = await TestService.StartAsync(_ =>
-            status == 0 ? TestResponse.None : new TestResponse("", status, null, ("x-ms-error-code", code), ("ETag", "\"1\"")));
-        var config = AzureConfig(azure, ("azblob.account.key", Secret), ("azblob.retry.retries", "0"), ("flush.size", "1"));
+            status == 0
+                ? TestResponse.None
+                : new TestResponse("", status, null, ("x-ms-error-code", code), ("ETag", "\"1\"")));
+        var config = AzureConfig(
+            azure, ("azblob.account.key", Secret), ("azblob.retry.retries", "0"), ("flush.size", "1"));
         await using var sink = await TestSink.StartUncheckedAsync(config, new AzureKind());
 
         Assert.Equal(expected, (await Record.ExceptionAsync(() => sink.PutAsync(Records.Plain(0))))?.GetType());
         var put = azure.Requests.First();
-        Assert.Equal("/milena/default/topics/orders/partition=0/orders+0+0000000000.json", Uri.UnescapeDataString(put.Path));
+        Assert.Equal(
+            "/milena/default/topics/orders/partition=0/orders+0+0000000000.json", Uri.UnescapeDataString(put.Path));
         Assert.Equal(Convert.ToBase64String(MD5.HashData(put.Bytes)), put.Headers["Content-MD5"]);
         Assert.StartsWith("SharedKey milena:", put.Headers["Authorization"], StringComparison.Ordinal);
     }
@@ -127,8 +134,10 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
         var signed = new Azure.Storage.Blobs.BlobContainerClient(text, store.Settings["azblob.container.name"])
             .GenerateSasUri(Azure.Storage.Sas.BlobContainerSasPermissions.All, DateTimeOffset.UtcNow.AddHours(1));
         using var first = store.Kind.Open(
-            store.Configure(store.Sink, ("azblob.account.key", null), ("store.url", null), ("azblob.connection.string", text)));
-        using var second = store.Kind.Open(store.Configure(store.Sink, ("azblob.account.key", null), ("azblob.sas.token", signed.Query)));
+            store.Configure(
+                store.Sink, ("azblob.account.key", null), ("store.url", null), ("azblob.connection.string", text)));
+        using var second = store.Kind.Open(
+            store.Configure(store.Sink, ("azblob.account.key", null), ("azblob.sas.token", signed.Query)));
 
         await first.PutAsync("one", new MemoryStream([1]), default);
         Assert.Equal([1], (await second.FindAsync("one", default))!.Bytes);
@@ -137,7 +146,11 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
 
     private static ConfigValues AzureConfig(TestService azure, params (string Name, string Value)[] settings)
     {
-        var all = new Dictionary<string, string?> { ["store.url"] = $"{azure.Address}milena", ["azblob.account.name"] = "milena" };
+        var all = new Dictionary<string, string?>
+        {
+            ["store.url"] = $"{azure.Address}milena",
+            ["azblob.account.name"] = "milena",
+        };
         Array.ForEach(settings, setting => all[setting.Name] = setting.Value);
         return new AzureBlobStorageSinkConnector().Config.Parse(all);
     }

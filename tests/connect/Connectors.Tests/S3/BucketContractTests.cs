@@ -34,7 +34,9 @@ public sealed class BucketContractTests(TestStores stores)
         await Assert.ThrowsAsync<FileNotFoundException>(() => bucket.ReadAsync("missing", 0, piece, default));
 
         var listed = await bucket.ListAsync("a/", () => { }, default);
-        Assert.Equal([("a/1", 5L), (Odd, 3L), ("a/empty", 0L)], listed.Select(listedObject => (listedObject.Name, listedObject.Size)));
+        Assert.Equal(
+            [("a/1", 5L), (Odd, 3L), ("a/empty", 0L)],
+            listed.Select(listedObject => (listedObject.Name, listedObject.Size)));
         Assert.All(listed, listedObject => Assert.True(listedObject.Written > DateTimeOffset.UnixEpoch));
 
         await Task.WhenAll(listed.Select(listedObject => bucket.DeleteAsync(listedObject.Name, default)));
@@ -89,7 +91,8 @@ public sealed class BucketContractTests(TestStores stores)
         for (byte round = 0; round < 2; round++)
         {
             var before = await bucket.FindAsync("head", default);
-            var won = await Task.WhenAll(Enumerable.Range(0, 6).Select(i => bucket.TryReplaceAsync("head", [round, (byte)i], before, default)));
+            var won = await Task.WhenAll(
+                Enumerable.Range(0, 6).Select(i => bucket.TryReplaceAsync("head", [round, (byte)i], before, default)));
             Assert.Single(won, flag => flag);
             Assert.Equal([round, (byte)Array.IndexOf(won, true)], (await bucket.FindAsync("head", default))!.Bytes);
         }
@@ -118,7 +121,9 @@ public sealed class BucketContractTests(TestStores stores)
     {
         var store = await stores.CreateAsync(kind);
         await using var sink = await store.StartSinkAsync(
-            ("flush.size", "2"), ("format.class", $"{store.Kind.Package}.format.json.JsonFormat"), (compression, "gzip"));
+            ("flush.size", "2"),
+            ("format.class", $"{store.Kind.Package}.format.json.JsonFormat"),
+            (compression, "gzip"));
         await sink.PutAsync(Records.Range(0, 3));
         Assert.Equal(2, await sink.CommitAsync(3));
 

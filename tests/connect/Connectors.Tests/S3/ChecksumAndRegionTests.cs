@@ -52,13 +52,22 @@ public sealed class ChecksumAndRegionTests
 
             return IsPutWithWrongMd5(request) ? Error(400, "InvalidRequest") : Success(request);
         });
-        var settings = new S3Settings { Bucket = "lake", Prefix = "", Url = store.Address.ToString(), KeyId = "id", Secret = "secret" };
+        var settings = new S3Settings
+        {
+            Bucket = "lake",
+            Prefix = "",
+            Url = store.Address.ToString(),
+            KeyId = "id",
+            Secret = "secret",
+        };
         using var bucket = new S3Bucket(settings, new S3SettingNames("", "", "", ""));
 
         Assert.True(await bucket.TryReplaceAsync("manifest", "{}"u8.ToArray(), null, default));
         await bucket.PutAsync("segment", new MemoryStream(new byte[length]), default);
 
-        Assert.Equal([2, .. parts], store.Requests.Where(request => request.Method == "PUT").Select(request => request.Body.Length));
+        Assert.Equal(
+            [2, .. parts],
+            store.Requests.Where(request => request.Method == "PUT").Select(request => request.Body.Length));
     }
 
     [Theory]
@@ -68,12 +77,13 @@ public sealed class ChecksumAndRegionTests
     [InlineData("us-west-2", "nowhere")]
     public async Task The_region_is_found_and_kept(string region, string named)
     {
-        await using var store = await TestService.StartAsync(request => RegionOf(request) == region ? Success(request) : named switch
-        {
-            "in a header" => Error(301, "PermanentRedirect") with { Headers = [("x-amz-bucket-region", region)] },
-            "in the message" => CreateWrongRegionError(region),
-            _ => Error(403, "SignatureDoesNotMatch"),
-        });
+        await using var store = await TestService.StartAsync(
+            request => RegionOf(request) == region ? Success(request) : named switch
+            {
+                "in a header" => Error(301, "PermanentRedirect") with { Headers = [("x-amz-bucket-region", region)] },
+                "in the message" => CreateWrongRegionError(region),
+                _ => Error(403, "SignatureDoesNotMatch"),
+            });
         await using var sink = await StartAsync(store);
 
         await sink.PutAsync(Records.Range(0, 3));
@@ -162,11 +172,16 @@ public sealed class ChecksumAndRegionTests
         var key = Convert.ToBase64String(new byte[32]);
         await using var store = await TestService.StartAsync(Success);
         await using var sink = await StartAsync(
-            store, ("s3.part.size", "5242880"), ("s3.ssea.name", "AES256"), ("s3.sse.customer.key", key), ("s3.acl.canned", "private"));
+            store,
+            ("s3.part.size", "5242880"),
+            ("s3.ssea.name", "AES256"),
+            ("s3.sse.customer.key", key),
+            ("s3.acl.canned", "private"));
 
         await sink.PutAsync(Records.Plain(0, ("text", new string('x', 6 << 20))));
 
-        var keyed = store.Requests.Where(request => request.Headers.GetValueOrDefault("x-amz-server-side-encryption-customer-key") == key).ToList();
+        var keyed = store.Requests.Where(
+            request => request.Headers.GetValueOrDefault("x-amz-server-side-encryption-customer-key") == key).ToList();
         Assert.Equal(["POST", "PUT", "PUT"], keyed.Select(request => request.Method));
         Assert.Equal("private", keyed[0].Headers["x-amz-acl"]);
         Assert.DoesNotContain("x-amz-server-side-encryption", keyed[0].Headers.Keys);
@@ -196,7 +211,10 @@ public sealed class ChecksumAndRegionTests
     private static string RegionOf(TestRequest request) => request.Headers["Authorization"].Split('/')[2];
 
     private static TestResponse CreateWrongRegionError(string region) =>
-        Error(400, "AuthorizationHeaderMalformed", $"The authorization header is malformed; the region is wrong; expecting '{region}'.");
+        Error(
+            400,
+            "AuthorizationHeaderMalformed",
+            $"The authorization header is malformed; the region is wrong; expecting '{region}'.");
 
     private static TestResponse Error(int status, string code, string message = "As the test wants it.") =>
         new($"<Error><Code>{code}</Code><Message>{message}</Message></Error>", status, "application/xml");
@@ -205,9 +223,12 @@ public sealed class ChecksumAndRegionTests
         request.Method switch
         {
             "GET" => "<ListMultipartUploadsResult></ListMultipartUploadsResult>",
-            "POST" when request.Query("uploadId") is null => "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>",
+            "POST" when request.Query("uploadId") is null =>
+                "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>",
             "POST" => "<CompleteMultipartUploadResult></CompleteMultipartUploadResult>",
             _ => "",
         },
-        200, "application/xml", ("ETag", $"\"{Convert.ToHexStringLower(Convert.FromBase64String(Md5Of(request.Body)))}\""));
+        200,
+        "application/xml",
+        ("ETag", $"\"{Convert.ToHexStringLower(Convert.FromBase64String(Md5Of(request.Body)))}\""));
 }

@@ -6,7 +6,10 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>Stands before an object store and injects failures. It also keeps the list of unfinished uploads, which s3rver does not have.</summary>
+/// <summary>
+/// Stands before an object store and injects failures. It also keeps the list of unfinished uploads, which s3rver does
+/// not have.
+/// </summary>
 internal sealed class FaultyStore : IAsyncDisposable
 {
     private readonly HttpClient _client = new(new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false });
@@ -17,7 +20,9 @@ internal sealed class FaultyStore : IAsyncDisposable
 
     public string Url => _server.Address.GetLeftPart(UriPartial.Authority);
 
-    /// <summary>Asked for each request, by method and path with its query. A response is sent instead of the store's.</summary>
+    /// <summary>
+    /// Asked for each request, by method and path with its query. A response is sent instead of the store's.
+    /// </summary>
     public Func<string, string, (int Status, string Code)?> Fault { get; set; } = (_, _) => null;
 
     /// <summary>Awaited before each request goes on.</summary>
@@ -53,7 +58,8 @@ internal sealed class FaultyStore : IAsyncDisposable
         var path = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         Requests.Enqueue($"{method} {path}");
         Headers[$"{method} {path}"] =
-            context.Request.Headers.ToDictionary(header => header.Key, header => $"{header.Value}", StringComparer.OrdinalIgnoreCase);
+            context.Request.Headers.ToDictionary(
+                header => header.Key, header => $"{header.Value}", StringComparer.OrdinalIgnoreCase);
         using var body = new MemoryStream();
         await context.Request.Body.CopyToAsync(body);
         await Gate.WaitAsync(context.RequestAborted);
@@ -67,7 +73,8 @@ internal sealed class FaultyStore : IAsyncDisposable
         }
         else if (method == "GET" && path.Contains("uploads", StringComparison.Ordinal))
         {
-            var uploads = Unfinished.Where(pair => pair.Value.StartsWith($"{query["prefix"]}", StringComparison.Ordinal))
+            var uploads = Unfinished.Where(
+                pair => pair.Value.StartsWith($"{query["prefix"]}", StringComparison.Ordinal))
                 .Select(pair => $"<Upload><Key>{pair.Value}</Key><UploadId>{pair.Key}</UploadId></Upload>");
             status = 200;
             response = Xml($"<ListMultipartUploadsResult>{string.Concat(uploads)}</ListMultipartUploadsResult>");
@@ -107,8 +114,12 @@ internal sealed class FaultyStore : IAsyncDisposable
 
     private async Task<(int Status, byte[] Response)> ForwardAsync(HttpContext context, string path, byte[] body)
     {
-        using var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), _target + path) { Content = new ByteArrayContent(body) };
-        foreach (var (name, value) in context.Request.Headers.Where(header => header.Key is not ("Expect" or "Connection" or "Content-Length")))
+        using var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), _target + path)
+        {
+            Content = new ByteArrayContent(body),
+        };
+        foreach (var (name, value) in context.Request.Headers.Where(
+            header => header.Key is not ("Expect" or "Connection" or "Content-Length")))
         {
             // The signature covers them, the host's name too.
             if (!request.Headers.TryAddWithoutValidation(name, $"{value}"))
@@ -122,5 +133,6 @@ internal sealed class FaultyStore : IAsyncDisposable
         return ((int)response.StatusCode, await response.Content.ReadAsByteArrayAsync());
     }
 
-    private static byte[] Xml(string text) => Encoding.UTF8.GetBytes($"<?xml version=\"1.0\" encoding=\"UTF-8\"?>{text}");
+    private static byte[] Xml(string text) =>
+        Encoding.UTF8.GetBytes($"<?xml version=\"1.0\" encoding=\"UTF-8\"?>{text}");
 }

@@ -10,7 +10,10 @@ using Milena.Connectors.Tests.Http;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>One bucket of Google Cloud Storage's JSON API, written from its documentation. It checks tokens, checksums and part sizes.</summary>
+/// <summary>
+/// One bucket of Google Cloud Storage's JSON API, written from its documentation. It checks tokens, checksums and part
+/// sizes.
+/// </summary>
 internal sealed class GcsMock
 {
     public const string Bucket = "lake";
@@ -24,7 +27,13 @@ internal sealed class GcsMock
     private long _generation;
 
     public static string KeyJson { get; } = JsonSerializer.Serialize(
-        new { type = "service_account", client_email = "test@example.invalid", private_key_id = "1", private_key = Key.ExportPkcs8PrivateKeyPem() });
+        new
+        {
+            type = "service_account",
+            client_email = "test@example.invalid",
+            private_key_id = "1",
+            private_key = Key.ExportPkcs8PrivateKeyPem(),
+        });
 
     public Dictionary<string, (string Name, MemoryStream Bytes)> Uploads { get; } = [];
 
@@ -45,7 +54,8 @@ internal sealed class GcsMock
         var parts = request.Query("uploadType") == "multipart" ? await ReadPartsAsync(request) : [];
         lock (_objects)
         {
-            var response = request.Path.Split('?')[0].Replace("/upload/", "/", StringComparison.Ordinal).Split('/', 7) switch
+            var response = request.Path.Split('?')[0].Replace("/upload/", "/", StringComparison.Ordinal)
+                .Split('/', 7) switch
             {
                 _ when !IsSigned(request) => Error(401, "Invalid Credentials"),
                 ["", "storage", "v1", "b", not Bucket, ..] => Error(404, "The specified bucket does not exist."),
@@ -54,7 +64,8 @@ internal sealed class GcsMock
                 [.., "o"] when parts is [var about, var bytes] && JsonNode.Parse(about) is { } json =>
                     Store((string)json["name"]!, bytes, (string?)json["md5Hash"], request.Query("ifGenerationMatch")),
                 [.., "o"] => BeginUpload(request),
-                [.., "o", _] => GetOrDeleteObject(Uri.UnescapeDataString(request.Target.Split('?')[0].Split('/')[^1]), request),
+                [.., "o", _] =>
+                    GetOrDeleteObject(Uri.UnescapeDataString(request.Target.Split('?')[0].Split('/')[^1]), request),
                 _ => Error(400, "No such request."),
             };
             return After(request) ?? response;
@@ -65,8 +76,10 @@ internal sealed class GcsMock
     {
         lock (Key)
         {
-            return request.Headers.GetValueOrDefault("Authorization")?.Split(' ', '.') is ["Bearer", var head, var claims, var signature]
-                && (string?)JsonNode.Parse(Base64Url.DecodeFromChars(claims))!["scope"] == "https://www.googleapis.com/auth/devstorage.read_write"
+            return request.Headers.GetValueOrDefault("Authorization")?.Split(' ', '.')
+                is ["Bearer", var head, var claims, var signature]
+                && (string?)JsonNode.Parse(Base64Url.DecodeFromChars(claims))!["scope"]
+                    == "https://www.googleapis.com/auth/devstorage.read_write"
                 && Key.VerifyData(
                     Encoding.ASCII.GetBytes($"{head}.{claims}"),
                     Base64Url.DecodeFromChars(signature),
@@ -78,7 +91,8 @@ internal sealed class GcsMock
     private static async Task<List<byte[]>> ReadPartsAsync(TestRequest request)
     {
         var boundary =
-            MediaTypeHeaderValue.Parse(request.Headers["Content-Type"]).Parameters.Single(parameter => parameter.Name == "boundary").Value!;
+            MediaTypeHeaderValue.Parse(request.Headers["Content-Type"]).Parameters.Single(
+                parameter => parameter.Name == "boundary").Value!;
         var reader = new MultipartReader(boundary.Trim('"'), new MemoryStream(request.Bytes));
         var parts = new List<byte[]>();
         while (await reader.ReadNextSectionAsync() is { } section)
@@ -98,7 +112,9 @@ internal sealed class GcsMock
             return Error(400, "Provided MD5 hash doesn't match calculated MD5 hash.");
         }
 
-        if (!IgnoresConditions && condition is not null && condition != $"{_objects.GetValueOrDefault(name).Generation}")
+        if (!IgnoresConditions
+            && condition is not null
+            && condition != $"{_objects.GetValueOrDefault(name).Generation}")
         {
             return Error(412, "At least one of the pre-conditions you specified did not hold.");
         }
@@ -111,7 +127,8 @@ internal sealed class GcsMock
     {
         var id = Guid.NewGuid().ToString("N");
         Uploads[id] = ((string)JsonNode.Parse(request.Body)!["name"]!, new MemoryStream());
-        return new TestResponse("", 200, null, ("Location", $"http://{request.Headers["Host"]}{request.Path}&upload_id={id}"));
+        return new TestResponse(
+            "", 200, null, ("Location", $"http://{request.Headers["Host"]}{request.Path}&upload_id={id}"));
     }
 
     private TestResponse ContinueUpload(string id, TestRequest request)
@@ -147,7 +164,13 @@ internal sealed class GcsMock
             .Where(pair => pair.Key.StartsWith(request.Query("prefix") ?? "", StringComparison.Ordinal)
                 && string.CompareOrdinal(pair.Key, request.Query("pageToken")) > 0)
             // Its clock moves by a second with each object.
-            .Select(pair => new { name = pair.Key, size = $"{pair.Value.Bytes.Length}", timeCreated = Began.AddSeconds(pair.Value.Generation) })
+            .Select(
+                pair => new
+                {
+                    name = pair.Key,
+                    size = $"{pair.Value.Bytes.Length}",
+                    timeCreated = Began.AddSeconds(pair.Value.Generation),
+                })
             .Take(max)
             .ToList();
         if (page.Count == 0)
@@ -186,6 +209,11 @@ internal sealed class GcsMock
         var last = (int)Math.Min(range.To!.Value, bytes.Length - 1);
         return first >= bytes.Length
             ? new TestResponse("Request range not satisfiable", 416)
-            : new TestResponse(bytes[first..(last + 1)], 206, null, generation, ("Content-Range", $"bytes {first}-{last}/{bytes.Length}"));
+            : new TestResponse(
+                bytes[first..(last + 1)],
+                206,
+                null,
+                generation,
+                ("Content-Range", $"bytes {first}-{last}/{bytes.Length}"));
     }
 }

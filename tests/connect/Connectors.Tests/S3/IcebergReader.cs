@@ -14,7 +14,9 @@ internal sealed class IcebergReader(Bucket bucket, string table = "orders")
 {
     private static readonly string? Python = Environment.GetEnvironmentVariable("ICEBERG_PYTHON");
 
-    /// <summary>Starts Trino with the schema <c>iceberg.lake</c>, in which tables of this store's server can be registered.</summary>
+    /// <summary>
+    /// Starts Trino with the schema <c>iceberg.lake</c>, in which tables of this store's server can be registered.
+    /// </summary>
     /// <param name="catalog">The settings of a catalog; null for a Hive metastore in files.</param>
     public static async Task<TrinoServer> StartTrinoAsync(TestStore store, string? catalog = null)
     {
@@ -43,9 +45,11 @@ internal sealed class IcebergReader(Bucket bucket, string table = "orders")
 
     public async Task<JsonNode> MetadataAsync()
     {
-        var version = Encoding.ASCII.GetString(await ReadAsync($"{bucket.Address}/iceberg/{table}/metadata/version-hint.text"));
+        var version = Encoding.ASCII.GetString(
+            await ReadAsync($"{bucket.Address}/iceberg/{table}/metadata/version-hint.text"));
         return JsonNode.Parse(
-            await ReadAsync($"{bucket.Address}/iceberg/{table}/metadata/v{version}.metadata.json"), documentOptions: new() { MaxDepth = 200 })!;
+            await ReadAsync($"{bucket.Address}/iceberg/{table}/metadata/v{version}.metadata.json"),
+            documentOptions: new() { MaxDepth = 200 })!;
     }
 
     /// <summary>The names and types of the current columns, without nested ones.</summary>
@@ -67,7 +71,9 @@ internal sealed class IcebergReader(Bucket bucket, string table = "orders")
             foreach (var entry in await ReadAvroAsync((string)manifest["manifest_path"], manifest["manifest_length"]))
             {
                 var file = (GenericRecord)entry["data_file"];
-                files.Add((await ReadAsync((string)file["file_path"], file["file_size_in_bytes"]), (long)file["record_count"]));
+                files.Add(
+                    (await ReadAsync((string)file["file_path"], file["file_size_in_bytes"]),
+                        (long)file["record_count"]));
             }
         }
 
@@ -116,7 +122,8 @@ internal sealed class IcebergReader(Bucket bucket, string table = "orders")
                     RedirectStandardOutput = true,
                     RedirectStandardError = true
                 })!;
-            var texts = await Task.WhenAll(python.StandardOutput.ReadToEndAsync(), python.StandardError.ReadToEndAsync());
+            var texts =
+                await Task.WhenAll(python.StandardOutput.ReadToEndAsync(), python.StandardError.ReadToEndAsync());
             await python.WaitForExitAsync();
             Assert.True(python.ExitCode == 0, texts[1]);
             return texts[0].Split('\n', StringSplitOptions.RemoveEmptyEntries);

@@ -10,7 +10,9 @@ using Parquet;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>A record with awkward names and values is rejected, or every reader finds it in the table as it was.</summary>
+/// <summary>
+/// A record with awkward names and values is rejected, or every reader finds it in the table as it was.
+/// </summary>
 [Collection(TestStores.Name)]
 [Trait("Set", "Full")]
 public sealed class IcebergRoundTripTests(TestStores stores)
@@ -34,8 +36,15 @@ public sealed class IcebergRoundTripTests(TestStores stores)
             {
                 await using var reader = await ParquetReader.CreateAsync(new MemoryStream(file));
                 var elements = new Queue<Parquet.Meta.SchemaElement>(reader.Metadata!.Schema);
-                CheckIds(elements.Dequeue().NumChildren, [], elements, columns.ToDictionary(column => column.Id, column => column.Path));
-                rows.AddRange(await ParquetValues.ReadAsync(new MemoryStream(file)).Select(row => RowCells.Of(row.Value)).ToListAsync());
+                CheckIds(
+                    elements.Dequeue().NumChildren,
+                    [],
+                    elements,
+                    columns.ToDictionary(column => column.Id, column => column.Path));
+                rows.AddRange(
+                    await ParquetValues.ReadAsync(new MemoryStream(file))
+                        .Select(row => RowCells.Of(row.Value))
+                        .ToListAsync());
             }
 
             AssertRows(expected, rows, $"Seed {seed}");
@@ -70,9 +79,13 @@ public sealed class IcebergRoundTripTests(TestStores stores)
             var table = new IcebergReader(bucket);
             var schema = (await table.MetadataAsync())["schemas"]!.AsArray()[^1]!;
 
-            await trino.QueryAsync($"CALL iceberg.system.register_table('lake', 't{seed}', '{bucket.Address}/iceberg/orders')");
+            await trino.QueryAsync(
+                $"CALL iceberg.system.register_table('lake', 't{seed}', '{bucket.Address}/iceberg/orders')");
 
-            AssertRows(expected, (await trino.QueryAsync($"SELECT * FROM iceberg.lake.t{seed}")).Select(Parse), $"Trino, seed {seed}");
+            AssertRows(
+                expected,
+                (await trino.QueryAsync($"SELECT * FROM iceberg.lake.t{seed}")).Select(Parse),
+                $"Trino, seed {seed}");
             AssertRows(expected, (await table.ScanAsync()).Select(Parse), $"pyiceberg, seed {seed}");
 
             string Parse(string row) => RowCells.Of(RowCells.Parse(schema, JsonNode.Parse(row)));
@@ -89,8 +102,11 @@ public sealed class IcebergRoundTripTests(TestStores stores)
             await first.PutAsync(Records.Plain(0, ("a_b", 1L), ("a", Nest("b", 1))));
         }
 
-        var metadata = (await new IcebergReader(bucket).MetadataAsync()).ToJsonString().Replace("a_b", "a.b", StringComparison.Ordinal);
-        await bucket.PutAsync("iceberg/orders/metadata/v2.metadata.json", new MemoryStream(Encoding.UTF8.GetBytes(metadata)), default);
+        var metadata = (await new IcebergReader(bucket).MetadataAsync())
+            .ToJsonString()
+            .Replace("a_b", "a.b", StringComparison.Ordinal);
+        await bucket.PutAsync(
+            "iceberg/orders/metadata/v2.metadata.json", new MemoryStream(Encoding.UTF8.GetBytes(metadata)), default);
         await using var sink = await StartAsync(store, 1);
 
         await sink.PutAsync(Records.Plain(1, ("a.b", 2L), ("a", Nest("b", 1)), ("new", true)));
@@ -107,14 +123,16 @@ public sealed class IcebergRoundTripTests(TestStores stores)
 
         await sink.PutAsync(
             Records.Of(0, null, new Dictionary<object, object?> { ["a"] = null, ["A"] = null }),
-            Records.Plain(1, ("deep", Nest("x", ColumnNames.MaxDepth))), Records.Plain(2, ("deep", Nest("x", ColumnNames.MaxDepth - 1))));
+            Records.Plain(1, ("deep", Nest("x", ColumnNames.MaxDepth))),
+            Records.Plain(2, ("deep", Nest("x", ColumnNames.MaxDepth - 1))));
 
         Assert.Equal([0, 1], sink.Rejected.Select(rejected => rejected.Offset));
         using var bucket = store.Open("");
         Assert.Equal([2], await new IcebergReader(bucket).IdsAsync());
     }
 
-    private static object Nest(string name, int levels) => levels == 0 ? 1L : new Dictionary<object, object?> { [name] = Nest(name, levels - 1) };
+    private static object Nest(string name, int levels) =>
+        levels == 0 ? 1L : new Dictionary<object, object?> { [name] = Nest(name, levels - 1) };
 
     private static void AssertRows(List<string> expected, IEnumerable<string> read, string reader)
     {
@@ -128,12 +146,16 @@ public sealed class IcebergRoundTripTests(TestStores stores)
     {
         string[] parts = ["element", "key", "value"];
         var children = type is not JsonObject ? []
-            : type["fields"]?.AsArray().Select(field => (Id: field!["id"], Name: (string)field["name"]!, Type: field["type"]))
-                ?? parts.Select(part => (Id: type[$"{part}-id"], Name: part, Type: type[part])).Where(child => child.Id is not null);
-        return children.SelectMany(child => ColumnsOf(child.Type!, [.. path, child.Name]).Prepend(((int)child.Id!, [.. path, child.Name])));
+            : type["fields"]?.AsArray()
+                .Select(field => (Id: field!["id"], Name: (string)field["name"]!, Type: field["type"]))
+                ?? parts.Select(part => (Id: type[$"{part}-id"], Name: part, Type: type[part]))
+                    .Where(child => child.Id is not null);
+        return children.SelectMany(
+            child => ColumnsOf(child.Type!, [.. path, child.Name]).Prepend(((int)child.Id!, [.. path, child.Name])));
     }
 
-    private static void CheckIds(int? count, string[] path, Queue<Parquet.Meta.SchemaElement> elements, Dictionary<int, string[]> columns)
+    private static void CheckIds(
+        int? count, string[] path, Queue<Parquet.Meta.SchemaElement> elements, Dictionary<int, string[]> columns)
     {
         for (var i = 0; i < count; i++)
         {
@@ -161,7 +183,8 @@ public sealed class IcebergRoundTripTests(TestStores stores)
             List<SinkRecord> records = id < count ? [samples[id].Record] : [];
             while (await Record.ExceptionAsync(() => sinks[partition].PutAsync(records)) is { } failure)
             {
-                // The other task has taken a name first. This one restarts from its committed offset, and then rejects that record alone.
+                // The other task has taken a name first. This one restarts from its committed offset, and then rejects
+                // that record alone.
                 Assert.StartsWith("Another task has changed the columns", failure.Message);
                 var committed = await sinks[partition].CommitAsync(id / 2, partition);
                 await StopAsync(partition, committed);
@@ -173,8 +196,12 @@ public sealed class IcebergRoundTripTests(TestStores stores)
 
         await StopAsync(0, count);
         await StopAsync(1, count);
-        Assert.All(rejected, rejection => Assert.True(samples[rejection.Key].IsRisky, $"Seed {seed}: {rejection.Value}"));
-        return [.. samples.Where((_, id) => !rejected.ContainsKey(id)).Select(sample => RowCells.Of(sample.Record.Value))];
+        Assert.All(
+            rejected, rejection => Assert.True(samples[rejection.Key].IsRisky, $"Seed {seed}: {rejection.Value}"));
+        return
+        [
+            .. samples.Where((_, id) => !rejected.ContainsKey(id)).Select(sample => RowCells.Of(sample.Record.Value)),
+        ];
 
         async Task StopAsync(int partition, long committed)
         {
@@ -192,7 +219,11 @@ public sealed class IcebergRoundTripTests(TestStores stores)
     {
         var inner = Schema.OfStruct(null, new Field("Old", Schema.OfArray(Schema.Int64)));
         var schema = Schema.OfStruct(null, new Field("id", Schema.Int64), new Field("earlier", inner));
-        var value = new Struct(schema) { ["id"] = -1L, ["earlier"] = new Struct(inner) { ["Old"] = new List<object?> { 7L } } };
+        var value = new Struct(schema)
+        {
+            ["id"] = -1L,
+            ["earlier"] = new Struct(inner) { ["Old"] = new List<object?> { 7L } },
+        };
         await using var plain = await TestSink.StartUncheckedAsync(
             store.Configure(store.Sink, ("format.class", "ParquetFormat"), ("flush.size", "1")), store.Kind);
         await plain.PutAsync(Records.Of(0, schema, value));
@@ -200,13 +231,17 @@ public sealed class IcebergRoundTripTests(TestStores stores)
         var table = new IcebergTable(new TableFolder(bucket, "iceberg/orders", 100));
         await table.LoadAsync(default);
         await table.AddColumnsAsync([schema], default);
-        await table.CommitAsync([new DataFile(file.Name, 1, file.Size)], new SinkPartition("orders", 2), null, new Mark(1, 0, ""), default);
+        await table.CommitAsync(
+            [new DataFile(file.Name, 1, file.Size)], new SinkPartition("orders", 2), null, new Mark(1, 0, ""), default);
         return RowCells.Of(value);
     }
 
     private static Task<TestSink> StartAsync(TestStore store, int flushSize) => TestSink.StartUncheckedAsync(
         store.Configure(
-            store.Sink, ("format.class", "ParquetFormat"), ("milena.iceberg.enabled", "true"), ("flush.size", $"{flushSize}"),
+            store.Sink,
+            ("format.class", "ParquetFormat"),
+            ("milena.iceberg.enabled", "true"),
+            ("flush.size", $"{flushSize}"),
             ("rotate.schedule.interval.ms", "60000")),
         store.Kind);
 }

@@ -45,19 +45,23 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         Assert.Equal(Ids(10), await Table.IdsAsync());
     }
 
-    /// <summary>The store carries out the request, and the task does not learn it. It then dies, or tries again.</summary>
+    /// <summary>
+    /// The store carries out the request, and the task does not learn it. It then dies, or tries again.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_task_that_loses_the_response_to_any_write_of_two_tables_adds_each_record_once(bool dies)
     {
-        // After the probe of the store: for the columns of each table a list, a version and the hint; two objects; and then for each table a
-        // manifest, a list, a version and the hint.
+        // After the probe of the store: for the columns of each table a list, a version and the hint; two objects; and
+        // then for each table a manifest, a list, a version and the hint.
         foreach (var lost in TestProfile.IsNightly ? Enumerable.Range(1, 16) : [2, 11])
         {
             var folder = ("milena.iceberg.dir", $"{lost}/iceberg");
             var writes = -2;
-            var records = Records.Range(0, 4).Select((record, at) => record with { Topic = at % 2 == 0 ? "even" : "odd" }).ToList();
+            var records = Records.Range(0, 4)
+                .Select((record, at) => record with { Topic = at % 2 == 0 ? "even" : "odd" })
+                .ToList();
             await using var first = await StartAsync(4, folder, ("topics.dir", $"{lost}/topics"));
             _mock.After = request =>
             {
@@ -122,7 +126,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         await using var second = await StartAsync(2);
 
         await second.PutAsync(
-            Records.Of(0, null, Records.Plain(3).Value, Records.Noon.AddDays(1)), Records.Of(1, null, Records.Plain(4).Value, Records.Noon));
+            Records.Of(0, null, Records.Plain(3).Value, Records.Noon.AddDays(1)),
+            Records.Of(1, null, Records.Plain(4).Value, Records.Noon));
 
         Assert.Equal(Ids(5), await Table.IdsAsync());
     }
@@ -130,12 +135,19 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     [Fact]
     public async Task Columns_follow_values_without_a_schema_and_a_contradiction_rejects_its_record()
     {
-        await using var sink = await StartAsync(2, ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "id"));
+        await using var sink =
+            await StartAsync(2, ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "id"));
 
         await sink.PutAsync(
-            Records.Plain(0, ("price", 1L), ("later", null)), Records.Plain(1, ("price", 1.5)),
-            Records.Plain(2, ("price", 2L), ("later", 7L)), Records.Plain(3, ("price", "free")), Records.Plain(4, ("PRICE", 1L)), Records.Plain(5),
-            Records.Plain(6, ("later", 7.5)), Records.Plain(7), Records.Plain(8));
+            Records.Plain(0, ("price", 1L), ("later", null)),
+            Records.Plain(1, ("price", 1.5)),
+            Records.Plain(2, ("price", 2L), ("later", 7L)),
+            Records.Plain(3, ("price", "free")),
+            Records.Plain(4, ("PRICE", 1L)),
+            Records.Plain(5),
+            Records.Plain(6, ("later", 7.5)),
+            Records.Plain(7),
+            Records.Plain(8));
 
         Assert.Equal("id long, price double, later long", await Table.ColumnsAsync());
         Assert.Equal([3, 4, 6], sink.Rejected.Select(entry => entry.Offset));
@@ -150,9 +162,15 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         await using var sink = await StartAsync(3);
 
         await sink.PutAsync(
-            Records.Plain(0, ("price", 1.5), ("serial", 1L)), Records.Plain(1, ("price", Odd)), Records.Plain(2, ("serial", Odd)),
-            Records.Plain(3, ("serial", 0.5)), Records.Plain(4, ("serial", 2L)),
-            Records.Plain(5, ("price", Odd)), Records.Plain(6, ("price", Odd - 1)), Records.Plain(7, ("serial", long.MaxValue)), Records.Plain(8));
+            Records.Plain(0, ("price", 1.5), ("serial", 1L)),
+            Records.Plain(1, ("price", Odd)),
+            Records.Plain(2, ("serial", Odd)),
+            Records.Plain(3, ("serial", 0.5)),
+            Records.Plain(4, ("serial", 2L)),
+            Records.Plain(5, ("price", Odd)),
+            Records.Plain(6, ("price", Odd - 1)),
+            Records.Plain(7, ("serial", long.MaxValue)),
+            Records.Plain(8));
 
         Assert.Equal([1, 3, 5], sink.Rejected.Select(entry => entry.Offset));
         Assert.Equal("id long, price double, serial long", await Table.ColumnsAsync());
@@ -162,11 +180,13 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     [Fact]
     public async Task A_value_in_the_name_of_a_folder_does_not_end_the_address_of_an_object()
     {
-        await using var sink = await StartAsync(1, ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "tag"));
+        await using var sink =
+            await StartAsync(1, ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "tag"));
 
         await sink.PutAsync(Records.Plain(0, ("tag", @"#a?b\c")));
 
-        Assert.Contains("/tag=%23a%3Fb%5Cc/", Assert.Single(await _bucket.ListAsync("topics/", () => { }, default)).Name);
+        Assert.Contains(
+            "/tag=%23a%3Fb%5Cc/", Assert.Single(await _bucket.ListAsync("topics/", () => { }, default)).Name);
         Assert.Equal([0], await Table.IdsAsync());
     }
 
@@ -183,7 +203,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
 
         foreach (var at in Enumerable.Range(0, Commits))
         {
-            await table.CommitAsync([file], TestSink.Partition, at == 0 ? null : new Mark(at, 0, ""), new Mark(at + 1, 0, ""), default);
+            await table.CommitAsync(
+                [file], TestSink.Partition, at == 0 ? null : new Mark(at, 0, ""), new Mark(at + 1, 0, ""), default);
         }
 
         Assert.Equal(Commits, (await Table.IdsAsync()).Count);
@@ -199,8 +220,12 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         var copy = Encoding.UTF8.GetBytes((await Table.MetadataAsync()).ToJsonString());
         await _bucket.PutAsync("iceberg/orders/metadata/v3.metadata.json", new MemoryStream(copy), default);
 
-        Assert.StartsWith("Another program", (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Plain(1)))).Message);
-        Assert.Single(await _store.Sink.FindProblemsAsync(_store.Configure(_store.Sink, ("milena.iceberg.enabled", "true")), default));
+        Assert.StartsWith(
+            "Another program",
+            (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Plain(1)))).Message);
+        Assert.Single(
+            await _store.Sink.FindProblemsAsync(
+                _store.Configure(_store.Sink, ("milena.iceberg.enabled", "true")), default));
     }
 
     [Fact]
@@ -209,7 +234,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         _mock.IgnoresConditions = true;
         await using var sink = await StartAsync(1, ("tasks.max", "2"));
 
-        Assert.Contains("tasks.max=1", (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Plain(0)))).Message);
+        Assert.Contains(
+            "tasks.max=1", (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Plain(0)))).Message);
     }
 
     [SkippableFact]
@@ -227,7 +253,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         const string Query = "SELECT * REPLACE (price::text AS price) FROM {0} WHERE id <> 1";
         Assert.Equal(
             [rows[0], rows[0], rows[1], rows[1]],
-            await Table.QueryAsync($"{Query.Replace("{0}", "t")} UNION ALL BY NAME {Query.Replace("{0}", "files")} ORDER BY id"));
+            await Table.QueryAsync(
+                $"{Query.Replace("{0}", "t")} UNION ALL BY NAME {Query.Replace("{0}", "files")} ORDER BY id"));
     }
 
     [SkippableFact]
@@ -238,7 +265,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         await WriteEveryTypeAsync();
         using var trino = await IcebergReader.StartTrinoAsync(_store);
 
-        await trino.QueryAsync($"CALL iceberg.system.register_table('lake', 'orders', '{_bucket.Address}/iceberg/orders')");
+        await trino.QueryAsync(
+            $"CALL iceberg.system.register_table('lake', 'orders', '{_bucket.Address}/iceberg/orders')");
 
         Assert.Equal(
             [
@@ -248,8 +276,13 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
                 """[9223372036854775807,0.1,null,null,null,null,null,null,[[-9223372036854775808,"new"]],null,"Troms\u00F8"]""",
             ],
             await trino.QueryAsync("SELECT * FROM iceberg.lake.orders ORDER BY id"));
-        Assert.Equal(["[1]"], await trino.QueryAsync("SELECT count(*) FROM iceberg.lake.orders WHERE id > 1 AND city LIKE 'Tr%'"));
-        Assert.Equal(["[0]"], await trino.QueryAsync("SELECT id FROM iceberg.lake.orders WHERE moment > TIMESTAMP '2026-05-01 12:00:00 UTC'"));
+        Assert.Equal(
+            ["[1]"],
+            await trino.QueryAsync("SELECT count(*) FROM iceberg.lake.orders WHERE id > 1 AND city LIKE 'Tr%'"));
+        Assert.Equal(
+            ["[0]"],
+            await trino.QueryAsync(
+                "SELECT id FROM iceberg.lake.orders WHERE moment > TIMESTAMP '2026-05-01 12:00:00 UTC'"));
         var first = (await Table.MetadataAsync())["snapshots"]![1]!["snapshot-id"];
         var empty = (await Table.MetadataAsync())["snapshots"]![0]!["snapshot-id"];
         Assert.Empty(await trino.QueryAsync($"SELECT id FROM iceberg.lake.orders FOR VERSION AS OF {empty}"));
@@ -271,7 +304,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
             for (var run = 0; ; run++)
             {
                 // Odd runs cut other objects, and may leave the last record waiting.
-                await using var sink = await StartAsync(1 + (run % 2), ("tasks.max", $"{Tasks}"), ("milena.iceberg.kept.versions", "100"));
+                await using var sink =
+                    await StartAsync(1 + (run % 2), ("tasks.max", $"{Tasks}"), ("milena.iceberg.kept.versions", "100"));
                 var failure = await Record.ExceptionAsync(() => sink.PutAsync(records));
                 if (failure is null && run % 2 == 0)
                 {
@@ -296,7 +330,9 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     private static List<SinkRecord> RecordsOf(int partition, int count) =>
     [
         .. Records.Range(partition * count, count)
-            .Select((record, offset) => new SinkRecord(new RecordOrigin("orders", partition, offset), null, null, null, record.Value, Records.Noon))
+            .Select(
+                (record, offset) => new SinkRecord(
+                    new RecordOrigin("orders", partition, offset), null, null, null, record.Value, Records.Noon))
     ];
 
     /// <summary>Three commits, whose schemas differ.</summary>
@@ -306,9 +342,12 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         var wide = Schema.OfStruct("Item", new Field("n", Schema.Int64), new Field("s", Schema.String));
         (string Name, Schema Schema, object Value)[] before =
         [
-            ("id", Schema.Int32, 0), ("part", Schema.Float32, 0.5f), ("gone away", Schema.Boolean, true),
+            ("id", Schema.Int32, 0),
+            ("part", Schema.Float32, 0.5f),
+            ("gone away", Schema.Boolean, true),
             ("raw", Schema.Bytes, new byte[] { 65, 255 }),
-            ("day", LogicalTypes.DateSchema, new DateOnly(1969, 12, 31)), ("hour", LogicalTypes.TimeSchema, new TimeOnly(23, 59, 59, 999)),
+            ("day", LogicalTypes.DateSchema, new DateOnly(1969, 12, 31)),
+            ("hour", LogicalTypes.TimeSchema, new TimeOnly(23, 59, 59, 999)),
             ("moment", LogicalTypes.TimestampSchema, Records.Noon.UtcDateTime.AddMilliseconds(1)),
             ("price", LogicalTypes.DecimalSchema(2), BigDecimal.Parse("-123456789012345678901234567890123456.78")),
             ("items", Schema.OfArray(narrow), new object?[] { new Struct(narrow) { ["n"] = (short)1 } }),
@@ -317,18 +356,23 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         (string Name, Schema Schema, object Value)[] after =
         [
             ("city", Schema.String, "Tromsø"), ("id", Schema.Int64, long.MaxValue), ("part", Schema.Float64, 0.1),
-            ("items", Schema.OfArray(wide), new object?[] { new Struct(wide) { ["n"] = long.MinValue, ["s"] = "new" } }),
+            ("items", Schema.OfArray(wide),
+                new object?[] { new Struct(wide) { ["n"] = long.MinValue, ["s"] = "new" } }),
         ];
         await using var sink = await StartAsync(1);
 
         await sink.PutAsync(
-            RecordOf(0, before), RecordOf(1, after), RecordOf(2, [("id", Schema.Int32, 1)]), RecordOf(3, [("id", Schema.String, "")]));
+            RecordOf(0, before),
+            RecordOf(1, after),
+            RecordOf(2, [("id", Schema.Int32, 1)]),
+            RecordOf(3, [("id", Schema.String, "")]));
 
         Assert.Equal(3, Assert.Single(sink.Rejected).Offset);
 
         static SinkRecord RecordOf(long offset, (string Name, Schema Schema, object Value)[] fields)
         {
-            var value = new Struct(Schema.OfStruct("Order", [.. fields.Select(field => new Field(field.Name, field.Schema))]));
+            var value =
+                new Struct(Schema.OfStruct("Order", [.. fields.Select(field => new Field(field.Name, field.Schema))]));
             Array.ForEach(fields, field => value[field.Name] = field.Value);
             return Records.Of(offset, value.Schema, value);
         }
@@ -341,8 +385,15 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         _store = store;
     }
 
-    private Task<TestSink> StartAsync(int flushSize, params (string Name, string? Value)[] settings) => TestSink.StartUncheckedAsync(
-        _store.Configure(
-            _store.Sink, [("format.class", "ParquetFormat"), ("milena.iceberg.enabled", "true"), ("flush.size", $"{flushSize}"), .. settings]),
-        _store.Kind);
+    private Task<TestSink> StartAsync(int flushSize, params (string Name, string? Value)[] settings) =>
+        TestSink.StartUncheckedAsync(
+            _store.Configure(
+                _store.Sink,
+                [
+                    ("format.class", "ParquetFormat"),
+                    ("milena.iceberg.enabled", "true"),
+                    ("flush.size", $"{flushSize}"),
+                    .. settings,
+                ]),
+            _store.Kind);
 }

@@ -26,7 +26,8 @@ public sealed class ObjectCompletionTests(TestStores stores)
     public async Task Records_further_apart_than_the_interval_make_two_objects()
     {
         using var bucket = await stores.CreateBucketAsync();
-        await using var sink = await TestSink.StartAsync(bucket, ("rotate.interval.ms", "60000"), ("flush.size", "100"));
+        await using var sink =
+            await TestSink.StartAsync(bucket, ("rotate.interval.ms", "60000"), ("flush.size", "100"));
         await sink.PutAsync(CreateRecordAt(0, 0), CreateRecordAt(1, 59), CreateRecordAt(2, 60), CreateRecordAt(3, 61));
         Assert.Equal(2, await sink.CommitAsync(4));
         Assert.Equal([0, 1], await bucket.NumbersAsync());
@@ -50,7 +51,8 @@ public sealed class ObjectCompletionTests(TestStores stores)
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "100"));
         var wider = Schema.OfStruct("Order", [.. Records.Order.Fields, new Field("note", Schema.String.Optional())]);
-        await sink.PutAsync(Records.WithSchema(0), Records.WithSchema(1), Records.Of(2, wider, new Struct(wider) { ["id"] = 2 }));
+        await sink.PutAsync(
+            Records.WithSchema(0), Records.WithSchema(1), Records.Of(2, wider, new Struct(wider) { ["id"] = 2 }));
         Assert.Equal([0, 1], await bucket.NumbersAsync());
         Assert.Equal(2, await sink.CommitAsync(3));
     }
@@ -59,9 +61,14 @@ public sealed class ObjectCompletionTests(TestStores stores)
     public async Task An_older_schema_goes_into_the_object_of_a_newer_one()
     {
         using var bucket = await stores.CreateBucketAsync();
-        await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "3"), ("schema.compatibility", "BACKWARD"));
+        await using var sink =
+            await TestSink.StartAsync(bucket, ("flush.size", "3"), ("schema.compatibility", "BACKWARD"));
         var old = Schema.OfStruct("Order", new Field("id", Schema.Int32)) with { Version = 1 };
-        var current = Schema.OfStruct("Order", new Field("id", Schema.Int64), new Field("note", Schema.String.WithDefault("none"))) with { Version = 2 };
+        var current = Schema.OfStruct(
+            "Order", new Field("id", Schema.Int64), new Field("note", Schema.String.WithDefault("none"))) with
+        {
+            Version = 2,
+        };
         await sink.PutAsync(
             Records.Of(0, current, new Struct(current) { ["id"] = 0L, ["note"] = "a" }),
             Records.Of(1, old, new Struct(old) { ["id"] = 1 }),
@@ -96,7 +103,8 @@ public sealed class ObjectCompletionTests(TestStores stores)
             Assert.Contains("behavior.on.null.values", Assert.Single(strict.Rejected).Cause, StringComparison.Ordinal);
         }
 
-        await using var lenient = await TestSink.StartAsync(bucket, ("flush.size", "2"), ("behavior.on.null.values", "ignore"));
+        await using var lenient =
+            await TestSink.StartAsync(bucket, ("flush.size", "2"), ("behavior.on.null.values", "ignore"));
         await lenient.PutAsync(Records.Plain(0), Records.Of(1, null, null), Records.Plain(2));
         Assert.Empty(lenient.Rejected);
         Assert.Equal([0, 2], await bucket.NumbersAsync());

@@ -44,15 +44,20 @@ public sealed class ObjectFormatTests(TestStores stores)
     public async Task Avro_objects_hold_every_type(string codec)
     {
         using var bucket = await stores.CreateBucketAsync();
-        await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "2"), ("format.class", Avro), ("avro.codec", codec));
-        await sink.PutAsync(Records.Of(0, Customer, CreateFullCustomer()), Records.Of(1, Customer, CreateSparseCustomer()));
+        await using var sink =
+            await TestSink.StartAsync(bucket, ("flush.size", "2"), ("format.class", Avro), ("avro.codec", codec));
+        await sink.PutAsync(
+            Records.Of(0, Customer, CreateFullCustomer()), Records.Of(1, Customer, CreateSparseCustomer()));
         Assert.Empty(sink.Rejected);
         var rows = ReadAvro(
             await bucket.ReadAsync(
-                Assert.Single(await bucket.KeysAsync(), key => key.EndsWith("orders+0+0000000000.avro", StringComparison.Ordinal))));
+                Assert.Single(
+                    await bucket.KeysAsync(),
+                    key => key.EndsWith("orders+0+0000000000.avro", StringComparison.Ordinal))));
         Assert.Equal(2, rows.Count);
         var full = (GenericRecord)rows[0];
-        Assert.Equal((7L, -3, "Ada", 1.5, true), (full["id"], full["size"], full["name"], full["score"], full["active"]));
+        Assert.Equal(
+            (7L, -3, "Ada", 1.5, true), (full["id"], full["size"], full["name"], full["score"], full["active"]));
         Assert.Equal("12.50", ((global::Avro.AvroDecimal)full["balance"]).ToString());
         Assert.Equal(new DateTime(2026, 5, 1, 12, 0, 0, DateTimeKind.Utc), ((DateTime)full["seen"]).ToUniversalTime());
         Assert.Equal("London", ((GenericRecord)full["home"])["city"]);
@@ -71,14 +76,18 @@ public sealed class ObjectFormatTests(TestStores stores)
     public async Task Parquet_objects_hold_every_type(string codec, string ending)
     {
         using var bucket = await stores.CreateBucketAsync();
-        await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "2"), ("format.class", Parquet), ("parquet.codec", codec));
-        await sink.PutAsync(Records.Of(0, Customer, CreateFullCustomer()), Records.Of(1, Customer, CreateSparseCustomer()));
+        await using var sink =
+            await TestSink.StartAsync(bucket, ("flush.size", "2"), ("format.class", Parquet), ("parquet.codec", codec));
+        await sink.PutAsync(
+            Records.Of(0, Customer, CreateFullCustomer()), Records.Of(1, Customer, CreateSparseCustomer()));
         Assert.Empty(sink.Rejected);
         var key = Assert.Single(await bucket.KeysAsync());
         Assert.EndsWith($"orders+0+0000000000{ending}", key, StringComparison.Ordinal);
         var rows = await ReadParquetAsync(await bucket.ReadAsync(key));
         Assert.Equal(2, rows.Count);
-        Assert.Equal((7L, -3, "Ada", 1.5, true), (rows[0]["id"], rows[0]["size"], rows[0]["name"], rows[0]["score"], rows[0]["active"]));
+        Assert.Equal(
+            (7L, -3, "Ada", 1.5, true),
+            (rows[0]["id"], rows[0]["size"], rows[0]["name"], rows[0]["score"], rows[0]["active"]));
         Assert.Equal(12.50m, rows[0]["balance"]);
         Assert.Equal(new DateTime(2026, 5, 1, 12, 0, 0), rows[0]["seen"]);
         Assert.Equal(new DateTime(1990, 2, 3), rows[0]["born"]);
@@ -86,20 +95,24 @@ public sealed class ObjectFormatTests(TestStores stores)
         // The reader leaves out what is null in a list.
         Assert.Equal(["a"], ((IEnumerable)rows[0]["tags"]!).Cast<object>().Select(tag => tag.ToString()));
         Assert.Equal(["Paris", "Rome"],
-            ((IEnumerable)rows[0]["others"]!).Cast<IDictionary<string, object>>().Select(dictionary => dictionary["city"]));
+            ((IEnumerable)rows[0]["others"]!)
+                .Cast<IDictionary<string, object>>()
+                .Select(dictionary => dictionary["city"]));
         Assert.Equal([5], ((IDictionary)rows[0]["limits"]!).Values.Cast<int>());
         Assert.All(["name", "picture", "born", "home"], field => Assert.Null(rows[1].GetValueOrDefault(field)));
     }
 
     [Fact]
     public void A_fraction_contradicts_a_field_of_texts() =>
-        Assert.Throws<DataException>(() => Connectors.S3.SchemaGuess.Widen(Connectors.S3.SchemaGuess.Widen(null, "dear"), 2.5));
+        Assert.Throws<DataException>(
+            () => Connectors.S3.SchemaGuess.Widen(Connectors.S3.SchemaGuess.Widen(null, "dear"), 2.5));
 
     [SkippableFact]
     public async Task Records_without_a_schema_get_one_that_fits_them_all()
     {
         using var bucket = await stores.CreateBucketAsync();
-        await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "4"), ("format.class", Parquet), ("parquet.codec", "none"));
+        await using var sink = await TestSink.StartAsync(
+            bucket, ("flush.size", "4"), ("format.class", Parquet), ("parquet.codec", "none"));
         await sink.PutAsync(
             Records.Plain(0, ("price", 3L), ("note", null)),
             Records.Plain(1, ("price", "dear")),
@@ -130,20 +143,36 @@ public sealed class ObjectFormatTests(TestStores stores)
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "1"), ("format.class", Parquet));
         await sink.PutAsync(Far(0, LogicalTypes.DateSchema, 6_585_322), Far(1, LogicalTypes.TimeSchema, 86_400_000));
         Assert.Matches("20000-01-01.*Avro", Assert.Single(sink.Rejected).Cause);
-        Assert.EndsWith("+0000000001.snappy.parquet", Assert.Single(await bucket.KeysAsync()), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "+0000000001.snappy.parquet", Assert.Single(await bucket.KeysAsync()), StringComparison.Ordinal);
     }
 
     [SkippableFact]
     public async Task Parquet_keeps_all_digits_of_a_column_without_limits()
     {
-        string[] numbers = ["12.5", "100", "0", "-0.33333333333333333333", "123456789012345678901234567890123456789012.000000000000000000000001"];
+        string[] numbers =
+        [
+            "12.5",
+            "100",
+            "0",
+            "-0.33333333333333333333",
+            "123456789012345678901234567890123456789012.000000000000000000000001",
+        ];
         using var bucket = await stores.CreateBucketAsync();
-        await using var sink = await TestSink.StartAsync(bucket, ("flush.size", $"{numbers.Length}"), ("format.class", Parquet));
+        await using var sink =
+            await TestSink.StartAsync(bucket, ("flush.size", $"{numbers.Length}"), ("format.class", Parquet));
         var schema = Schema.OfStruct("Price", new Field("n", LogicalTypes.DecimalSchema(38)));
         await sink.PutAsync(
-            [.. numbers.Select((number, at) => Records.Of(at, schema, new Struct(schema) { ["n"] = BigDecimal.Parse(number).WithScale(38) }))]);
+            [
+                .. numbers.Select(
+                    (number, at) =>
+                        Records.Of(at, schema, new Struct(schema) { ["n"] = BigDecimal.Parse(number).WithScale(38) })),
+            ]);
         Assert.Empty(sink.Rejected);
-        Assert.Equal(numbers, (await ReadParquetAsync(await bucket.ReadAsync(Assert.Single(await bucket.KeysAsync())))).Select(row => row["n"]));
+        Assert.Equal(
+            numbers,
+            (await ReadParquetAsync(await bucket.ReadAsync(Assert.Single(await bucket.KeysAsync()))))
+                .Select(row => row["n"]));
     }
 
     [SkippableFact]
@@ -155,7 +184,9 @@ public sealed class ObjectFormatTests(TestStores stores)
         Assert.Contains("HoistField", Assert.Single(sink.Rejected).Cause, StringComparison.Ordinal);
         Assert.Equal(
             2,
-            (await Task.WhenAll((await bucket.KeysAsync()).Select(async key => (await ReadParquetAsync(await bucket.ReadAsync(key))).Count))).Sum());
+            (await Task.WhenAll(
+                (await bucket.KeysAsync())
+                    .Select(async key => (await ReadParquetAsync(await bucket.ReadAsync(key))).Count))).Sum());
     }
 
     [SkippableFact]
@@ -185,7 +216,10 @@ public sealed class ObjectFormatTests(TestStores stores)
             ("flush.size", "2"),
             ("format.class", "io.confluent.connect.s3.format.bytearray.ByteArrayFormat"),
             ("format.bytearray.separator", " "));
-        await sink.PutAsync(Records.Of(0, Schema.Bytes, new byte[] { 0, 255 }), Records.Plain(1), Records.Of(2, Schema.Bytes, new byte[] { 7 }));
+        await sink.PutAsync(
+            Records.Of(0, Schema.Bytes, new byte[] { 0, 255 }),
+            Records.Plain(1),
+            Records.Of(2, Schema.Bytes, new byte[] { 7 }));
         Assert.Equal([0, 255, 32, 7, 32], await bucket.ReadAsync("topics/orders/partition=0/orders+0+0000000000.bin"));
         Assert.Contains("ByteArrayConverter", Assert.Single(sink.Rejected).Cause, StringComparison.Ordinal);
     }
@@ -195,19 +229,30 @@ public sealed class ObjectFormatTests(TestStores stores)
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(
-            bucket, ("flush.size", "3"), ("store.kafka.keys", "true"), ("store.kafka.headers", "true"),
-            ("headers.format.class", "io.confluent.connect.s3.format.json.JsonFormat"), ("behavior.on.null.values", "write"));
+            bucket,
+            ("flush.size", "3"),
+            ("store.kafka.keys", "true"),
+            ("store.kafka.headers", "true"),
+            ("headers.format.class", "io.confluent.connect.s3.format.json.JsonFormat"),
+            ("behavior.on.null.values", "write"));
         await sink.PutAsync(
-            Records.Plain(0) with { Headers = [new Milena.Connect.Api.Header("source", null, "web")] }, Records.Plain(1), Records.Of(2, null, null));
+            Records.Plain(0) with { Headers = [new Milena.Connect.Api.Header("source", null, "web")] },
+            Records.Plain(1),
+            Records.Of(2, null, null));
         Assert.Equal(
             [
-                "topics/orders/partition=0/orders+0+0000000000.headers.json", "topics/orders/partition=0/orders+0+0000000000.json",
+                "topics/orders/partition=0/orders+0+0000000000.headers.json",
+                "topics/orders/partition=0/orders+0+0000000000.json",
                 "topics/orders/partition=0/orders+0+0000000000.keys.avro",
-                "topics/orders/tombstone/orders+0+0000000002.headers.json", "topics/orders/tombstone/orders+0+0000000002.keys.avro",
+                "topics/orders/tombstone/orders+0+0000000002.headers.json",
+                "topics/orders/tombstone/orders+0+0000000002.keys.avro",
             ],
             await bucket.KeysAsync());
-        Assert.Equal(["key-0", "key-1"], ReadAvro(await bucket.ReadAsync("topics/orders/partition=0/orders+0+0000000000.keys.avro")));
-        Assert.Equal(["key-2"], ReadAvro(await bucket.ReadAsync("topics/orders/tombstone/orders+0+0000000002.keys.avro")));
+        Assert.Equal(
+            ["key-0", "key-1"],
+            ReadAvro(await bucket.ReadAsync("topics/orders/partition=0/orders+0+0000000000.keys.avro")));
+        Assert.Equal(
+            ["key-2"], ReadAvro(await bucket.ReadAsync("topics/orders/tombstone/orders+0+0000000002.keys.avro")));
         Assert.Equal(
             ["{\"headers\":[{\"key\":\"source\",\"value\":\"web\"}]}", "{\"headers\":[]}"],
             await bucket.LinesAsync("topics/orders/partition=0/orders+0+0000000000.headers.json"));
@@ -226,7 +271,11 @@ public sealed class ObjectFormatTests(TestStores stores)
         ["seen"] = Records.Noon.UtcDateTime,
         ["home"] = new Struct(Address) { ["city"] = "London" },
         ["tags"] = new List<object?> { "a", null },
-        ["others"] = new List<object?> { new Struct(Address) { ["city"] = "Paris", ["zip"] = 1 }, new Struct(Address) { ["city"] = "Rome" } },
+        ["others"] = new List<object?>
+        {
+            new Struct(Address) { ["city"] = "Paris", ["zip"] = 1 },
+            new Struct(Address) { ["city"] = "Rome" },
+        },
         ["limits"] = new Dictionary<object, object?> { ["day"] = 5 },
     };
 
@@ -260,12 +309,15 @@ public sealed class ObjectFormatTests(TestStores stores)
     {
         public override byte[] Compress(byte[] uncompressedData) => throw new NotSupportedException();
 
-        public override void Compress(MemoryStream inputStream, MemoryStream outputStream) => throw new NotSupportedException();
+        public override void Compress(MemoryStream inputStream, MemoryStream outputStream) =>
+            throw new NotSupportedException();
 
         public override byte[] Decompress(byte[] compressedData, int blockLength)
         {
             var data = Snappy.DecompressToArray(compressedData.AsSpan(0, blockLength - sizeof(uint)));
-            Assert.Equal(Crc32.HashToUInt32(data), BinaryPrimitives.ReadUInt32BigEndian(compressedData.AsSpan(blockLength - sizeof(uint))));
+            Assert.Equal(
+                Crc32.HashToUInt32(data),
+                BinaryPrimitives.ReadUInt32BigEndian(compressedData.AsSpan(blockLength - sizeof(uint))));
             return data;
         }
 

@@ -6,14 +6,19 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>An object store of this machine: MinIO where <c>TEST_SERVERS</c> has it, and otherwise s3rver of npm.</summary>
+/// <summary>
+/// An object store of this machine: MinIO where <c>TEST_SERVERS</c> has it, and otherwise s3rver of npm.
+/// </summary>
 /// <remarks>With neither MinIO nor npm its tests are skipped, and with <c>CI</c> set they fail.</remarks>
 public sealed class ObjectServer : IDisposable
 {
     private static readonly string? Minio = ServerProcess.FindInstalled("minio");
 
-    /// <summary>Once for all classes, which run side by side: two installations into one folder disturb each other.</summary>
-    private static readonly Lazy<string> Program = new(() => Path.Combine(Install("s3rver", "3.7.1"), "bin", "s3rver.js"));
+    /// <summary>
+    /// Once for all classes, which run side by side: two installations into one folder disturb each other.
+    /// </summary>
+    private static readonly Lazy<string> Program =
+        new(() => Path.Combine(Install("s3rver", "3.7.1"), "bin", "s3rver.js"));
 
     private readonly ServerProcess _server = new();
 
@@ -23,7 +28,9 @@ public sealed class ObjectServer : IDisposable
         Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
     }
 
-    /// <summary>MinIO checks signatures and conditions, and lists unfinished uploads. s3rver does none of these.</summary>
+    /// <summary>
+    /// MinIO checks signatures and conditions, and lists unfinished uploads. s3rver does none of these.
+    /// </summary>
     public static bool IsMinio => Minio is not null;
 
     /// <summary>Both the id and the secret of the access key.</summary>
@@ -65,7 +72,10 @@ public sealed class ObjectServer : IDisposable
         {
             // It makes the tokens for further pages of a list with a cipher that OpenSSL counts as legacy.
             _server.Start(
-                ["node", "--openssl-legacy-provider", Program.Value, "-d", data, "-a", "127.0.0.1", "-p", $"{Port}", "-s"],
+                [
+                    "node", "--openssl-legacy-provider", Program.Value, "-d", data, "-a", "127.0.0.1", "-p", $"{Port}",
+                    "-s",
+                ],
                 () => ServerProcess.Listens(Port));
             return;
         }
@@ -101,7 +111,11 @@ public sealed class ObjectServer : IDisposable
         {
             Directory.CreateDirectory(folder);
             using var npm = Process.Start(new ProcessStartInfo(
-                "npm", ["install", $"{package}@{version}", "--prefix", folder, "--ignore-scripts", "--no-audit", "--no-fund", "--silent"]))!;
+                "npm",
+                [
+                    "install", $"{package}@{version}", "--prefix", folder, "--ignore-scripts", "--no-audit",
+                    "--no-fund", "--silent",
+                ]))!;
             Assert.True(npm.WaitForExit(Wait.Timeout), "npm does not end.");
             Assert.Equal(0, npm.ExitCode);
         }

@@ -15,8 +15,14 @@ public sealed class ObjectSinkTests(TestStores stores)
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "3"));
         await sink.PutAsync(Records.Range(7, 7));
         Assert.Equal(
-            ["topics/orders/partition=0/orders+0+0000000007.json", "topics/orders/partition=0/orders+0+0000000010.json"], await bucket.KeysAsync());
-        Assert.Equal(["{\"id\":10}", "{\"id\":11}", "{\"id\":12}"], await bucket.LinesAsync("topics/orders/partition=0/orders+0+0000000010.json"));
+            [
+                "topics/orders/partition=0/orders+0+0000000007.json",
+                "topics/orders/partition=0/orders+0+0000000010.json",
+            ],
+            await bucket.KeysAsync());
+        Assert.Equal(
+            ["{\"id\":10}", "{\"id\":11}", "{\"id\":12}"],
+            await bucket.LinesAsync("topics/orders/partition=0/orders+0+0000000010.json"));
         Assert.True(sink.WantsCommit);
         Assert.Equal(13, await sink.CommitAsync(14));
     }
@@ -47,18 +53,28 @@ public sealed class ObjectSinkTests(TestStores stores)
         await using var store = await FaultyStore.StartAsync(bucket.Url);
         await using var sink = await TestSink.StartAsync(
             bucket,
-            ("store.url", store.Url), ("flush.size", "2"), ("s3.acl.canned", "bucket-owner-full-control"), ("s3.ssea.name", "aws:kms"),
+            ("store.url", store.Url),
+            ("flush.size", "2"),
+            ("s3.acl.canned", "bucket-owner-full-control"),
+            ("s3.ssea.name", "aws:kms"),
             ("s3.sse.kms.key.id", "my-key"),
-            ("s3.object.tagging", "true"), ("s3.object.tagging.key.value.pairs", "team:sales"), ("s3.object.behavior.on.tagging.error", "fail"));
+            ("s3.object.tagging", "true"),
+            ("s3.object.tagging.key.value.pairs", "team:sales"),
+            ("s3.object.behavior.on.tagging.error", "fail"));
         await sink.PutAsync(Records.Range(3, 2));
         var headers = store.Headers.Single(
-            header => header.Key.StartsWith("PUT", StringComparison.Ordinal) && !header.Key.EndsWith("tagging", StringComparison.Ordinal)).Value;
+            header => header.Key.StartsWith("PUT", StringComparison.Ordinal)
+                && !header.Key.EndsWith("tagging", StringComparison.Ordinal)).Value;
         Assert.Equal(
             ("bucket-owner-full-control", "aws:kms", "my-key"),
-            (headers["x-amz-acl"], headers["x-amz-server-side-encryption"], headers["x-amz-server-side-encryption-aws-kms-key-id"]));
-        var tags = XDocument.Parse(Assert.Single(store.Tags).Value).Descendants().Where(tag => tag.Name.LocalName == "Tag")
+            (headers["x-amz-acl"], headers["x-amz-server-side-encryption"],
+                headers["x-amz-server-side-encryption-aws-kms-key-id"]));
+        var tags = XDocument.Parse(Assert.Single(store.Tags).Value)
+            .Descendants()
+            .Where(tag => tag.Name.LocalName == "Tag")
             .Select(tag => string.Join('=', tag.Elements().Select(part => part.Value)));
-        Assert.Equal(["endOffset=4", "recordCount=2", "startOffset=3", "team=sales"], tags.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["endOffset=4", "recordCount=2", "startOffset=3", "team=sales"], tags.Order(StringComparer.Ordinal));
     }
 
     /// <summary>Tasks die at any moment, also between an object and its commit, and while the store fails.</summary>
@@ -86,7 +102,8 @@ public sealed class ObjectSinkTests(TestStores stores)
         {
             store.Fault = (_, _) => null;
             await using var sink = await TestSink.StartAsync(bucket, settings);
-            store.Fault = (method, _) => method == "PUT" && faults.TryDequeue(out var fails) && fails ? (500, "InternalError") : null;
+            store.Fault = (method, _) =>
+                method == "PUT" && faults.TryDequeue(out var fails) && fails ? (500, "InternalError") : null;
             var next = committed;
             var death = random.Next(1, 12);
             var records = Array.Empty<SinkRecord>();

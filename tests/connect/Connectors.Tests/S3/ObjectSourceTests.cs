@@ -48,9 +48,12 @@ public sealed class ObjectSourceTests(TestStores stores)
     {
         var store = await stores.CreateAsync(TestStores.Google);
         Header[] headers = [new("source", null, "web"), new("source", null, null)];
-        var written = CreateValues().Select((value, at) => Records.Of(at, All, value) with { Headers = headers[..(at % 3)] }).ToList();
+        var written = CreateValues()
+            .Select((value, at) => Records.Of(at, All, value) with { Headers = headers[..(at % 3)] })
+            .ToList();
         await WriteAsync(
-            store, written, ("format.class", format), (setting, codec), ("json.decimal.format", "NUMERIC"), ("store.kafka.keys", "true"),
+            store, written, ("format.class", format), (setting, codec), ("json.decimal.format", "NUMERIC"),
+            ("store.kafka.keys", "true"),
             ("keys.format.class", format), ("store.kafka.headers", "true"), ("headers.format.class", format));
 
         var read = await new TestSource(store).ReadAsync();
@@ -59,7 +62,8 @@ public sealed class ObjectSourceTests(TestStores stores)
         Assert.All(read, record => Assert.Equal(("orders", 0), (record.Topic, record.Partition)));
         if (format != "JsonFormat")
         {
-            Assert.Equal(All.Fields.Skip(2).Take(9).Select(TypeOf), read[0].ValueSchema!.Fields.Skip(2).Take(9).Select(TypeOf));
+            Assert.Equal(
+                All.Fields.Skip(2).Take(9).Select(TypeOf), read[0].ValueSchema!.Fields.Skip(2).Take(9).Select(TypeOf));
             read.ForEach(record => ((Struct)record.Value!).Validate());
         }
 
@@ -77,7 +81,8 @@ public sealed class ObjectSourceTests(TestStores stores)
     {
         var store = await stores.CreateAsync(TestStores.Google);
         byte[][] values = [[0, 10, 255], [], [.. Enumerable.Repeat((byte)'<', 100_000)], [1]];
-        (string, string?)[] shape = [("format.bytearray.separator", "<|>"), ("format.bytearray.extension", ".raw"), ("topics.dir", "")];
+        (string, string?)[] shape =
+            [("format.bytearray.separator", "<|>"), ("format.bytearray.extension", ".raw"), ("topics.dir", "")];
         await WriteAsync(
             store,
             [.. values.Select((value, at) => Records.Of(at, Schema.Bytes, value))],
@@ -168,13 +173,15 @@ public sealed class ObjectSourceTests(TestStores stores)
 
         var read = await source.ReadAsync(tasks: 2);
         Assert.Equal([(0, 5L), (0, 6L), (1, 7L)],
-            read.OrderBy(record => record.Partition).Select(record => (record.Partition!.Value, TestSource.IdOf(record))));
+            read.OrderBy(record => record.Partition)
+                .Select(record => (record.Partition!.Value, TestSource.IdOf(record))));
 
         await WriteAsync(store, [CreateRecord("orders", 0, 4, "Bern")], byCity);
         Assert.Equal([4], await source.ReadIdsAsync());
 
         static SinkRecord CreateRecord(string topic, int partition, long offset, string city) =>
-            new(new RecordOrigin(topic, partition, offset), null, null, null, Records.Plain(offset, ("city", city)).Value, Records.Noon);
+            new(new RecordOrigin(topic, partition, offset), null, null, null, Records.Plain(offset, ("city", city))
+                .Value, Records.Noon);
     }
 
     [Fact]
@@ -186,7 +193,9 @@ public sealed class ObjectSourceTests(TestStores stores)
         await WriteAsync(store, [Records.Plain(0), Records.Of(1, null, null)], withKeys);
         await WriteAsync(store, Records.Range(2, 1));
 
-        Assert.Equal([("key-0", false), ("key-1", true)], (await source.ReadAsync()).Select(record => ((string)record.Key!, record.IsTombstone)));
+        Assert.Equal(
+            [("key-0", false), ("key-1", true)],
+            (await source.ReadAsync()).Select(record => ((string)record.Key!, record.IsTombstone)));
         Assert.StartsWith($"{Series}0000000002.json waits", source.Reported["waiting"], StringComparison.Ordinal);
 
         await WriteAsync(store, Records.Range(2, 1), withKeys);
@@ -198,13 +207,21 @@ public sealed class ObjectSourceTests(TestStores stores)
     [InlineData(1, false)]
     [InlineData(2, false)]
     [InlineData(1, true)]
-    public async Task A_first_object_is_not_read_without_its_keys_and_headers_when_the_sink_dies_between_them(int written, bool isTombstone)
+    public async Task A_first_object_is_not_read_without_its_keys_and_headers_when_the_sink_dies_between_them(
+        int written, bool isTombstone)
     {
         var mock = new GcsMock();
         var store = await stores.CreateAsync(mock);
         var writes = 0;
-        (string, string?)[] whole = [("store.kafka.keys", "true"), ("store.kafka.headers", "true"), ("behavior.on.null.values", "write")];
-        SinkRecord[] records = [(isTombstone ? Records.Of(0, null, null) : Records.Plain(0)) with { Headers = [new("source", null, "web")] }];
+        (string, string?)[] whole =
+            [("store.kafka.keys", "true"), ("store.kafka.headers", "true"), ("behavior.on.null.values", "write")];
+        SinkRecord[] records =
+        [
+            (isTombstone ? Records.Of(0, null, null) : Records.Plain(0)) with
+            {
+                Headers = [new("source", null, "web")],
+            },
+        ];
         var source = new TestSource(store);
         mock.After = request =>
         {
@@ -235,7 +252,8 @@ public sealed class ObjectSourceTests(TestStores stores)
             await WriteAsync(store, [Records.Of(offset, Schema.String, text)], ("format.class", "ByteArrayFormat"));
         }
 
-        List<SourceRecord> read = [.. await source.ReadAsync(2), .. await source.ReadAsync(2), .. await source.ReadAsync()];
+        List<SourceRecord> read =
+            [.. await source.ReadAsync(2), .. await source.ReadAsync(2), .. await source.ReadAsync()];
 
         Assert.Equal("abcdef", string.Concat(read.Select(record => Encoding.UTF8.GetString((byte[])record.Value!))));
     }
@@ -243,7 +261,8 @@ public sealed class ObjectSourceTests(TestStores stores)
     [Theory]
     [InlineData("a\nb", "value", "none")]
     [InlineData("key", "a\nb", "gzip")]
-    public async Task No_value_gets_the_key_of_another_because_bytes_hold_the_separator(string key, string value, string compression)
+    public async Task No_value_gets_the_key_of_another_because_bytes_hold_the_separator(
+        string key, string value, string compression)
     {
         var store = await stores.CreateAsync(TestStores.Google);
         (string, string?)[] bytes =
@@ -252,11 +271,20 @@ public sealed class ObjectSourceTests(TestStores stores)
             ("gcs.compression.type", compression),
         ];
         await WriteAsync(store, [CreateRecord(0, "first", "whole")], bytes);
-        await WriteAsync(store, [CreateRecord(1, key, value), .. Enumerable.Range(2, 4).Select(offset => CreateRecord(offset, "key", "value"))], bytes);
+        await WriteAsync(
+            store,
+            [
+                CreateRecord(1, key, value),
+                .. Enumerable.Range(2, 4).Select(offset => CreateRecord(offset, "key", "value")),
+            ],
+            bytes);
         var source = new TestSource(store);
 
         Assert.Equal("first"u8.ToArray(), Assert.Single(await source.ReadAsync(1)).Key);
-        Assert.Contains("separator", (await Assert.ThrowsAsync<ConnectException>(() => source.ReadAsync(1))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "separator",
+            (await Assert.ThrowsAsync<ConnectException>(() => source.ReadAsync(1))).Message,
+            StringComparison.Ordinal);
 
         static SinkRecord CreateRecord(int offset, string key, string value) =>
             new(new RecordOrigin("orders", 0, offset), Schema.String, key, Schema.String, value, Records.Noon);
@@ -270,11 +298,19 @@ public sealed class ObjectSourceTests(TestStores stores)
         string[] topics = ["orders", "orders_old"];
         foreach (var topic in topics)
         {
-            await WriteAsync(store, [new(new RecordOrigin(topic, 0, 0), null, null, null, Records.Plain(0).Value, Records.Noon)], flat);
+            await WriteAsync(
+                store,
+                [new(new RecordOrigin(topic, 0, 0), null, null, null, Records.Plain(0).Value, Records.Noon)],
+                flat);
         }
 
-        Assert.Equal(topics, (await new TestSource(store, flat).ReadAsync()).Select(record => record.Topic).Order(StringComparer.Ordinal));
-        Assert.Equal("orders", Assert.Single(await new TestSource(store, flat, ("restore.topics", "orders")).ReadAsync()).Topic);
+        Assert.Equal(
+            topics,
+            (await new TestSource(store, flat).ReadAsync())
+                .Select(record => record.Topic)
+                .Order(StringComparer.Ordinal));
+        Assert.Equal(
+            "orders", Assert.Single(await new TestSource(store, flat, ("restore.topics", "orders")).ReadAsync()).Topic);
     }
 
     [Theory]
@@ -338,16 +374,26 @@ public sealed class ObjectSourceTests(TestStores stores)
     {
         Skip.IfNot(Support.TestProfile.IsNightly, "Each object has 24 MB.");
         var store = await stores.CreateAsync(TestStores.Microsoft);
-        var texts = Enumerable.Range(0, 2400).Select(_ => System.Security.Cryptography.RandomNumberGenerator.GetHexString(10_000)).ToList();
+        var texts = Enumerable.Range(0, 2400)
+            .Select(_ => System.Security.Cryptography.RandomNumberGenerator.GetHexString(10_000))
+            .ToList();
         await WriteAsync(
-            store, [.. texts.Select((text, at) => Records.WithSchema(at, text))], ("format.class", format), ("azblob.block.size", "5242880"));
+            store,
+            [.. texts.Select((text, at) => Records.WithSchema(at, text))],
+            ("format.class", format),
+            ("azblob.block.size", "5242880"));
 
         var read = await new TestSource(store).ReadAsync();
-        Assert.Equal(texts, read.Select(record => record.Value is Struct row ? row["city"] : ((Dictionary<object, object?>)record.Value!)["city"]));
+        Assert.Equal(
+            texts,
+            read.Select(
+                record =>
+                    record.Value is Struct row ? row["city"] : ((Dictionary<object, object?>)record.Value!)["city"]));
     }
 
     /// <summary>Writes one object for each folder.</summary>
-    private static async Task WriteAsync(TestStore store, IReadOnlyList<SinkRecord> records, params (string, string?)[] settings)
+    private static async Task WriteAsync(
+        TestStore store, IReadOnlyList<SinkRecord> records, params (string, string?)[] settings)
     {
         await using var sink = await store.StartSinkAsync([("flush.size", $"{records.Count}"), .. settings]);
         await sink.PutAsync(records);
@@ -373,9 +419,18 @@ public sealed class ObjectSourceTests(TestStores stores)
             ["seen"] = new DateTime(1969, 5, 1, 12, 0, 0, 456, DateTimeKind.Utc),
             ["home"] = rome,
             ["others"] = new List<object?> { rome, null, nowhere, rome },
-            ["grid"] = new List<object?> { new List<object?> { "a", null, "" }, null, new List<object?>(), new List<object?> { "b" } },
+            ["grid"] = new List<object?>
+            {
+                new List<object?> { "a", null, "" },
+                null,
+                new List<object?>(),
+                new List<object?> { "b" },
+            },
             ["limits"] = new Dictionary<object, object?> { ["day"] = 5, ["night"] = null },
-            ["byNumber"] = new Dictionary<object, object?> { [1] = new Dictionary<object, object?> { [2L] = "x", [3L] = "y" } },
+            ["byNumber"] = new Dictionary<object, object?>
+            {
+                [1] = new Dictionary<object, object?> { [2L] = "x", [3L] = "y" },
+            },
         };
         yield return new Struct(All) { ["id"] = 1L };
         yield return new Struct(All)

@@ -26,7 +26,8 @@ public sealed class PartitionerTests
     [InlineData("s3.part.size", "1000", "at least 5242880")]
     [InlineData("format.class", "com.example.OrcFormat", "ParquetFormat")]
     public void A_wrong_setting_is_refused_with_its_cause(string name, string value, string cause) =>
-        Assert.Contains(cause, Assert.Throws<ConfigException>(() => Configure((name, value))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            cause, Assert.Throws<ConfigException>(() => Configure((name, value))).Message, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("HourlyPartitioner", "UTC", "year=2026/month=03/day=07/hour=21")]
@@ -35,14 +36,20 @@ public sealed class PartitionerTests
     public void Time_is_that_of_the_zone(string partitioner, string zone, string expected) =>
         Assert.Equal(
             expected,
-            FolderOf(Records.Plain(0), ("partitioner.class", $"io.confluent.connect.storage.partitioner.{partitioner}"), ("timezone", zone)));
+            FolderOf(
+                Records.Plain(0),
+                ("partitioner.class", $"io.confluent.connect.storage.partitioner.{partitioner}"),
+                ("timezone", zone)));
 
     [Fact]
     public void A_duration_gathers_what_the_pattern_would_tell_apart() =>
         Assert.Equal(
             "21-00",
             FolderOf(
-                Records.Plain(0), ("partitioner.class", "TimeBasedPartitioner"), ("path.format", "HH-mm/"), ("partition.duration.ms", "600000")));
+                Records.Plain(0),
+                ("partitioner.class", "TimeBasedPartitioner"),
+                ("path.format", "HH-mm/"),
+                ("partition.duration.ms", "600000")));
 
     [Theory]
     [InlineData("city", "city=Rome")]
@@ -60,7 +67,10 @@ public sealed class PartitionerTests
     public void A_field_that_the_schema_does_not_have_is_named() => Assert.Contains(
         "no field 'town'. It has id, city",
         Assert.Throws<DataException>(
-            () => FolderOf(Records.WithSchema(0), ("partitioner.class", "FieldPartitioner"), ("partition.field.name", "town"))).Message,
+            () => FolderOf(
+                Records.WithSchema(0),
+                ("partitioner.class", "FieldPartitioner"),
+                ("partition.field.name", "town"))).Message,
         StringComparison.Ordinal);
 
     [Theory]
@@ -69,7 +79,8 @@ public sealed class PartitionerTests
     [InlineData("2026-03-07T21:05:09.123Z")]
     [InlineData("2026-03-07T23:05:09.123+02:00")]
     public void The_time_of_a_field_is_read_in_every_usual_form(object value) =>
-        Assert.Equal(Evening, new RecordClock(TimeSource.RecordField, "at").GetTime(Records.Plain(0, ("at", value)), default));
+        Assert.Equal(
+            Evening, new RecordClock(TimeSource.RecordField, "at").GetTime(Records.Plain(0, ("at", value)), default));
 
     [Theory]
     [InlineData("yesterday")]
@@ -78,7 +89,8 @@ public sealed class PartitionerTests
     [InlineData(null)]
     [InlineData(true)]
     public void What_is_no_time_is_refused(object? value) =>
-        Assert.Throws<DataException>(() => new RecordClock(TimeSource.RecordField, "at").GetTime(Records.Plain(0, ("at", value)), default));
+        Assert.Throws<DataException>(
+            () => new RecordClock(TimeSource.RecordField, "at").GetTime(Records.Plain(0, ("at", value)), default));
 
     [Fact]
     public void A_date_beyond_the_year_9999_is_not_taken_for_milliseconds()
@@ -97,9 +109,13 @@ public sealed class PartitionerTests
 
     [Fact]
     public void A_name_longer_than_stores_take_is_refused() =>
-        Assert.Contains("1024 bytes", Assert.Throws<DataException>(() => NameOf(new string('é', 600))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "1024 bytes",
+            Assert.Throws<DataException>(() => NameOf(new string('é', 600))).Message,
+            StringComparison.Ordinal);
 
-    private static string NameOf(string value) => new ObjectNames(Configure()).GetObjectName(Records.Plain(0), $"topics/orders/{value}", 0);
+    private static string NameOf(string value) =>
+        new ObjectNames(Configure()).GetObjectName(Records.Plain(0), $"topics/orders/{value}", 0);
 
     private static string FolderOf(SinkRecord record, params (string Name, string Value)[] settings) =>
         FolderPartitioner.From(Configure(settings)).FolderOf(record, Evening);

@@ -8,14 +8,17 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
 {
     private static readonly string[] Harmless =
     [
-        "n", "Unit Price", "größe", "世界", "😀", "1st", "a-b", "q\"uote", "it's", "back`tick", "sl/ash", "back\\slash", "(x)", "x,y", "x:y", " ",
-        "tab\t", "line\n", "nul\0", "select", "list", "key_value", "array", "_deleted", "$ref", "x.y.z", ".", "%41", "<b>", "[0]", new('w', 300),
+        "n", "Unit Price", "größe", "世界", "😀", "1st", "a-b", "q\"uote", "it's", "back`tick", "sl/ash", "back\\slash",
+        "(x)", "x,y", "x:y", " ",
+        "tab\t", "line\n", "nul\0", "select", "list", "key_value", "array", "_deleted", "$ref", "x.y.z", ".", "%41",
+        "<b>", "[0]", new('w', 300),
     ];
 
     /// <summary>Some of these fit into no table, and others do not fit into the same one.</summary>
     private static readonly string[] Risky =
     [
-        "", "cut\ud83d", "$path", "$File_Modified_Time", "a", "a", "A", "b", "a.b", "A.B", "a.element", "a.key", "a.value", "element", "key", "value",
+        "", "cut\ud83d", "$path", "$File_Modified_Time", "a", "a", "A", "b", "a.b", "A.B", "a.element", "a.key",
+        "a.value", "element", "key", "value",
         "k", "\u212a", "\u0130", "i\u0307", "ΑΣ", "ας", "a.", ".b",
     ];
 
@@ -24,7 +27,11 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
 
     private readonly List<SampleValues> _samples = SampleValues.OfEachType(seed).FindAll(sample => hasSchemas
         ? hasTimes || sample.Schema.Name is not (LogicalTypes.Time or LogicalTypes.Timestamp)
-        : sample.Schema is { Name: null, Type: SchemaType.Boolean or SchemaType.Int64 or SchemaType.Float64 or SchemaType.String });
+        : sample.Schema is
+        {
+            Name: null, Type: SchemaType.Boolean or SchemaType.Int64 or SchemaType.Float64
+            or SchemaType.String
+        });
 
     private bool _isRisky;
 
@@ -32,7 +39,8 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
     public (SinkRecord Record, bool IsRisky) Next(int partition, long offset, long id)
     {
         _isRisky = false;
-        var schema = Schema.OfStruct(null, [new Field("id", Schema.Int64), .. GenerateFields("", 0, _random.Next(2) == 0 ? Harmless : Risky)]);
+        var schema = Schema.OfStruct(
+            null, [new Field("id", Schema.Int64), .. GenerateFields("", 0, _random.Next(2) == 0 ? Harmless : Risky)]);
         var value = new Struct(schema) { ["id"] = id };
         Fill(value, 1);
         var origin = new RecordOrigin("orders", partition, offset);
@@ -43,7 +51,8 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
 
     private static object? WithoutSchema(object? value) => value switch
     {
-        Struct fields => fields.Schema.Fields.ToDictionary(field => (object)field.Name, field => WithoutSchema(fields[field.Name])),
+        Struct fields =>
+            fields.Schema.Fields.ToDictionary(field => (object)field.Name, field => WithoutSchema(fields[field.Name])),
         List<object?> items => items.ConvertAll(WithoutSchema),
         _ => value,
     };
@@ -71,7 +80,8 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
         return (type.Type switch
         {
             SchemaType.Struct => Schema.OfStruct(null, GenerateFields(path, depth, names)),
-            SchemaType.Array or SchemaType.Map => type with { ValueSchema = GenerateSchema($"{path}\u0002", depth + 1, names) },
+            SchemaType.Array or SchemaType.Map =>
+                type with { ValueSchema = GenerateSchema($"{path}\u0002", depth + 1, names) },
             _ => type,
         }).Optional();
     }

@@ -16,7 +16,8 @@ public sealed class S3FailureTests(TestStores stores)
     {
         using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
-        await using var sink = await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "2"), ("s3.part.retries", "0"));
+        await using var sink =
+            await TestSink.StartAsync(bucket, ("store.url", store.Url), ("flush.size", "2"), ("s3.part.retries", "0"));
         store.Fault = (method, _) => method == "PUT" ? (503, "SlowDown") : null;
         var records = Records.Range(0, 5);
         await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(records));
@@ -36,7 +37,8 @@ public sealed class S3FailureTests(TestStores stores)
         listener.Start();
         using var over = new CancellationTokenSource();
         var hangingUp = HangUpAsync(listener, over.Token);
-        var config = TestSink.Configure(bucket, ("store.url", $"http://{listener.LocalEndpoint}"), ("flush.size", "1"), ("s3.part.retries", "0"));
+        var config = TestSink.Configure(
+            bucket, ("store.url", $"http://{listener.LocalEndpoint}"), ("flush.size", "1"), ("s3.part.retries", "0"));
         Assert.Empty(await new S3SinkConnector().FindProblemsAsync(config, default));
         await using (var sink = await TestSink.StartUncheckedAsync(config))
         {
@@ -58,7 +60,11 @@ public sealed class S3FailureTests(TestStores stores)
         proxy.Start();
         var first = ReadFirstLineAsync(proxy);
         await using var sink = await TestSink.StartUncheckedAsync(
-            TestSink.Configure(bucket, ("s3.proxy.url", $"http://{proxy.LocalEndpoint}"), ("flush.size", "1"), ("s3.part.retries", "0")));
+            TestSink.Configure(
+                bucket,
+                ("s3.proxy.url", $"http://{proxy.LocalEndpoint}"),
+                ("flush.size", "1"),
+                ("s3.part.retries", "0")));
         await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Records.Range(0, 1)));
         Assert.Contains($" {bucket.Url}/{bucket.Name}", await first, StringComparison.Ordinal);
     }
@@ -97,11 +103,14 @@ public sealed class S3FailureTests(TestStores stores)
         using var bucket = await stores.CreateBucketAsync();
         using var other = new TestBucket(
             new Amazon.S3.AmazonS3Client(
-                "none", "none", new Amazon.S3.AmazonS3Config { ServiceURL = bucket.Url, AuthenticationRegion = "us-west-2" }),
+                "none",
+                "none",
+                new Amazon.S3.AmazonS3Config { ServiceURL = bucket.Url, AuthenticationRegion = "us-west-2" }),
             "nowhere",
             bucket.Url);
         var config = TestSink.Configure(other, ("flush.size", "1"));
-        var problem = Assert.Single(await new S3Kind { CheckTimeout = Wait.Timeout }.FindProblemsAsync(config, [], default));
+        var problem = Assert.Single(
+            await new S3Kind { CheckTimeout = Wait.Timeout }.FindProblemsAsync(config, [], default));
         Assert.Equal("s3.bucket.name", problem.Name);
         await using var sink = await TestSink.StartUncheckedAsync(config);
         var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Records.Range(0, 1)));
@@ -114,8 +123,13 @@ public sealed class S3FailureTests(TestStores stores)
         using var bucket = await stores.CreateBucketAsync();
         await using var store = await FaultyStore.StartAsync(bucket.Url);
         await using var sink = await TestSink.StartAsync(
-            bucket, ("store.url", store.Url), ("flush.size", "12"), ("s3.part.size", "5242880"), ("s3.part.retries", "0"));
-        store.Fault = (_, path) => path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null;
+            bucket,
+            ("store.url", store.Url),
+            ("flush.size", "12"),
+            ("s3.part.size", "5242880"),
+            ("s3.part.retries", "0"));
+        store.Fault = (_, path) =>
+            path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null;
         var text = new string('x', 1024 * 1024);
         SinkRecord[] records = [.. Enumerable.Range(0, 12).Select(i => Records.Plain(i, ("text", text)))];
         await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(records));
@@ -151,14 +165,19 @@ public sealed class S3FailureTests(TestStores stores)
         var uploads = new ListMultipartUploadsRequest { BucketName = bucket.Name, Prefix = Key };
         Assert.Single((await bucket.Client.ListMultipartUploadsAsync(uploads)).MultipartUploads);
         await using var sink = await TestSink.StartAsync(
-            bucket, ("flush.size", "1"), ("s3.object.tagging", "true"), ("s3.object.behavior.on.tagging.error", "fail"));
+            bucket,
+            ("flush.size", "1"),
+            ("s3.object.tagging", "true"),
+            ("s3.object.behavior.on.tagging.error", "fail"));
 
         await sink.PutAsync(Records.Range(0, 1));
 
         Assert.Empty((await bucket.Client.ListMultipartUploadsAsync(uploads)).MultipartUploads ?? []);
-        var tags = await bucket.Client.GetObjectTaggingAsync(new GetObjectTaggingRequest { BucketName = bucket.Name, Key = Key });
+        var tags = await bucket.Client.GetObjectTaggingAsync(
+            new GetObjectTaggingRequest { BucketName = bucket.Name, Key = Key });
         Assert.Equal(
-            ["endOffset=0", "recordCount=1", "startOffset=0"], tags.Tagging.Select(tag => $"{tag.Key}={tag.Value}").Order(StringComparer.Ordinal));
+            ["endOffset=0", "recordCount=1", "startOffset=0"],
+            tags.Tagging.Select(tag => $"{tag.Key}={tag.Value}").Order(StringComparer.Ordinal));
     }
 
     [SkippableTheory]

@@ -10,7 +10,9 @@ public sealed class SinkBufferTests
         const long Limit = 4 * StagingArea.BlockBytes;
         using var area = new StagingArea(Limit);
         var random = new Random(5);
-        var written = Enumerable.Range(0, 7).Select(_ => (Bytes: new MemoryStream(), Staged: new StagedBytes(area))).ToList();
+        var written = Enumerable.Range(0, 7)
+            .Select(_ => (Bytes: new MemoryStream(), Staged: new StagedBytes(area)))
+            .ToList();
         for (var i = 0; i < 2000; i++)
         {
             var piece = new byte[random.Next(3000)];

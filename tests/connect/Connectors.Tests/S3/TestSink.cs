@@ -39,14 +39,16 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
 
     public bool WantsCommit { get; private set; }
 
-    public static ConfigValues Configure(TestBucket bucket, params (string Name, string Value)[] settings) => new S3SinkConnector().Config.Parse(
-        new Dictionary<string, string?>(settings.Select(setting => KeyValuePair.Create(setting.Name, (string?)setting.Value)))
-        {
-            ["s3.bucket.name"] = bucket.Name,
-            ["store.url"] = settings.FirstOrDefault(setting => setting.Name == "store.url").Value ?? bucket.Url,
-            ["aws.access.key.id"] = ObjectServer.Key,
-            ["aws.secret.access.key"] = ObjectServer.Key,
-        });
+    public static ConfigValues Configure(TestBucket bucket, params (string Name, string Value)[] settings) =>
+        new S3SinkConnector().Config.Parse(
+            new Dictionary<string, string?>(
+                settings.Select(setting => KeyValuePair.Create(setting.Name, (string?)setting.Value)))
+            {
+                ["s3.bucket.name"] = bucket.Name,
+                ["store.url"] = settings.FirstOrDefault(setting => setting.Name == "store.url").Value ?? bucket.Url,
+                ["aws.access.key.id"] = ObjectServer.Key,
+                ["aws.secret.access.key"] = ObjectServer.Key,
+            });
 
     public static async Task<TestSink> StartAsync(TestBucket bucket, params (string Name, string Value)[] settings)
     {
@@ -57,7 +59,8 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
 
     public static async Task<TestSink> StartUncheckedAsync(ConfigValues config, StoreKind? kind = null)
     {
-        var sink = new TestSink(new FakeTimeProvider(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero)), kind ?? new S3Kind());
+        var sink = new TestSink(
+            new FakeTimeProvider(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero)), kind ?? new S3Kind());
         await sink._task.StartAsync(sink, config, default);
         await sink._task.OpenAsync([Partition], default);
         return sink;

@@ -6,8 +6,11 @@ using Milena.Connectors.S3;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>Runs the source as a worker does. Each reading starts new tasks, which know only the stored offsets.</summary>
-internal sealed class TestSource(TestStore store, params (string Name, string? Value)[] settings) : ISourceTaskContext, IConnectorContext
+/// <summary>
+/// Runs the source as a worker does. Each reading starts new tasks, which know only the stored offsets.
+/// </summary>
+internal sealed class TestSource(TestStore store, params (string Name, string? Value)[] settings)
+    : ISourceTaskContext, IConnectorContext
 {
     private readonly Dictionary<object, IReadOnlyDictionary<string, object?>> _offsets = [];
 
@@ -23,7 +26,8 @@ internal sealed class TestSource(TestStore store, params (string Name, string? V
 
     public void Tell(string subject, string? sentence) => Reported[subject] = sentence;
 
-    public void ReportDropped(string position, string cause, long count = 1) => Dropped.Enqueue((position, cause, count));
+    public void ReportDropped(string position, string cause, long count = 1) =>
+        Dropped.Enqueue((position, cause, count));
 
     public void RequestNewTasks() => Assert.Fail("Tasks find new partitions by themselves.");
 
@@ -32,7 +36,8 @@ internal sealed class TestSource(TestStore store, params (string Name, string? V
     public IAvroReader CreateAvroReader(string schema) => new Connect.Runtime.AvroReader(schema);
 
     public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
-        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new(_offsets.GetValueOrDefault(partition["objects"]!));
+        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+            new(_offsets.GetValueOrDefault(partition["objects"]!));
 
     public async Task<IEnumerable<long>> ReadIdsAsync(int max = int.MaxValue) => (await ReadAsync(max)).Select(IdOf);
 
@@ -45,7 +50,8 @@ internal sealed class TestSource(TestStore store, params (string Name, string? V
             GcsKind => new GcsSourceConnector(),
             _ => new S3SourceConnector(),
         };
-        var config = store.Configure(connector, [(store.Kind.PollInterval, "1"), ("record.batch.max.size", "3"), .. settings]);
+        var config = store.Configure(
+            connector, [(store.Kind.PollInterval, "1"), ("record.batch.max.size", "3"), .. settings]);
         Assert.Empty(await connector.FindProblemsAsync(config, default));
         await connector.StartAsync(this, config, default);
         var arrived = new List<SourceRecord>();

@@ -10,7 +10,10 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>Empty buckets of all three stores: on <see cref="ObjectServer"/>, on Microsoft's Azurite, and on <see cref="GcsMock"/>.</summary>
+/// <summary>
+/// Empty buckets of all three stores: on <see cref="ObjectServer"/>, on Microsoft's Azurite, and on
+/// <see cref="GcsMock"/>.
+/// </summary>
 [CollectionDefinition(Name)]
 public sealed class TestStores : ICollectionFixture<TestStores>, IAsyncLifetime
 {
@@ -60,9 +63,21 @@ public sealed class TestStores : ICollectionFixture<TestStores>, IAsyncLifetime
         return new TestStore(
             new GcsKind { CheckTimeout = Wait.Timeout },
             new GcsSinkConnector(),
-            new() { ["gcs.bucket.name"] = GcsMock.Bucket, ["store.url"] = url, ["gcs.credentials.json"] = GcsMock.KeyJson },
+            new()
+            {
+                ["gcs.bucket.name"] = GcsMock.Bucket,
+                ["store.url"] = url,
+                ["gcs.credentials.json"] = GcsMock.KeyJson,
+            },
             prefix => new GcsBucket(
-                new GcsSettings { Bucket = GcsMock.Bucket, Prefix = prefix, Url = url, KeyJson = GcsMock.KeyJson, PageSize = 2 },
+                new GcsSettings
+                {
+                    Bucket = GcsMock.Bucket,
+                    Prefix = prefix,
+                    Url = url,
+                    KeyJson = GcsMock.KeyJson,
+                    PageSize = 2,
+                },
                 new GcsSettingNames("", "")));
     }
 
@@ -73,9 +88,23 @@ public sealed class TestStores : ICollectionFixture<TestStores>, IAsyncLifetime
         return new TestStore(
             new S3Kind { CheckTimeout = Wait.Timeout },
             new S3SinkConnector(),
-            new() { ["s3.bucket.name"] = bucket.Name, ["store.url"] = bucket.Url, ["aws.access.key.id"] = key, ["aws.secret.access.key"] = key },
+            new()
+            {
+                ["s3.bucket.name"] = bucket.Name,
+                ["store.url"] = bucket.Url,
+                ["aws.access.key.id"] = key,
+                ["aws.secret.access.key"] = key,
+            },
             prefix => new S3Bucket(
-                new S3Settings { Bucket = bucket.Name, Prefix = prefix, Url = bucket.Url, KeyId = key, Secret = key, PageSize = 2 },
+                new S3Settings
+                {
+                    Bucket = bucket.Name,
+                    Prefix = prefix,
+                    Url = bucket.Url,
+                    KeyId = key,
+                    Secret = key,
+                    PageSize = 2,
+                },
                 new S3SettingNames("", "", "", "")));
     }
 
@@ -87,7 +116,11 @@ public sealed class TestStores : ICollectionFixture<TestStores>, IAsyncLifetime
             var program = Path.Combine(ObjectServer.Install("azurite", "3.35.0"), "dist", "src", "blob", "main.js");
             _azuritePort = FreePorts.One();
             _azurite = Process.Start(new ProcessStartInfo(
-                "node", [program, "--disableTelemetry", "--inMemoryPersistence", "-s", "--blobHost", "127.0.0.1", "--blobPort", $"{_azuritePort}"])
+                "node",
+                [
+                    program, "--disableTelemetry", "--inMemoryPersistence", "-s", "--blobHost", "127.0.0.1",
+                    "--blobPort", $"{_azuritePort}",
+                ])
             {
                 Environment = { ["AZURITE_ACCOUNTS"] = $"{Account}:{_accountKey}" }
             });
@@ -103,16 +136,31 @@ public sealed class TestStores : ICollectionFixture<TestStores>, IAsyncLifetime
         return new TestStore(
             new AzureKind { CheckTimeout = Wait.Timeout },
             new AzureBlobStorageSinkConnector(),
-            new() { ["azblob.container.name"] = name, ["store.url"] = url, ["azblob.account.name"] = Account, ["azblob.account.key"] = _accountKey },
+            new()
+            {
+                ["azblob.container.name"] = name,
+                ["store.url"] = url,
+                ["azblob.account.name"] = Account,
+                ["azblob.account.key"] = _accountKey,
+            },
             prefix => new AzureBucket(
-                new AzureSettings { Bucket = name, Prefix = prefix, Url = url, Account = Account, Key = _accountKey, PageSize = 2 },
+                new AzureSettings
+                {
+                    Bucket = name,
+                    Prefix = prefix,
+                    Url = url,
+                    Account = Account,
+                    Key = _accountKey,
+                    PageSize = 2,
+                },
                 new AzureSettingNames("", "", "", "")));
     }
 }
 
 /// <param name="Settings">Those of its connectors.</param>
 /// <param name="Open">Opens it with a prefix.</param>
-internal sealed record TestStore(StoreKind Kind, SinkConnector Sink, Dictionary<string, string?> Settings, Func<string, Bucket> Open)
+internal sealed record TestStore(
+    StoreKind Kind, SinkConnector Sink, Dictionary<string, string?> Settings, Func<string, Bucket> Open)
 {
     public ConfigValues Configure(Connector connector, params (string Name, string? Value)[] settings)
     {

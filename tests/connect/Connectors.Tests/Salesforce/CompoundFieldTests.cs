@@ -14,9 +14,12 @@ public class CompoundFieldTests
     [InlineData(""" "Address": {"City": "Oslo", "Country": "NO"} """, "Address.Country", "City=Oslo LastName=old")]
     [InlineData(""" "Address": {"City": "Oslo", "Country": "NO"} """, "Country,City", "City=Rome LastName=old")]
     [InlineData(""" "Address": {"City": "Oslo", "Country": "NO"} """, "Address", "City=Rome LastName=old")]
-    [InlineData(""" "Address": {"City": "Oslo", "Country": "NO"} """, "", "Lead has no field 'Country' for 'Address.Country'")]
-    [InlineData(""" "LastName": {"diff": "--- "} """, "", "The field LastName of string cannot take a value with parts")]
-    public async Task The_parts_of_a_compound_field_arrive_or_reject_their_record(string fields, string ignored, string outcome)
+    [InlineData(
+        """ "Address": {"City": "Oslo", "Country": "NO"} """, "", "Lead has no field 'Country' for 'Address.Country'")]
+    [InlineData(
+        """ "LastName": {"diff": "--- "} """, "", "The field LastName of string cannot take a value with parts")]
+    public async Task The_parts_of_a_compound_field_arrive_or_reject_their_record(
+        string fields, string ignored, string outcome)
     {
         await using var salesforce = await StandIn.StartAsync();
         var id = salesforce.Save(0, "old");
@@ -27,17 +30,25 @@ public class CompoundFieldTests
             """);
         await using var source = await new TestSource(
             new SalesforceCdcSourceConnector(),
-            salesforce.Settings(("salesforce.cdc.channel", "LeadChangeEvent"), ("salesforce.initial.start", "all"))).StartAsync();
+            salesforce.Settings(
+                ("salesforce.cdc.channel", "LeadChangeEvent"), ("salesforce.initial.start", "all"))).StartAsync();
         await using var sink = await TestSink.StartAsync(
             new SalesforceSObjectSinkConnector(),
-            [.. salesforce.Settings(("salesforce.ignore.fields", ignored)).Select(setting => (setting.Key, setting.Value!))]);
+            [
+                .. salesforce.Settings(("salesforce.ignore.fields", ignored))
+                    .Select(setting => (setting.Key, setting.Value!)),
+            ]);
 
         await sink.PutAsync(TestSink.Record(0, Assert.Single(await source.ReadAsync(1)).Value));
 
-        var written = salesforce.Leads[id].Where(field => field.Key is "City" or "LastName" or "OtherCity" or "Site__Latitude__s");
+        var written = salesforce.Leads[id].Where(
+            field => field.Key is "City" or "LastName" or "OtherCity" or "Site__Latitude__s");
         Assert.Equal(
             outcome,
-            sink.Rejected.Select(rejection => rejection.Cause.Split([", ", ". "], StringSplitOptions.None)[0].TrimEnd('.')).SingleOrDefault()
-                ?? string.Join(' ', written.Select(field => $"{field.Key}={field.Value}").Order(StringComparer.Ordinal)));
+            sink.Rejected.Select(
+                rejection =>
+                    rejection.Cause.Split([", ", ". "], StringSplitOptions.None)[0].TrimEnd('.')).SingleOrDefault()
+                ?? string.Join(
+                    ' ', written.Select(field => $"{field.Key}={field.Value}").Order(StringComparer.Ordinal)));
     }
 }

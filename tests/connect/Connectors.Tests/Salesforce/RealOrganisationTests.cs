@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Salesforce;
 
-/// <summary>Runs where <c>with-a-real-server.sh</c> names an organisation. It creates one lead there, and deletes it.</summary>
+/// <summary>
+/// Runs where <c>with-a-real-server.sh</c> names an organisation. It creates one lead there, and deletes it.
+/// </summary>
 public sealed class RealOrganisationTests
 {
     [SkippableFact]
@@ -19,16 +21,28 @@ public sealed class RealOrganisationTests
             ("salesforce.consumer.secret", Variable("SECRET")), ("salesforce.object", "Lead"),
         ];
         (string Name, string Value)[] query =
-            [("kafka.topic", "leads"), ("poll.interval.ms", "2000"), ("salesforce.condition", $"Company = '{company}'")];
+            [
+                ("kafka.topic", "leads"),
+                ("poll.interval.ms", "2000"),
+                ("salesforce.condition", $"Company = '{company}'"),
+            ];
         await using var sink = await TestSink.StartAsync(new SalesforceSObjectSinkConnector(), login);
         await using var source = await new TestSource(
-            new SalesforceQuerySourceConnector(), login.Concat(query).ToDictionary(entry => entry.Name, entry => (string?)entry.Value)).StartAsync();
+            new SalesforceQuerySourceConnector(),
+            login.Concat(query).ToDictionary(entry => entry.Name, entry => (string?)entry.Value)).StartAsync();
         sink.EndsOnErrors = true;
 
-        var lead = new Dictionary<object, object?> { ["_EventType"] = "created", ["LastName"] = "Ä", ["Company"] = company };
+        var lead = new Dictionary<object, object?>
+        {
+            ["_EventType"] = "created",
+            ["LastName"] = "Ä",
+            ["Company"] = company,
+        };
         await sink.PutAsync(TestSink.Record(0, lead));
         var id = await ExpectAsync("Ä", isDeleted: false);
-        await sink.PutAsync(TestSink.Record(1, new Dictionary<object, object?> { ["_EventType"] = "updated", ["LastName"] = "B", ["Id"] = id }));
+        await sink.PutAsync(
+            TestSink.Record(
+                1, new Dictionary<object, object?> { ["_EventType"] = "updated", ["LastName"] = "B", ["Id"] = id }));
         await ExpectAsync("B", isDeleted: false);
         await sink.PutAsync(TestSink.Record(2, null, id));
         await ExpectAsync("B", isDeleted: true);
@@ -37,13 +51,18 @@ public sealed class RealOrganisationTests
         async Task<object?> ExpectAsync(string name, bool isDeleted)
         {
             SourceRecord? found = null;
-            await Wait.UntilAsync(async () => (found = (await source.PollAsync()).FirstOrDefault(IsWanted)) is not null, () => $"the lead {name}");
+            await Wait.UntilAsync(
+                async () => (found = (await source.PollAsync()).FirstOrDefault(IsWanted)) is not null,
+                () => $"the lead {name}");
             return found!.Key;
 
             bool IsWanted(SourceRecord record) =>
-                record.Value is Struct read && Equals(read["LastName"], name) && Equals(read["_EventType"], "deleted") == isDeleted;
+                record.Value is Struct read
+                && Equals(read["LastName"], name)
+                && Equals(read["_EventType"], "deleted") == isDeleted;
         }
     }
 
-    private static string Variable(string name) => Environment.GetEnvironmentVariable($"MILENA_SALESFORCE_{name}") ?? "";
+    private static string Variable(string name) =>
+        Environment.GetEnvironmentVariable($"MILENA_SALESFORCE_{name}") ?? "";
 }

@@ -35,10 +35,12 @@ public class SalesforceSinkTests
 
         Assert.Equal(["changed", "new"], salesforce.Leads.Values.Select(lead => lead["LastName"]).Order());
         var added = salesforce.Leads.Values.Single(lead => Equals(lead["LastName"], "new"));
-        Assert.Equal((1.5, "2000-01-01", "2026-01-01T00:00:00.000Z"), (added["Score__c"], added["Born__c"], added["Called__c"]));
+        Assert.Equal(
+            (1.5, "2000-01-01", "2026-01-01T00:00:00.000Z"), (added["Score__c"], added["Born__c"], added["Called__c"]));
         Assert.Equal([5L, 6, 4], sink.Rejected.Select(entry => entry.Offset));
         Assert.Equal(
-            "Salesforce refuses the record: REQUIRED_FIELD_MISSING: Required fields are missing: [LastName] (LastName)", sink.Rejected[^1].Cause);
+            "Salesforce refuses the record: REQUIRED_FIELD_MISSING: Required fields are missing: [LastName] (LastName)",
+            sink.Rejected[^1].Cause);
         Assert.StartsWith("Lead has no field 'Unknown__c'", sink.Rejected[0].Cause, StringComparison.Ordinal);
     }
 
@@ -47,11 +49,14 @@ public class SalesforceSinkTests
     {
         await using var salesforce = await StandIn.StartAsync();
         await using var sink = await StartAsync(salesforce);
-        (string Field, object Value)[] values = [("Score__c", double.NaN), ("Born__c", int.MaxValue), ("Called__c", long.MinValue), ("Score__c", 1)];
+        (string Field, object Value)[] values =
+            [("Score__c", double.NaN), ("Born__c", int.MaxValue), ("Called__c", long.MinValue), ("Score__c", 1)];
 
-        await sink.PutAsync([.. values.Select((value, index) => Record(index, CreateLead("cut \ud83d", "created", value)))]);
+        await sink.PutAsync(
+            [.. values.Select((value, index) => Record(index, CreateLead("cut \ud83d", "created", value)))]);
 
-        Assert.Equal(["NaN", $"{int.MaxValue}", $"{long.MinValue}"], sink.Rejected.Select(entry => entry.Cause.Split(' ')[0]));
+        Assert.Equal(
+            ["NaN", $"{int.MaxValue}", $"{long.MinValue}"], sink.Rejected.Select(entry => entry.Cause.Split(' ')[0]));
         Assert.Single(salesforce.Leads);
     }
 
@@ -59,19 +64,28 @@ public class SalesforceSinkTests
     public async Task Records_are_found_by_an_external_id()
     {
         await using var salesforce = await StandIn.StartAsync();
-        (string, string)[] byKey = [("salesforce.use.custom.id.field", "true"), ("salesforce.custom.id.field.name", "Key__c")];
-        await using (var sink = await StartAsync(salesforce, [.. byKey, ("salesforce.sink.object.operation", "upsert")]))
+        (string, string)[] byKey =
+            [("salesforce.use.custom.id.field", "true"), ("salesforce.custom.id.field.name", "Key__c")];
+        await using (var sink =
+            await StartAsync(salesforce, [.. byKey, ("salesforce.sink.object.operation", "upsert")]))
         {
             // The second 'a' must not be in one request with the first.
-            await sink.PutAsync([.. new[] { "a", "b'", "a" }.Select((key, index) => Record(index, CreateLead($"L{index}", null, ("Key__c", key))))]);
+            await sink.PutAsync(
+            [
+                .. new[] { "a", "b'", "a" }.Select(
+                    (key, index) => Record(index, CreateLead($"L{index}", null, ("Key__c", key)))),
+            ]);
         }
 
         Assert.Equal(
-            [("a", "L2"), ("b'", "L1")], salesforce.Leads.Values.Select(lead => ((string, string))(lead["Key__c"]!, lead["LastName"]!)).Order());
+            [("a", "L2"), ("b'", "L1")],
+            salesforce.Leads.Values.Select(lead => ((string, string))(lead["Key__c"]!, lead["LastName"]!)).Order());
         await using (var sink = await StartAsync(salesforce, [.. byKey]))
         {
             await sink.PutAsync(
-                Record(3, CreateLead("updated", "updated", ("Key__c", "b'"))), Record(4, CreateLead("x", "updated", ("Key__c", "c"))), Record(5, null, "a"));
+                Record(3, CreateLead("updated", "updated", ("Key__c", "b'"))),
+                Record(4, CreateLead("x", "updated", ("Key__c", "c"))),
+                Record(5, null, "a"));
             Assert.Equal("There is no Lead whose Key__c is 'c'.", Assert.Single(sink.Rejected).Cause);
         }
 
@@ -85,7 +99,9 @@ public class SalesforceSinkTests
         await using var sink = await StartAsync(salesforce, ("salesforce.version", "65.0"));
         await sink.PutAsync(Record(0, CreateLead("first", "created")));
         var before = salesforce.Requests.Count;
-        var records = Enumerable.Range(1, 450).Select(number => Record(number, CreateLead($"L{number}", "created"))).ToList();
+        var records = Enumerable.Range(1, 450)
+            .Select(number => Record(number, CreateLead($"L{number}", "created")))
+            .ToList();
         salesforce.Errors.Enqueue((503, "SERVER_UNAVAILABLE"));
 
         Assert.Equal(2, await sink.PutUntilTakenAsync(records));
@@ -116,7 +132,8 @@ public class SalesforceSinkTests
         TestSink.StartAsync(new SalesforceSObjectSinkConnector(),
             [.. salesforce.Settings(settings).Select(setting => (setting.Key, setting.Value!))]);
 
-    private static Dictionary<object, object?> CreateLead(string name, string? eventType, params (string Name, object Value)[] fields)
+    private static Dictionary<object, object?> CreateLead(
+        string name, string? eventType, params (string Name, object Value)[] fields)
     {
         var lead = new Dictionary<object, object?> { ["LastName"] = name };
         if (eventType is not null)

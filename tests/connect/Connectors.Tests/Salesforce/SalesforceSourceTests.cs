@@ -16,7 +16,8 @@ public class SalesforceSourceTests
         await using var salesforce = await StandIn.StartAsync();
         salesforce.PageSize = 3;
         var ids = Enumerable.Range(0, 8).Select(number => salesforce.Save(number / 5, $"L{number}")).ToList();
-        await using var source = await new TestSource(new SalesforceQuerySourceConnector(), salesforce.Settings()).StartAsync();
+        await using var source =
+            await new TestSource(new SalesforceQuerySourceConnector(), salesforce.Settings()).StartAsync();
 
         // Stopped within a response of several pages, it goes on behind the last record that arrived.
         var first = await source.ReadAsync(3);
@@ -37,7 +38,9 @@ public class SalesforceSourceTests
         Assert.Equal(
             [("new", "created"), ("changed", "updated"), ("gone", "deleted")],
             (await source.ReadAsync(3))
-                .Select(record => ((string, string))(((Struct)record.Value!)["LastName"]!, ((Struct)record.Value!)["_EventType"]!)));
+                .Select(
+                    record => ((string, string))(((Struct)record.Value!)["LastName"]!,
+                        ((Struct)record.Value!)["_EventType"]!)));
     }
 
     [Fact]
@@ -95,13 +98,16 @@ public class SalesforceSourceTests
     public async Task A_wrong_password_and_a_limit_that_is_reached_are_reported()
     {
         await using var salesforce = await StandIn.StartAsync();
-        await using (var source = await new TestSource(new SalesforceQuerySourceConnector(), salesforce.Settings(("salesforce.password", "wrong"))).StartAsync())
+        await using (var source = await new TestSource(
+            new SalesforceQuerySourceConnector(), salesforce.Settings(("salesforce.password", "wrong"))).StartAsync())
         {
             var error = await Assert.ThrowsAsync<ConnectException>(source.PollAsync);
-            Assert.Equal("No login: Salesforce responded with 400 invalid_grant: authentication failure", error.Message);
+            Assert.Equal(
+                "No login: Salesforce responded with 400 invalid_grant: authentication failure", error.Message);
         }
 
-        await using var other = await new TestSource(new SalesforceQuerySourceConnector(), salesforce.Settings(("salesforce.version", "65.0")))
+        await using var other = await new TestSource(
+            new SalesforceQuerySourceConnector(), salesforce.Settings(("salesforce.version", "65.0")))
             .StartAsync();
         salesforce.Errors.Enqueue((403, "REQUEST_LIMIT_EXCEEDED"));
         await Assert.ThrowsAsync<RetriableException>(other.PollAsync);
@@ -118,7 +124,8 @@ public class SalesforceSourceTests
         salesforce.Publish("/data/ChangeEvents", CreateChangeEvent("CREATE", "early", "00Q1"));
         await using var source = await new TestSource(
             new SalesforceCdcSourceConnector(),
-            salesforce.Settings(("salesforce.cdc.channel", "ChangeEvents"), ("salesforce.initial.start", "all"))).StartAsync();
+            salesforce.Settings(
+                ("salesforce.cdc.channel", "ChangeEvents"), ("salesforce.initial.start", "all"))).StartAsync();
         Assert.Equal([("00Q1", "created")], Changes(await source.ReadAsync(1)));
 
         salesforce.Publish("/data/ChangeEvents", CreateChangeEvent("UPDATE", "both", "00Q1", "00Q2"));
@@ -141,18 +148,22 @@ public class SalesforceSourceTests
         await using var salesforce = await StandIn.StartAsync();
         for (var i = 0; i < 5; i++)
         {
-            salesforce.Publish("/event/Login__e", $$"""{"User__c": "u{{i}}", "CreatedDate": "2026-01-01T00:00:00.000Z"}""");
+            salesforce.Publish(
+                "/event/Login__e", $$"""{"User__c": "u{{i}}", "CreatedDate": "2026-01-01T00:00:00.000Z"}""");
         }
 
         salesforce.FirstEvent = 4;
         await using var source = new TestSource(
-            new SalesforcePlatformEventSourceConnector(), salesforce.Settings(("salesforce.platform.event.name", "Login__e")));
+            new SalesforcePlatformEventSourceConnector(),
+            salesforce.Settings(("salesforce.platform.event.name", "Login__e")));
         source.Offsets["""[{"Key":"channel","Value":"/event/Login__e"}]"""] = """{"replayId": 1}""";
         await source.StartAsync();
         var records = await source.ReadAsync(2);
-        Assert.Equal(["u3", "u4"], records.Select(record => ((IReadOnlyDictionary<object, object?>)record.Value!)["User__c"]));
+        Assert.Equal(
+            ["u3", "u4"], records.Select(record => ((IReadOnlyDictionary<object, object?>)record.Value!)["User__c"]));
         Assert.Equal("sf-login__e", records[0].Topic);
-        Assert.StartsWith("Salesforce does not keep the last event any more.", source.Reported["replay"], StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Salesforce does not keep the last event any more.", source.Reported["replay"], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -163,10 +174,13 @@ public class SalesforceSourceTests
         salesforce.Notify("Leads", "deleted", """{"Id": "00Q1"}""");
         await using var source = await new TestSource(
             new SalesforcePushTopicSourceConnector(),
-            salesforce.Settings(("salesforce.push.topic.name", "Leads"), ("salesforce.initial.start", "all"))).StartAsync();
+            salesforce.Settings(
+                ("salesforce.push.topic.name", "Leads"), ("salesforce.initial.start", "all"))).StartAsync();
         var records = await source.ReadAsync(2);
         Assert.Equal([("00Q1", "created"), ("00Q1", "deleted")], Changes(records));
-        Assert.Equal(("sf-lead", new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)), (records[0].Topic, records[0].Timestamp));
+        Assert.Equal(
+            ("sf-lead", new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)),
+            (records[0].Topic, records[0].Timestamp));
     }
 
     [Fact]
@@ -174,7 +188,8 @@ public class SalesforceSourceTests
     {
         await using var salesforce = await StandIn.StartAsync();
         await using var source = await new TestSource(
-            new SalesforceCdcSourceConnector(), salesforce.Settings(("salesforce.cdc.name", "UnknownChangeEvent"))).StartAsync();
+            new SalesforceCdcSourceConnector(),
+            salesforce.Settings(("salesforce.cdc.name", "UnknownChangeEvent"))).StartAsync();
         Assert.Contains(
             "refuses the subscription to /data/UnknownChangeEvent: 404::",
             (await Assert.ThrowsAsync<ConnectException>(() => source.ReadAsync(1))).Message,
@@ -186,5 +201,7 @@ public class SalesforceSourceTests
             .Replace("TYPE", type, StringComparison.Ordinal).Replace("NAME", name, StringComparison.Ordinal);
 
     private static IEnumerable<(string, string)> Changes(IEnumerable<SourceRecord> records) =>
-        records.Select(record => ((string)record.Key!, (string)((IReadOnlyDictionary<object, object?>)record.Value!)["_EventType"]!));
+        records.Select(
+            record =>
+                ((string)record.Key!, (string)((IReadOnlyDictionary<object, object?>)record.Value!)["_EventType"]!));
 }

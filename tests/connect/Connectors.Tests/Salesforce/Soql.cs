@@ -22,7 +22,11 @@ internal sealed partial class Soql
     {
         var shape = Shape().Match(query);
         Assert.True(shape.Success, query);
-        var soql = new Soql(shape.Groups["where"].Value) { Type = shape.Groups["type"].Value, Fields = shape.Groups["fields"].Value.Split(',') };
+        var soql = new Soql(shape.Groups["where"].Value)
+        {
+            Type = shape.Groups["type"].Value,
+            Fields = shape.Groups["fields"].Value.Split(','),
+        };
         soql.Order = shape.Groups["order"].Success ? shape.Groups["order"].Value.Split(", ") : [];
         if (soql._words.Count > 0)
         {
@@ -40,7 +44,8 @@ internal sealed partial class Soql
         (_, null) => 1,
         (string a, string b) => string.CompareOrdinal(a, b),
         (DateTimeOffset a, DateTimeOffset b) => a.CompareTo(b),
-        _ => Convert.ToDouble(left, CultureInfo.InvariantCulture).CompareTo(Convert.ToDouble(right, CultureInfo.InvariantCulture)),
+        _ => Convert.ToDouble(left, CultureInfo.InvariantCulture)
+            .CompareTo(Convert.ToDouble(right, CultureInfo.InvariantCulture)),
     };
 
     private static object? ReadValue(string word) => word switch
@@ -116,7 +121,8 @@ internal sealed partial class Soql
     }
 
     [GeneratedRegex(
-        @"^SELECT (?<fields>[\w,]+) FROM (?<type>\w+)( WHERE (?<where>.*?))?( ORDER BY (?<order>[\w, ]+))?$", RegexOptions.ExplicitCapture)]
+        @"^SELECT (?<fields>[\w,]+) FROM (?<type>\w+)( WHERE (?<where>.*?))?( ORDER BY (?<order>[\w, ]+))?$",
+        RegexOptions.ExplicitCapture)]
     private static partial Regex Shape();
 
     [GeneratedRegex(@"'(?:\\.|[^'\\])*'|[\w.:+-]+|>=|[<>=(),]")]

@@ -7,18 +7,33 @@ using Milena.Connectors.Tests.Http;
 
 namespace Milena.Connectors.Tests.Salesforce;
 
-/// <summary>Responds as Salesforce's REST API and Streaming API are documented to. It runs on this machine: no test asks Salesforce itself.</summary>
+/// <summary>
+/// Responds as Salesforce's REST API and Streaming API are documented to. It runs on this machine: no test asks
+/// Salesforce itself.
+/// </summary>
 internal sealed class StandIn : IAsyncDisposable
 {
     private const string Root = "/services/data/v65.0/";
 
     private static readonly (string Name, string Type, bool IsWritable)[] Fields =
     [
-        ("Id", "id", false), ("LastName", "string", true), ("Score__c", "double", true), ("Born__c", "date", true), ("Called__c", "datetime", true),
-        ("OwnerId", "reference", true), ("Key__c", "string", true),
-        ("Name", "string", false), ("City", "string", true), ("OtherAddress", "address", false), ("OtherCity", "string", true),
-        ("Site__c", "location", false), ("Site__Latitude__s", "double", true),
-        ("Address", "address", false), ("IsDeleted", "boolean", false), ("CreatedDate", "datetime", false), ("SystemModstamp", "datetime", false),
+        ("Id", "id", false),
+        ("LastName", "string", true),
+        ("Score__c", "double", true),
+        ("Born__c", "date", true),
+        ("Called__c", "datetime", true),
+        ("OwnerId", "reference", true),
+        ("Key__c", "string", true),
+        ("Name", "string", false),
+        ("City", "string", true),
+        ("OtherAddress", "address", false),
+        ("OtherCity", "string", true),
+        ("Site__c", "location", false),
+        ("Site__Latitude__s", "double", true),
+        ("Address", "address", false),
+        ("IsDeleted", "boolean", false),
+        ("CreatedDate", "datetime", false),
+        ("SystemModstamp", "datetime", false),
     ];
 
     private readonly Lock _lock = new();
@@ -41,7 +56,10 @@ internal sealed class StandIn : IAsyncDisposable
     public IReadOnlyList<TestRequest> Requests => [.. _service.Requests];
 
     public IReadOnlyList<Dictionary<string, string>> Logins =>
-        [.. Requests.Where(request => request.Path == "/services/oauth2/token").Select(request => ParseForm(request.Body))];
+        [
+            .. Requests.Where(request => request.Path == "/services/oauth2/token")
+                .Select(request => ParseForm(request.Body)),
+        ];
 
     public static RSA Key { get; } = RSA.Create(2048);
 
@@ -102,7 +120,9 @@ internal sealed class StandIn : IAsyncDisposable
     {
         lock (_lock)
         {
-            _events.Add((channel, $$$"""{"schema": "x", "payload": {{{payload}}}, "event": {"replayId": {{{_events.Count + 1}}}}}"""));
+            _events.Add(
+                (channel,
+                    $$$"""{"schema": "x", "payload": {{{payload}}}, "event": {"replayId": {{{_events.Count + 1}}}}}"""));
         }
     }
 
@@ -110,7 +130,9 @@ internal sealed class StandIn : IAsyncDisposable
     {
         lock (_lock)
         {
-            _events.Add(($"/topic/{pushTopic}", $$$"""{"event": {"createdDate": "2026-01-01T00:00:00.000Z", "replayId": {{{_events.Count + 1}}}, "type": "{{{type}}}"}, "sobject": {{{fields}}}}"""));
+            _events.Add(
+                ($"/topic/{pushTopic}",
+                    $$$"""{"event": {"createdDate": "2026-01-01T00:00:00.000Z", "replayId": {{{_events.Count + 1}}}, "type": "{{{type}}}"}, "sobject": {{{fields}}}}"""));
         }
     }
 
@@ -118,13 +140,18 @@ internal sealed class StandIn : IAsyncDisposable
 
     private static TestResponse Json(object? value, int status = 200) => new(JsonSerializer.Serialize(value), status);
 
-    private static TestResponse Error(int status, string code, string message) => Json(new[] { new { message, errorCode = code } }, status);
+    private static TestResponse Error(int status, string code, string message) =>
+        Json(new[] { new { message, errorCode = code } }, status);
 
     private static Dictionary<string, string> ParseForm(string body) =>
-        body.Split('&').Select(pair => pair.Split('=')).ToDictionary(pair => pair[0], pair => Uri.UnescapeDataString(pair[1].Replace('+', ' ')));
+        body.Split('&')
+            .Select(pair => pair.Split('='))
+            .ToDictionary(pair => pair[0], pair => Uri.UnescapeDataString(pair[1].Replace('+', ' ')));
 
     private static object? FormatValue(object? value) =>
-        value is DateTimeOffset time ? time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'+0000'", CultureInfo.InvariantCulture) : value;
+        value is DateTimeOffset time
+            ? time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'+0000'", CultureInfo.InvariantCulture)
+            : value;
 
     private TestResponse Respond(TestRequest request)
     {
@@ -147,23 +174,36 @@ internal sealed class StandIn : IAsyncDisposable
         {
             return (request.Method, request.Path) switch
             {
-                _ when request.Path.StartsWith("/cometd/65.0", StringComparison.Ordinal) => HandleStreamingMessage(JsonDocument.Parse(request.Body).RootElement[0]),
+                _ when request.Path.StartsWith("/cometd/65.0", StringComparison.Ordinal) =>
+                    HandleStreamingMessage(JsonDocument.Parse(request.Body).RootElement[0]),
                 ("GET", "/services/data/") => Json(new[] { new { version = "9.0" }, new { version = "65.0" } }),
                 ("GET", $"{Root}sobjects/Lead/describe") => Json(
                     new
                     {
                         name = "Lead",
                         fields = Fields.Select(
-                            field => new { name = field.Name, type = field.Type, createable = field.IsWritable, updateable = field.IsWritable })
+                            field => new
+                            {
+                                name = field.Name,
+                                type = field.Type,
+                                createable = field.IsWritable,
+                                updateable = field.IsWritable,
+                            })
                     }),
                 ("GET", _) when request.Query("q") is { } query =>
-                    QueryPage(Soql.Parse(query), request.Path.Contains("/queryAll/", StringComparison.Ordinal), 0, query),
+                    QueryPage(
+                        Soql.Parse(query), request.Path.Contains("/queryAll/", StringComparison.Ordinal), 0, query),
                 ("GET", _) when request.Path.StartsWith($"{Root}query/", StringComparison.Ordinal) =>
                     NextPage(request.Path[$"{Root}query/".Length..]),
-                ("POST" or "PATCH", _) when request.Path.StartsWith($"{Root}composite/sobjects", StringComparison.Ordinal) => SaveAll(request),
+                ("POST" or "PATCH", _)
+                    when request.Path.StartsWith($"{Root}composite/sobjects", StringComparison.Ordinal) =>
+                        SaveAll(request),
                 ("DELETE", _) => Json(
                     request.Query("ids")!.Split(',')
-                        .Select(id => Leads.Remove(id) ? Success(id) : Failure("INVALID_CROSS_REFERENCE_KEY", "invalid cross reference id"))),
+                        .Select(
+                            id => Leads.Remove(id)
+                                ? Success(id)
+                                : Failure("INVALID_CROSS_REFERENCE_KEY", "invalid cross reference id"))),
                 _ => Error(404, "NOT_FOUND", "The requested resource does not exist"),
             };
         }
@@ -173,7 +213,8 @@ internal sealed class StandIn : IAsyncDisposable
     {
         var isKnown = form["grant_type"] switch
         {
-            "password" => (form["username"], form["password"], form["client_secret"]) == ("alice", "passtoken", "app-secret"),
+            "password" =>
+                (form["username"], form["password"], form["client_secret"]) == ("alice", "passtoken", "app-secret"),
             "client_credentials" => form["client_secret"] == "app-secret",
             _ => IsValidJwt(form["assertion"].Split('.')),
         };
@@ -206,17 +247,28 @@ internal sealed class StandIn : IAsyncDisposable
     private TestResponse NextPage(string locator)
     {
         var parts = Encoding.UTF8.GetString(Convert.FromHexString(locator)).Split('|', 3);
-        return QueryPage(Soql.Parse(parts[2]), parts[1] == "True", int.Parse(parts[0], CultureInfo.InvariantCulture), parts[2]);
+        return QueryPage(
+            Soql.Parse(parts[2]), parts[1] == "True", int.Parse(parts[0], CultureInfo.InvariantCulture), parts[2]);
     }
 
     private TestResponse QueryPage(Soql query, bool withDeleted, int first, string text)
     {
-        var found = Leads.Values.Where(lead => (withDeleted || !Equals(lead.GetValueOrDefault("IsDeleted"), true)) && query.Matches(lead)).ToList();
-        found.Sort((left, right) => query.Order.Select(field => Soql.Compare(left[field], right[field])).FirstOrDefault(result => result != 0));
+        var found = Leads.Values.Where(
+            lead => (withDeleted || !Equals(lead.GetValueOrDefault("IsDeleted"), true))
+                && query.Matches(lead)).ToList();
+        found.Sort(
+            (left, right) => query.Order.Select(field => Soql.Compare(left[field], right[field]))
+                .FirstOrDefault(result => result != 0));
         var page = found.Skip(first).Take(PageSize)
-            .Select(lead => query.Fields.ToDictionary(field => field, field => FormatValue(lead.GetValueOrDefault(field))));
+            .Select(
+                lead => query.Fields.ToDictionary(field => field, field => FormatValue(lead.GetValueOrDefault(field))));
         var response =
-            new Dictionary<string, object?> { ["totalSize"] = found.Count, ["done"] = first + PageSize >= found.Count, ["records"] = page };
+            new Dictionary<string, object?>
+            {
+                ["totalSize"] = found.Count,
+                ["done"] = first + PageSize >= found.Count,
+                ["records"] = page,
+            };
         if (first + PageSize < found.Count)
         {
             response["nextRecordsUrl"] = $"{Root}query/{Convert.ToHexString(Encoding.UTF8.GetBytes($"{first + PageSize}|{withDeleted}|{text}"))}";
@@ -229,24 +281,28 @@ internal sealed class StandIn : IAsyncDisposable
     {
         var records = JsonDocument.Parse(request.Body).RootElement.GetProperty("records").EnumerateArray().ToList();
         Assert.InRange(records.Count, 1, 200);
-        Assert.All(records, record => Assert.Equal("Lead", record.GetProperty("attributes").GetProperty("type").GetString()));
+        Assert.All(
+            records, record => Assert.Equal("Lead", record.GetProperty("attributes").GetProperty("type").GetString()));
         var externalId = request.Path.Split('/') is [.., "Lead", var name] ? name : null;
         return Json(records.Select(record => SaveOne(record, request.Method == "POST", externalId)));
     }
 
     private object SaveOne(JsonElement record, bool isNew, string? externalId)
     {
-        var fields = record.EnumerateObject().Where(member => member.Name is not ("attributes" or "id")).ToDictionary(member => member.Name, member => member.Value.ValueKind switch
-        {
-            JsonValueKind.Null => null,
-            JsonValueKind.Number => member.Value.GetDouble(),
-            _ => (object?)member.Value.GetString(),
-        });
+        var fields = record.EnumerateObject()
+            .Where(member => member.Name is not ("attributes" or "id"))
+            .ToDictionary(member => member.Name, member => member.Value.ValueKind switch
+            {
+                JsonValueKind.Null => null,
+                JsonValueKind.Number => member.Value.GetDouble(),
+                _ => (object?)member.Value.GetString(),
+            });
         Assert.All(fields.Keys, name => Assert.Contains(Fields, field => field.Name == name && field.IsWritable));
         string? id = null;
         if (externalId is not null)
         {
-            var match = Leads.Values.FirstOrDefault(lead => Equals(lead.GetValueOrDefault(externalId), fields[externalId]));
+            var match = Leads.Values.FirstOrDefault(
+                lead => Equals(lead.GetValueOrDefault(externalId), fields[externalId]));
             id = match?["Id"] as string;
         }
         else if (!isNew)
@@ -285,14 +341,34 @@ internal sealed class StandIn : IAsyncDisposable
         {
             var newClient = $"client-{Guid.NewGuid():N}";
             _clients[newClient] = ("", 0);
-            return Json(new[] { new { channel, clientId = newClient, successful = true, version = "1.0", ext = new { replay = true } } });
+            return Json(
+                new[]
+                {
+                    new
+                    {
+                        channel,
+                        clientId = newClient,
+                        successful = true,
+                        version = "1.0",
+                        ext = new { replay = true },
+                    },
+                });
         }
 
         var client = message.GetProperty("clientId").GetString()!;
         if (!_clients.TryGetValue(client, out var state))
         {
             return Json(
-                new[] { new { channel, successful = false, error = "403::Unknown client", advice = new { reconnect = "handshake", interval = 0 } } });
+                new[]
+                {
+                    new
+                    {
+                        channel,
+                        successful = false,
+                        error = "403::Unknown client",
+                        advice = new { reconnect = "handshake", interval = 0 },
+                    },
+                });
         }
 
         if (channel == "/meta/subscribe")
@@ -301,7 +377,9 @@ internal sealed class StandIn : IAsyncDisposable
             var replay = message.GetProperty("ext").GetProperty("replay").GetProperty(subscription).GetInt32();
             if (subscription.Contains("Unknown", StringComparison.Ordinal) || (replay >= 0 && replay < FirstEvent - 1))
             {
-                var error = replay >= 0 ? $"400::The replayId {{{replay}}} you provided was invalid.  Please provide a valid ID, -2 to replay all events, or -1 to replay only new events." : "404::The channel specified is not valid";
+                var error = replay >= 0
+                    ? $"400::The replayId {{{replay}}} you provided was invalid.  Please provide a valid ID, -2 to replay all events, or -1 to replay only new events."
+                    : "404::The channel specified is not valid";
                 return Json(new[] { new { channel, clientId = client, subscription, successful = false, error } });
             }
 

@@ -19,7 +19,8 @@ internal sealed class CapturedTables : Capture, IAsyncDisposable
         : base(real?.Database ?? new TestDatabase("sqlserver", ""))
     {
         _real = real;
-        Set(real?.Settings() ?? [("database.hostname", "stand-in.invalid"), ("database.user", "capture"), ("database.names", "shop")]);
+        Set(real?.Settings()
+            ?? [("database.hostname", "stand-in.invalid"), ("database.user", "capture"), ("database.names", "shop")]);
         Set(("topic.prefix", "live"), ("schema.include.list", "dbo"), ("poll.interval.ms", "20"));
         if (real is null)
         {
@@ -46,7 +47,9 @@ internal sealed class CapturedTables : Capture, IAsyncDisposable
         {
             Run(statements.Length > 1 ? ["BEGIN TRANSACTION", .. statements, "COMMIT"] : statements);
             Run($"INSERT INTO tests.marks VALUES ({++_marks})");
-            Wait.Until(() => Query("SELECT MAX(id) FROM cdc.tests_marks_CT") == $"{_marks}", () => "the capture job, which needs SQL Server Agent");
+            Wait.Until(
+                () => Query("SELECT MAX(id) FROM cdc.tests_marks_CT") == $"{_marks}",
+                () => "the capture job, which needs SQL Server Agent");
         }
 
         StandIn?.Commit(statements);
@@ -59,10 +62,12 @@ internal sealed class CapturedTables : Capture, IAsyncDisposable
     }
 
     public void Enable(string table, string instance) =>
-        Commit($"EXEC sys.sp_cdc_enable_table @source_schema = 'dbo', @source_name = '{table}', @role_name = NULL, @capture_instance = '{instance}'");
+        Commit(
+            $"EXEC sys.sp_cdc_enable_table @source_schema = 'dbo', @source_name = '{table}', @role_name = NULL, @capture_instance = '{instance}'");
 
     public void Disable(string table, string instance) =>
-        Commit($"EXEC sys.sp_cdc_disable_table @source_schema = 'dbo', @source_name = '{table}', @capture_instance = '{instance}'");
+        Commit(
+            $"EXEC sys.sp_cdc_disable_table @source_schema = 'dbo', @source_name = '{table}', @capture_instance = '{instance}'");
 
     /// <summary>Removes the changes before the last commit.</summary>
     public void CleanUp(string instance) => Commit(
@@ -95,5 +100,7 @@ internal sealed class CapturedTables : Capture, IAsyncDisposable
     }
 
     protected override SourceConnector CreateConnector() =>
-        StandIn is { } server ? new SqlServerConnector((_, _) => Task.FromResult(server.Open())) : new SqlServerConnector();
+        StandIn is { } server
+            ? new SqlServerConnector((_, _) => Task.FromResult(server.Open()))
+            : new SqlServerConnector();
 }

@@ -16,19 +16,29 @@ public sealed class ChangeTableTests
         db.Commit("CREATE TABLE dbo.forgotten (id int)");
         await db.StartWithTableAsync();
 
-        db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'a')", "UPDATE dbo.t SET a = 'b' WHERE id = 1", "DELETE FROM dbo.t WHERE id = 0");
+        db.Commit(
+            "INSERT INTO dbo.t (id, a) VALUES (1, 'a')",
+            "UPDATE dbo.t SET a = 'b' WHERE id = 1",
+            "DELETE FROM dbo.t WHERE id = 0");
 
         var update = (await db.ExpectAsync("c 1|a", "u 1|b", "d 0|old", "tombstone 0"))[1];
         var source = (Struct)((Struct)update.Value!)["source"]!;
-        Assert.Equal(($"live.{db.Name}.dbo.t", $"live.{db.Name}.dbo.t.Envelope"), (update.Topic, update.ValueSchema!.Name));
-        Assert.Equal($$"""{"server":"live","database":"{{db.Name}}"}""", JsonSerializer.Serialize(update.SourcePartition));
+        Assert.Equal(
+            ($"live.{db.Name}.dbo.t", $"live.{db.Name}.dbo.t.Envelope"), (update.Topic, update.ValueSchema!.Name));
+        Assert.Equal(
+            $$"""{"server":"live","database":"{{db.Name}}"}""", JsonSerializer.Serialize(update.SourcePartition));
         Assert.Equal("1|a", FormatRowBefore(update));
         Assert.Equal(
-            ["sqlserver", db.Name, "dbo", "t", update.SourceOffset["change_lsn"], update.SourceOffset["commit_lsn"], 2L],
+            [
+                "sqlserver", db.Name, "dbo", "t", update.SourceOffset["change_lsn"], update.SourceOffset["commit_lsn"],
+                2L,
+            ],
             source.Schema.Fields.Where((_, at) => at is 1 or 5 or > 8).Select(field => source[field.Name]));
         Assert.Matches("^[0-9a-f]{8}:[0-9a-f]{8}:[0-9a-f]{4}$", (string)source["commit_lsn"]!);
         var committed = DateTimeOffset.FromUnixTimeMilliseconds((long)source["ts_ms"]!);
-        var expected = db.StandIn is null ? DateTimeOffset.UtcNow : new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        var expected = db.StandIn is null
+            ? DateTimeOffset.UtcNow
+            : new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
         Assert.InRange(committed, expected.AddMinutes(-10), expected.AddMinutes(10));
         Assert.EndsWith("dbo.forgotten.", db.Notes["capture"]);
     }
@@ -36,20 +46,27 @@ public sealed class ChangeTableTests
     [Theory]
     [InlineData("1")]
     [InlineData("2048")]
-    public async Task A_restart_behind_any_change_of_a_transaction_over_two_tables_repeats_and_skips_nothing(string batch)
+    public async Task A_restart_behind_any_change_of_a_transaction_over_two_tables_repeats_and_skips_nothing(
+        string batch)
     {
         await using var db = new CapturedTables(
             ("max.batch.size", batch), ("provide.transaction.metadata", "true"), ("tombstones.on.delete", "false"));
         db.Create("other");
         await db.StartWithTableAsync();
         db.Commit(
-            "INSERT INTO dbo.t (id, a) VALUES (1, 'a')", "INSERT INTO dbo.other (id, a) VALUES (7, 'x')", "UPDATE dbo.t SET a = 'b' WHERE id = 1",
-            "UPDATE dbo.t SET id = id + 1", "UPDATE dbo.other SET a = 'y'");
+            "INSERT INTO dbo.t (id, a) VALUES (1, 'a')",
+            "INSERT INTO dbo.other (id, a) VALUES (7, 'x')",
+            "UPDATE dbo.t SET a = 'b' WHERE id = 1",
+            "UPDATE dbo.t SET id = id + 1",
+            "UPDATE dbo.other SET a = 'y'");
         db.Commit("DELETE FROM dbo.other");
 
         // The row 1 must be deleted before the former row 0 takes its key.
         string[] all =
-            ["BEGIN ", "c 1|a", "c 7|x", "u 1|b", "d 0|old", "d 1|b", "c 1|old", "c 2|b", "u 7|y", "END 8", "BEGIN ", "d 7|y", "END 1"];
+            [
+                "BEGIN ", "c 1|a", "c 7|x", "u 1|b", "d 0|old", "d 1|b", "c 1|old", "c 2|b", "u 7|y", "END 8",
+                "BEGIN ", "d 7|y", "END 1",
+            ];
         var records = await db.ExpectAsync(all);
 
         foreach (var at in Enumerable.Range(0, all.Length - 1).Where(at => all[at] != "BEGIN "))
@@ -73,7 +90,12 @@ public sealed class ChangeTableTests
         await db.ExpectAsync("c 1|a", "c 2|b", "c 3|c");
 
         await db.RestartAsync(
-            new Dictionary<string, object?>(offset) { ["change_lsn"] = "NULL", ["snapshot"] = "INITIAL", ["snapshot_completed"] = true });
+            new Dictionary<string, object?>(offset)
+            {
+                ["change_lsn"] = "NULL",
+                ["snapshot"] = "INITIAL",
+                ["snapshot_completed"] = true,
+            });
         await db.ExpectAsync("c 3|c");
 
         await db.RestartAsync(new Dictionary<string, object?>(offset) { ["commit_lsn"] = "00000000:00000000:0001" });
@@ -127,7 +149,8 @@ public sealed class ChangeTableTests
         await db.StartWithTableAsync();
         var table = Enumerable.Range(0, 100).ToDictionary(id => id, _ => 0);
         db.Commit($"CREATE TABLE dbo.later (tenant {type} NOT NULL, id int NOT NULL, n int, PRIMARY KEY (tenant, id))");
-        db.Commit($"INSERT INTO dbo.later (tenant, id, n) VALUES {string.Join(", ", table.Keys.Select(id => $"('x{id % 3}', {id}, 0)"))}");
+        db.Commit(
+            $"INSERT INTO dbo.later (tenant, id, n) VALUES {string.Join(", ", table.Keys.Select(id => $"('x{id % 3}', {id}, 0)"))}");
         db.Enable("later", "later");
         var random = new Random(1);
         var driver = new KillDriver(db, random, isExactlyOnce: false);
@@ -137,7 +160,8 @@ public sealed class ChangeTableTests
             var count = driver.Records.Count;
             var deleted = random.Next(50);
             var updated = random.Next(50, 100);
-            db.Commit($"DELETE FROM dbo.later WHERE id = {deleted}", $"UPDATE dbo.later SET n = {step} WHERE id = {updated}");
+            db.Commit(
+                $"DELETE FROM dbo.later WHERE id = {deleted}", $"UPDATE dbo.later SET n = {step} WHERE id = {updated}");
             table.Remove(deleted);
             table[updated] = step;
             await driver.KillAsync();
@@ -148,7 +172,9 @@ public sealed class ChangeTableTests
         Assert.DoesNotContain(driver.Records, record => record.Topic.EndsWith(".t", StringComparison.Ordinal));
 
         IEnumerable<string> FindDifferences() => driver.Topics.FindDifferences(
-            $"live.{db.Name}.dbo.later", table.Select(row => new Dictionary<string, string> { ["id"] = $"{row.Key}", ["n"] = $"{row.Value}" }), "id");
+            $"live.{db.Name}.dbo.later",
+            table.Select(row => new Dictionary<string, string> { ["id"] = $"{row.Key}", ["n"] = $"{row.Value}" }),
+            "id");
     }
 
     [Fact]
@@ -168,13 +194,18 @@ public sealed class ChangeTableTests
     [Fact]
     public async Task Large_values_that_the_server_leaves_out_of_old_rows_are_filled_in_or_marked()
     {
-        await using var db = new CapturedTables(("unavailable.value.placeholder", "?"), ("tombstones.on.delete", "false"));
+        await using var db =
+            new CapturedTables(("unavailable.value.placeholder", "?"), ("tombstones.on.delete", "false"));
         db.Create("t", "id int PRIMARY KEY, n int, large nvarchar(max), ancient text");
         db.Commit("INSERT INTO dbo.t (id, n, ancient) VALUES (1, 1, 'x')");
         await db.StartAsync();
         await db.ExpectAsync("r 1|1|null|x");
 
-        db.Commit("UPDATE dbo.t SET large = 'L'", "UPDATE dbo.t SET n = 2", "UPDATE dbo.t SET ancient = 'y'", "DELETE FROM dbo.t");
+        db.Commit(
+            "UPDATE dbo.t SET large = 'L'",
+            "UPDATE dbo.t SET n = 2",
+            "UPDATE dbo.t SET ancient = 'y'",
+            "DELETE FROM dbo.t");
 
         var records = await db.ExpectAsync("u 1|1|L|x", "u 1|2|L|x", "u 1|2|L|y", "d 1|2|L|?");
         Assert.Equal(["1|1|null|x", "1|1|L|x", "1|2|L|?"], records.Take(3).Select(FormatRowBefore));
@@ -236,19 +267,25 @@ public sealed class ChangeTableTests
     [Fact]
     public async Task Each_database_gets_a_task_and_wrong_settings_and_offsets_are_refused()
     {
-        await using var db = new CapturedTables(("database.names", "a,b"), ("driver.sendStringParametersAsUnicode", "false"));
+        await using var db =
+            new CapturedTables(("database.names", "a,b"), ("driver.sendStringParametersAsUnicode", "false"));
         await using var connector = new SqlServerConnector();
         await connector.StartAsync(db, connector.Config.Parse(db.Settings), default);
 
         Assert.Equal(["a", "b"], (await connector.DivideAsync(3, default)).Select(task => task["database.names"]));
-        Assert.Contains("tasks.max", (await Assert.ThrowsAsync<ConfigException>(async () => await connector.DivideAsync(1, default))).Message);
+        Assert.Contains(
+            "tasks.max",
+            (await Assert.ThrowsAsync<ConfigException>(async () => await connector.DivideAsync(1, default))).Message);
         Assert.Contains("driver.sendStringParametersAsUnicode", db.Notes["settings"]);
         var partition = new Dictionary<string, object?> { ["server"] = "live", ["database"] = "a" };
-        Assert.Throws<ConnectException>(() => connector.CheckOffset(partition, new Dictionary<string, object?> { ["commit_lsn"] = "27" }));
-        Assert.Throws<ConnectException>(() => connector.CheckOffset(new Dictionary<string, object?> { ["server"] = "live" }, null));
+        Assert.Throws<ConnectException>(
+            () => connector.CheckOffset(partition, new Dictionary<string, object?> { ["commit_lsn"] = "27" }));
+        Assert.Throws<ConnectException>(
+            () => connector.CheckOffset(new Dictionary<string, object?> { ["server"] = "live" }, null));
         db.Set(("database.names", "a,A"), ("driver.trustStore", "trusted.jks"));
         Assert.Equal(2, (await connector.FindProblemsAsync(connector.Config.Parse(db.Settings), default)).Count);
     }
 
-    private static string FormatRowBefore(SourceRecord record) => CapturedServer.Show((Struct?)((Struct)record.Value!)["before"]);
+    private static string FormatRowBefore(SourceRecord record) =>
+        CapturedServer.Show((Struct?)((Struct)record.Value!)["before"]);
 }

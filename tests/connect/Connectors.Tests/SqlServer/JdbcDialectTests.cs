@@ -16,14 +16,18 @@ public sealed class JdbcDialectTests
         string[] times = ["date", "smalldatetime", "datetime2", "datetimeoffset"];
         Schema[] schemas =
         [
-            Schema.Int8, Schema.Int32, Schema.Int64, Schema.Float32, Schema.Float64, Schema.Boolean, Schema.String, Schema.Bytes,
-            LogicalTypes.DecimalSchema(2), LogicalTypes.DateSchema, LogicalTypes.TimeSchema, LogicalTypes.TimestampSchema,
+            Schema.Int8, Schema.Int32, Schema.Int64, Schema.Float32, Schema.Float64, Schema.Boolean, Schema.String,
+            Schema.Bytes,
+            LogicalTypes.DecimalSchema(2), LogicalTypes.DateSchema, LogicalTypes.TimeSchema,
+            LogicalTypes.TimestampSchema,
         ];
         var table = _dialect.Quote(new TableName("shop", "dbo", "a]; b"));
         var west = WallClock.FromZoneId("-05:00").Zone;
         string[] statements =
         [
-            .. queries.Select(name => (string)typeof(Dialect).GetProperty(name, BindingFlags.NonPublic | BindingFlags.Instance)!.GetValue(_dialect)!),
+            .. queries.Select(
+                name => (string)typeof(Dialect).GetProperty(
+                    name, BindingFlags.NonPublic | BindingFlags.Instance)!.GetValue(_dialect)!),
             _dialect.BeforeWriting(null)!,
             _dialect.SetIsolation("SNAPSHOT")!,
             _dialect.Upsert(table, ["[a]", "[b]"], ["[c]"], ["@p0", "@p1", "@p2"]),
@@ -39,15 +43,19 @@ public sealed class JdbcDialectTests
 
     [Fact]
     public void Rows_are_read_by_a_smalldatetime_only_when_no_later_row_can_be_rounded_to_it() => Assert.Equal(
-        _dialect.Now("datetime2", TimeSpan.FromSeconds(31), null, true), _dialect.Now("smalldatetime", TimeSpan.FromSeconds(1), null, true));
+        _dialect.Now("datetime2", TimeSpan.FromSeconds(31), null, true),
+        _dialect.Now("smalldatetime", TimeSpan.FromSeconds(1), null, true));
 
     [Fact]
     public void The_driver_takes_every_value_that_the_sink_sets()
     {
         (Schema Schema, object? Value, string Type)[] values =
         [
-            (Schema.Int8, (sbyte)-1, "SmallInt"), (Schema.Bytes, null, "VarBinary"), (LogicalTypes.DateSchema, new DateOnly(2026, 1, 1), "Date"),
-            (LogicalTypes.TimeSchema, new TimeOnly(1, 2), "Time"), (LogicalTypes.TimestampSchema, DateTimeOffset.UnixEpoch, "DateTimeOffset"),
+            (Schema.Int8, (sbyte)-1, "SmallInt"),
+            (Schema.Bytes, null, "VarBinary"),
+            (LogicalTypes.DateSchema, new DateOnly(2026, 1, 1), "Date"),
+            (LogicalTypes.TimeSchema, new TimeOnly(1, 2), "Time"),
+            (LogicalTypes.TimestampSchema, DateTimeOffset.UnixEpoch, "DateTimeOffset"),
             (LogicalTypes.DecimalSchema(2), BigDecimal.Parse("1.25"), "NVarChar"),
         ];
 

@@ -25,17 +25,23 @@ internal sealed class RealServer : IDisposable
     /// <summary>The same server and login for the source of changes.</summary>
     public (string Name, string Value)[] Settings()
     {
-        var config = new JdbcSourceConnector().Config.Parse(new Dictionary<string, string?> { ["connection.url"] = Database.Url });
+        var config = new JdbcSourceConnector().Config.Parse(
+            new Dictionary<string, string?> { ["connection.url"] = Database.Url });
         var connection = new SqlConnectionStringBuilder(Connectors.Jdbc.Database.From(config).ConnectionString);
         var address = connection.DataSource.Split(',');
         return
         [
-            ("database.hostname", address[0]), ("database.port", address.ElementAtOrDefault(1) ?? "1433"), ("database.user", connection.UserID),
-            ("database.password", connection.Password), ("database.names", Name), ("driver.encrypt", $"{connection.Encrypt}".ToLowerInvariant()),
+            ("database.hostname", address[0]),
+            ("database.port", address.ElementAtOrDefault(1) ?? "1433"),
+            ("database.user", connection.UserID),
+            ("database.password", connection.Password),
+            ("database.names", Name),
+            ("driver.encrypt", $"{connection.Encrypt}".ToLowerInvariant()),
             ("driver.trustServerCertificate", connection.TrustServerCertificate ? "true" : "false"),
         ];
     }
 
     public void Dispose() =>
-        new TestDatabase("sqlserver", Url!).Run($"ALTER DATABASE {Name} SET SINGLE_USER WITH ROLLBACK IMMEDIATE", $"DROP DATABASE {Name}");
+        new TestDatabase("sqlserver", Url!)
+            .Run($"ALTER DATABASE {Name} SET SINGLE_USER WITH ROLLBACK IMMEDIATE", $"DROP DATABASE {Name}");
 }

@@ -12,7 +12,9 @@ public sealed class SqlServerTypeTests
 
     private static readonly DateTime Fine = new DateTime(2018, 6, 20, 15, 13, 16).AddTicks(9_451_047);
 
-    /// <summary>Each column, a value in SQL, the same as the driver's documentation gives it, and the field of a change.</summary>
+    /// <summary>
+    /// Each column, a value in SQL, the same as the driver's documentation gives it, and the field of a change.
+    /// </summary>
     private static readonly (string Type, int Scale, string Sql, object Read, string Field)[] Samples =
     [
         ("bit", 0, "1", true, "True"),
@@ -30,7 +32,8 @@ public sealed class SqlServerTypeTests
         ("datetime", 3, "'2018-06-20T15:13:16.947'", new DateTime(2018, 6, 20, 15, 13, 16, 947), "1529507596947"),
         ("datetime2(6)", 6, "'2018-06-20T15:13:16.945104'", Fine.AddTicks(-7), "1529507596945104"),
         ("datetime2(7)", 7, "'2018-06-20T15:13:16.9451047'", Fine, "1529507596945104700"),
-        ("datetimeoffset", 7, "'2018-06-20T15:13:16.9451047+02:00'", new DateTimeOffset(Fine, TimeSpan.FromHours(2)), "2018-06-20T13:13:16.9451047Z"),
+        ("datetimeoffset", 7, "'2018-06-20T15:13:16.9451047+02:00'", new DateTimeOffset(Fine, TimeSpan.FromHours(2)),
+            "2018-06-20T13:13:16.9451047Z"),
         ("nvarchar(max)", 0, "N'Grüße 😀'", "Grüße 😀", "Grüße 😀"),
         ("varbinary(8)", 0, "0x00FF", new byte[] { 0, 255 }, "00FF"),
         ("uniqueidentifier", 0, $"'{Guid.AllBitsSet}'", Guid.AllBitsSet, "FFFFFFFF-FFFF-FFFF-FFFF-FFFFFFFFFFFF"),
@@ -39,7 +42,8 @@ public sealed class SqlServerTypeTests
         ("geography", 0, "'POINT (10 60)'", "POINT (10 60)", "POINT (10 60)"),
     ];
 
-    private static string Columns => $"id int PRIMARY KEY, {string.Join(", ", Samples.Select((sample, at) => $"c{at} {sample.Type}"))}";
+    private static string Columns =>
+        $"id int PRIMARY KEY, {string.Join(", ", Samples.Select((sample, at) => $"c{at} {sample.Type}"))}";
 
     [Fact]
     public void Values_of_the_driver_become_the_fields_of_Debezium()
@@ -56,9 +60,14 @@ public sealed class SqlServerTypeTests
 
         Assert.Equal(
             Samples.Select(sample => sample.Field),
-            Samples.Zip(columns, (entry, type) => CapturedServer.ShowValue(types.ResolveType(type).Read(Session.FormatValue(entry.Read)!))));
-        TransactSql.Parse($"SELECT {string.Join(", ", columns.Append(new("own", 0, 0)).Select(type => types.BuildSelectExpression("c.[a]]b]", type)))} FROM t AS c");
-        var tooLate = Assert.Throws<DataException>(() => types.ResolveType(new ServerType("datetime2", 27, 7)).Read(Session.FormatValue(DateTime.MaxValue)!));
+            Samples.Zip(
+                columns,
+                (entry, type) =>
+                    CapturedServer.ShowValue(types.ResolveType(type).Read(Session.FormatValue(entry.Read)!))));
+        TransactSql.Parse(
+            $"SELECT {string.Join(", ", columns.Append(new("own", 0, 0)).Select(type => types.BuildSelectExpression("c.[a]]b]", type)))} FROM t AS c");
+        var tooLate = Assert.Throws<DataException>(
+            () => types.ResolveType(new ServerType("datetime2", 27, 7)).Read(Session.FormatValue(DateTime.MaxValue)!));
         Assert.Contains("isostring", tooLate.Message);
     }
 
@@ -82,7 +91,11 @@ public sealed class SqlServerTypeTests
     {
         using var server = new RealServer();
         var db = server.Database;
-        db.Run($"CREATE TABLE dbo.t ({Columns})", $"CREATE TABLE dbo.copies ({Columns})", Insert(1), "INSERT INTO dbo.t (id) VALUES (2)");
+        db.Run(
+            $"CREATE TABLE dbo.t ({Columns})",
+            $"CREATE TABLE dbo.copies ({Columns})",
+            Insert(1),
+            "INSERT INTO dbo.t (id) VALUES (2)");
         var rows = await ReadAsync("t", ("mode", "incrementing"), ("incrementing.column.name", "id"));
 
         foreach (var table in new[] { "copies", "created" })
@@ -91,20 +104,32 @@ public sealed class SqlServerTypeTests
                 db, ("table.name.format", table), ("auto.create", "true"), ("insert.mode", "upsert"),
                 ("pk.mode", "record_value"), ("pk.fields", "id"));
             await sink.PutAsync(
-                [.. rows.Concat(rows).Select((row, at) => new SinkRecord(new RecordOrigin("sales", 0, at), null, null, row.Schema, row))]);
+                [
+                    .. rows.Concat(rows)
+                        .Select(
+                            (row, at) => new SinkRecord(new RecordOrigin("sales", 0, at), null, null, row.Schema, row)),
+                ]);
             Assert.Empty(sink.Rejected);
-            Assert.Equal(rows.Select(CapturedServer.Show), (await ReadAsync(table, ("mode", "bulk"))).Select(CapturedServer.Show));
+            Assert.Equal(
+                rows.Select(CapturedServer.Show),
+                (await ReadAsync(table, ("mode", "bulk"))).Select(CapturedServer.Show));
         }
 
         db.Run("UPDATE dbo.t SET c12 = '2018-06-20T15:13:16.947'");
-        await ReadAsync("t", ("mode", "timestamp+incrementing"), ("incrementing.column.name", "id"), ("timestamp.column.name", "c12"));
+        await ReadAsync(
+            "t",
+            ("mode", "timestamp+incrementing"),
+            ("incrementing.column.name", "id"),
+            ("timestamp.column.name", "c12"));
 
         async Task<List<Struct>> ReadAsync(string table, params (string, string)[] settings)
         {
-            await using var source = await new TestSource(db.Url, [("table.whitelist", table), .. settings]).StartAsync();
+            await using var source =
+                await new TestSource(db.Url, [("table.whitelist", table), .. settings]).StartAsync();
             return [.. (await source.ReadAsync(2)).Take(2).Select(record => (Struct)record.Value!)];
         }
     }
 
-    private static string Insert(int id) => $"INSERT INTO dbo.t VALUES ({id}, {string.Join(", ", Samples.Select(sample => sample.Sql))})";
+    private static string Insert(int id) =>
+        $"INSERT INTO dbo.t VALUES ({id}, {string.Join(", ", Samples.Select(sample => sample.Sql))})";
 }

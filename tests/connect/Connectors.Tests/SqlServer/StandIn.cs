@@ -5,8 +5,8 @@ using Milena.Connectors.SqlServer;
 namespace Milena.Connectors.Tests.SqlServer;
 
 /// <summary>
-/// Stands in for SQL Server. Microsoft's parser checks each statement, and SQLite serves it from a catalog and change tables that are filled as
-/// Microsoft documents it. Its clock is two hours ahead of UTC. The capture job never lags.
+/// Stands in for SQL Server. Microsoft's parser checks each statement, and SQLite serves it from a catalog and change
+/// tables that are filled as Microsoft documents it. Its clock is two hours ahead of UTC. The capture job never lags.
 /// </summary>
 internal sealed class StandIn : IDisposable
 {
@@ -70,7 +70,10 @@ internal sealed class StandIn : IDisposable
         {
             case CreateTableStatement create:
                 var name = create.SchemaObjectName.BaseIdentifier.Value;
-                Query($"INSERT INTO sys.tables VALUES (@0, 1, @1, 0, 0); CREATE TABLE dbo.{Session.Quote(name)} (_)", ++_count, name);
+                Query(
+                    $"INSERT INTO sys.tables VALUES (@0, 1, @1, 0, 0); CREATE TABLE dbo.{Session.Quote(name)} (_)",
+                    ++_count,
+                    name);
                 AddColumns(name, create.Definition);
                 break;
             case AlterTableAddTableElementStatement add:
@@ -86,15 +89,17 @@ internal sealed class StandIn : IDisposable
             case AlterTableAlterColumnStatement change:
                 Query(
                     "UPDATE sys.columns SET system_type_id = @0, is_nullable = @1 WHERE name = @2",
-                    change.DataType.Name.BaseIdentifier.Value, change.AlterTableAlterColumnOption != AlterTableAlterColumnOption.NotNull,
+                    change.DataType.Name.BaseIdentifier.Value,
+                    change.AlterTableAlterColumnOption != AlterTableAlterColumnOption.NotNull,
                     change.ColumnIdentifier.Value);
                 MarkTableModified(change);
                 break;
             case ExecuteStatement { ExecuteSpecification.ExecutableEntity: ExecutableProcedureReference call }:
                 ExecuteProcedure(
                     call.ProcedureReference.ProcedureReference.Name.BaseIdentifier.Value,
-                    call.Parameters.ToDictionary(parameter => parameter.Variable.Name, parameter => (parameter.ParameterValue as Literal)?.Value
-                        ?? ""), commit);
+                    call.Parameters.ToDictionary(
+                        parameter => parameter.Variable.Name, parameter => (parameter.ParameterValue as Literal)?.Value
+                            ?? ""), commit);
                 break;
             default:
                 WriteAndCaptureChanges(text, commit);
@@ -104,7 +109,10 @@ internal sealed class StandIn : IDisposable
 
     private string MarkTableModified(AlterTableStatement statement)
     {
-        Query("UPDATE sys.tables SET modify_date = @0 WHERE name = @1", ++_count, statement.SchemaObjectName.BaseIdentifier.Value);
+        Query(
+            "UPDATE sys.tables SET modify_date = @0 WHERE name = @1",
+            ++_count,
+            statement.SchemaObjectName.BaseIdentifier.Value);
         return statement.SchemaObjectName.BaseIdentifier.Value;
     }
 
@@ -117,17 +125,28 @@ internal sealed class StandIn : IDisposable
             var id = ++_count;
             var name = column.ColumnIdentifier.Value;
             var type = column.DataType as SqlDataTypeReference;
-            var isKey = column.Constraints.Any(constraint => constraint is UniqueConstraintDefinition { IsPrimaryKey: true });
+            var isKey = column.Constraints.Any(
+                constraint => constraint is UniqueConstraintDefinition { IsPrimaryKey: true });
             var constant = column.DefaultConstraint is { } given ? $"({TransactSql.TextOf(given.Expression)})" : null;
             Query(
                 "INSERT INTO sys.columns VALUES (@0, @1, @2, @3, @3, @4, 0, 0, @5, @6, @7); "
                 + $"ALTER TABLE dbo.{Session.Quote(table)} ADD \"{name}\" DEFAULT {constant?[1..^1] ?? "NULL"}",
-                IdOf(table), id, name, type?.Name.BaseIdentifier.Value ?? "int", type?.Parameters is [MaxLiteral] ? -1 : 8,
-                !isKey && !column.Constraints.Any(constraint => constraint is NullableConstraintDefinition { Nullable: false }), constant,
+                IdOf(table),
+                id,
+                name,
+                type?.Name.BaseIdentifier.Value ?? "int",
+                type?.Parameters is [MaxLiteral] ? -1 : 8,
+                !isKey
+                    && !column.Constraints.Any(
+                        constraint => constraint is NullableConstraintDefinition { Nullable: false }),
+                constant,
                 type is null);
             if (isKey)
             {
-                Query("INSERT INTO sys.indexes VALUES (@0, 1, 1); INSERT INTO sys.index_columns VALUES (@0, 1, @1, 1)", IdOf(table), id);
+                Query(
+                    "INSERT INTO sys.indexes VALUES (@0, 1, 1); INSERT INTO sys.index_columns VALUES (@0, 1, @1, 1)",
+                    IdOf(table),
+                    id);
             }
         }
 
@@ -153,7 +172,8 @@ internal sealed class StandIn : IDisposable
                 break;
             case "sp_cdc_enable_table":
                 var source = IdOf(arguments["@source_name"]);
-                var names = Query("SELECT name FROM sys.columns WHERE object_id = @0", source).Select(row => $"\"{row[0]}\"");
+                var names = Query("SELECT name FROM sys.columns WHERE object_id = @0", source)
+                    .Select(row => $"\"{row[0]}\"");
                 Query(
                     $"""
                     INSERT INTO cdc.change_tables VALUES (@0, @1, @2, @3, @0);
@@ -169,7 +189,9 @@ internal sealed class StandIn : IDisposable
                     ++_count, source, instance, commit);
                 break;
             case "sp_cdc_disable_table":
-                Query($"DELETE FROM cdc.change_tables WHERE capture_instance = @0; DROP TABLE cdc.[{instance}_CT]", instance);
+                Query(
+                    $"DELETE FROM cdc.change_tables WHERE capture_instance = @0; DROP TABLE cdc.[{instance}_CT]",
+                    instance);
                 break;
             default:
                 Assert.Equal("sp_cdc_cleanup_change_table", procedure);
@@ -211,15 +233,20 @@ internal sealed class StandIn : IDisposable
                 var old = olds.GetValueOrDefault(id);
                 var now = news.GetValueOrDefault(id);
                 var sequence = new Lsn((UInt128)(++_count)).ToBytes();
-                var changed = Enumerable.Range(0, instance.Columns.Count).Where(at => !Equals(old?[at], now?[at])).ToList();
+                var changed = Enumerable.Range(0, instance.Columns.Count)
+                    .Where(at => !Equals(old?[at], now?[at]))
+                    .ToList();
                 if (old is null || now is null || changed.Exists(at => HasFlag(at, Key)))
                 {
-                    Add(++_command, ChangePosition.Delete, old?.Select((value, at) => HasFlag(at, Text) ? null : value));
+                    Add(++_command, ChangePosition.Delete, old?.Select(
+                        (value, at) => HasFlag(at, Text) ? null : value));
                     deferredInserts.Add(() => Add(++_command, ChangePosition.Insert, now));
                 }
                 else if (changed.Count > 0)
                 {
-                    var kept = old.Select((value, at) => HasFlag(at, Text) || (HasFlag(at, Large) && !changed.Contains(at)) ? null : value);
+                    var kept = old.Select(
+                        (value, at) =>
+                            HasFlag(at, Text) || (HasFlag(at, Large) && !changed.Contains(at)) ? null : value);
                     Add(++_command, ChangePosition.BeforeUpdate, kept);
                     Add(_command, ChangePosition.AfterUpdate, now);
                 }
@@ -229,7 +256,9 @@ internal sealed class StandIn : IDisposable
                     if (row is not null)
                     {
                         object?[] values = [commit, command, sequence, operation, changed.Sum(at => 1L << at), .. row];
-                        Query($"INSERT INTO cdc.[{instance.Name}_CT] VALUES ({string.Join(", ", values.Select((_, at) => $"@{at}"))})", values);
+                        Query(
+                            $"INSERT INTO cdc.[{instance.Name}_CT] VALUES ({string.Join(", ", values.Select((_, at) => $"@{at}"))})",
+                            values);
                     }
                 }
             }
@@ -240,11 +269,13 @@ internal sealed class StandIn : IDisposable
         }
 
         List<Dictionary<object, object[]>> ReadAll() => instances.ConvertAll(
-            instance => Query($"SELECT rowid, {string.Join(", ", instance.Columns.Select(column => column[0]))} FROM dbo.[{instance.Table}]")
+            instance => Query(
+                $"SELECT rowid, {string.Join(", ", instance.Columns.Select(column => column[0]))} FROM dbo.[{instance.Table}]")
                 .ToDictionary(row => row[0], row => row[1..]));
     }
 
-    private List<object[]> Query(string statement, params object?[] values) => Query(statement, values.Select((value, at) => ($"@{at}", value)));
+    private List<object[]> Query(string statement, params object?[] values) =>
+        Query(statement, values.Select((value, at) => ($"@{at}", value)));
 
     private List<object[]> Query(string statement, IEnumerable<(string Name, object? Value)> parameters)
     {
@@ -252,7 +283,8 @@ internal sealed class StandIn : IDisposable
         command.CommandText = statement;
         command.Parameters.AddRange(
             parameters.Select(parameter =>
-                new SqliteParameter(parameter.Name, parameter.Value is Lsn lsn ? lsn.ToBytes() : parameter.Value ?? DBNull.Value)));
+                new SqliteParameter(
+                    parameter.Name, parameter.Value is Lsn lsn ? lsn.ToBytes() : parameter.Value ?? DBNull.Value)));
         using var reader = command.ExecuteReader();
         var rows = new List<object[]>();
         while (reader.Read())
@@ -287,8 +319,12 @@ internal sealed class StandIn : IDisposable
             lock (server._lock)
             {
                 rows = server.Query(
-                    statement.Replace("OFFSET 0 ROWS FETCH NEXT @rows ROWS ONLY", "LIMIT @rows", StringComparison.Ordinal)
-                        .Replace("sys.fn_cdc_get_max_lsn()", "(SELECT MAX(start_lsn) FROM cdc.lsn_time_mapping)", StringComparison.Ordinal)
+                    statement.Replace(
+                        "OFFSET 0 ROWS FETCH NEXT @rows ROWS ONLY", "LIMIT @rows", StringComparison.Ordinal)
+                        .Replace(
+                            "sys.fn_cdc_get_max_lsn()",
+                            "(SELECT MAX(start_lsn) FROM cdc.lsn_time_mapping)",
+                            StringComparison.Ordinal)
                         .Replace("sys.fn_", "fn_", StringComparison.Ordinal)
                         .Replace("DATEPART(TZOFFSET, SYSDATETIMEOFFSET())", "120", StringComparison.Ordinal),
                     parameters.Select(parameter => (parameter.Name, (object?)parameter.Value)));

@@ -10,11 +10,13 @@ internal static class TransactSql
 
     public static TSqlStatement Parse(string statement) => Known.GetOrAdd(statement, text =>
     {
-        var script = (TSqlScript)new TSql130Parser(initialQuotedIdentifiers: true).Parse(new StringReader(text), out var errors);
+        var script =
+            (TSqlScript)new TSql130Parser(initialQuotedIdentifiers: true).Parse(new StringReader(text), out var errors);
         Assert.True(errors.Count == 0, $"{errors.FirstOrDefault()?.Message} in: {text}");
         return Assert.Single(Assert.Single(script.Batches).Statements);
     });
 
     public static string TextOf(TSqlFragment part) =>
-        string.Concat(part.ScriptTokenStream.Take(part.FirstTokenIndex..(part.LastTokenIndex + 1)).Select(token => token.Text));
+        string.Concat(
+            part.ScriptTokenStream.Take(part.FirstTokenIndex..(part.LastTokenIndex + 1)).Select(token => token.Text));
 }

@@ -10,7 +10,8 @@ public class SyslogParserTests
     private static readonly DateTimeOffset Received = new(2024, 6, 15, 12, 0, 7, TimeSpan.Zero);
 
     /// <summary>Its clocks are two hours ahead of UTC in all seasons.</summary>
-    private static readonly SyslogParser Parser = new(TimeZoneInfo.CreateCustomTimeZone("there", TimeSpan.FromHours(2), "there", "there"));
+    private static readonly SyslogParser Parser =
+        new(TimeZoneInfo.CreateCustomTimeZone("there", TimeSpan.FromHours(2), "there", "there"));
 
     [Theory]
     // The examples of RFC 3164 and RFC 5424.
@@ -30,18 +31,27 @@ public class SyslogParserTests
         "<189>29: *Mar  1 18:46:11.123 UTC: %SYS-5-CONFIG_I: Configured from console",
         "RFC3164|23.5|2024-03-01T18:46:11||%SYS-5-CONFIG_I||Configured from console")]
     [InlineData(
-        "<189>29: core1: Jun 15 13:46:11 CEST: %LINK-3-UPDOWN: Interface up", "RFC3164|23.5|2024-06-15T11:46:11|core1|%LINK-3-UPDOWN||Interface up")]
+        "<189>29: core1: Jun 15 13:46:11 CEST: %LINK-3-UPDOWN: Interface up",
+        "RFC3164|23.5|2024-06-15T11:46:11|core1|%LINK-3-UPDOWN||Interface up")]
     [InlineData(
         "<166>Jan 05 2023 10:15:32 fw01 : %ASA-6-302013: Built inbound TCP",
         "RFC3164|20.6|2023-01-05T08:15:32|fw01|%ASA-6-302013||Built inbound TCP")]
     [InlineData("<166>%ASA-6-302013: Built inbound TCP", "RFC3164|20.6|||%ASA-6-302013||Built inbound TCP")]
-    [InlineData("<30>2024-06-15T13:59:59.123456789+02:00 web nginx[12]: x: y", "RFC3164|3.6|2024-06-15T11:59:59|web|nginx|12|x: y")]
+    [InlineData(
+        "<30>2024-06-15T13:59:59.123456789+02:00 web nginx[12]: x: y",
+        "RFC3164|3.6|2024-06-15T11:59:59|web|nginx|12|x: y")]
     [InlineData("<30>2024-06-15 13:59:59,5 web nginx: x", "RFC3164|3.6|2024-06-15T11:59:59|web|nginx||x")]
-    [InlineData("<78>Jun 15 13:59:59 CRON[12]: (root) CMD (x)", "RFC3164|9.6|2024-06-15T11:59:59||CRON|12|(root) CMD (x)")]
-    [InlineData("<189>date=2024-06-15 time=12:00:00 devname=\"FG\"", "RFC3164|23.5|||||date=2024-06-15 time=12:00:00 devname=\"FG\"")]
-    [InlineData("<30>system,info,account user admin logged in", "RFC3164|3.6|||||system,info,account user admin logged in")]
+    [InlineData(
+        "<78>Jun 15 13:59:59 CRON[12]: (root) CMD (x)", "RFC3164|9.6|2024-06-15T11:59:59||CRON|12|(root) CMD (x)")]
+    [InlineData(
+        "<189>date=2024-06-15 time=12:00:00 devname=\"FG\"",
+        "RFC3164|23.5|||||date=2024-06-15 time=12:00:00 devname=\"FG\"")]
+    [InlineData(
+        "<30>system,info,account user admin logged in", "RFC3164|3.6|||||system,info,account user admin logged in")]
     [InlineData("Jun 15 13:59:59 web sshd[3]: no priority", "RFC3164|.|2024-06-15T11:59:59|web|sshd|3|no priority")]
-    [InlineData("<13>Jun 15 13:59:59 web java: line 1\n  at line 2\r\n", "RFC3164|1.5|2024-06-15T11:59:59|web|java||line 1\n  at line 2")]
+    [InlineData(
+        "<13>Jun 15 13:59:59 web java: line 1\n  at line 2\r\n",
+        "RFC3164|1.5|2024-06-15T11:59:59|web|java||line 1\n  at line 2")]
     [InlineData("<13>Feb 29 13:59:59 web a: x", "RFC3164|1.5|2024-02-29T11:59:59|web|a||x")]
     // No syslog.
     [InlineData("hello world", "UNKNOWN|.|||||hello world")]
@@ -72,7 +82,8 @@ public class SyslogParserTests
             ["CEF", "fw", "Vendor", "Pro|duct", "1.0", "100", "worm \\ stopped", "10"],
             new[]
             {
-                "type", "host", "deviceVendor", "deviceProduct", "deviceVersion", "deviceEventClassId", "name", "severity"
+                "type", "host", "deviceVendor", "deviceProduct", "deviceVersion", "deviceEventClassId", "name",
+                "severity"
             }.Select(field => value[field]));
         Assert.Equal(
             ["src=10.0.0.1", "msg=a b=c\nd", "cs1Label=Rule", "dst=2.1.2.2"],
@@ -85,7 +96,8 @@ public class SyslogParserTests
     public void A_year_that_is_missing_is_the_last_that_fits(string received, string time, string expected)
     {
         var message = Parser.Parse(
-            Encoding.UTF8.GetBytes($"<13>{time} web a: x"), DateTimeOffset.Parse(received, System.Globalization.CultureInfo.InvariantCulture));
+            Encoding.UTF8.GetBytes($"<13>{time} web a: x"),
+            DateTimeOffset.Parse(received, System.Globalization.CultureInfo.InvariantCulture));
 
         Assert.Equal(expected, message.Date!.Value.UtcDateTime.ToString("s"));
     }
@@ -134,7 +146,8 @@ public class SyslogParserTests
     {
         var date = (DateTime)value["date"]!;
         var line = string.Join(
-            '|', value["type"], $"{value["facility"]}.{value["level"]}", date == Received.UtcDateTime ? "" : date.ToString("s"), value["host"],
+            '|', value["type"], $"{value["facility"]}.{value["level"]}",
+            date == Received.UtcDateTime ? "" : date.ToString("s"), value["host"],
             value["tag"] ?? value["appName"], value["processId"], value["message"]);
         if (value["messageId"] is string id)
         {

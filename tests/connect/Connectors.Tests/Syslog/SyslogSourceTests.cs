@@ -28,13 +28,17 @@ public class SyslogSourceTests
         await using var source = await CreateSource(protocol).StartAsync();
         var before = DateTime.UtcNow;
 
-        Run("/usr/bin/logger", ["-n", "127.0.0.1", "-P", $"{_port}", .. options, "-t", "shop", "-p", "local0.warning", "Größe: 5"]);
+        Run("/usr/bin/logger",
+        [
+            "-n", "127.0.0.1", "-P", $"{_port}", .. options, "-t", "shop", "-p", "local0.warning", "Größe: 5",
+        ]);
         var record = Assert.Single(await source.ReadAsync(1));
 
         var value = (Struct)record.Value!;
         Assert.Equal(
             ("syslog", type, 16, 4, "shop", "Größe: 5", "127.0.0.1"),
-            (record.Topic, value["type"], value["facility"], value["level"], value["tag"] ?? value["appName"], value["message"],
+            (record.Topic, value["type"], value["facility"], value["level"], value["tag"] ?? value["appName"],
+                value["message"],
                 value["remoteAddress"]));
         Assert.Equal(record.Key, value["host"]);
         Assert.InRange((DateTime)value["date"]!, before.AddSeconds(-2), DateTime.UtcNow);
@@ -51,12 +55,14 @@ public class SyslogSourceTests
             Path.Combine(folder, "conf"),
             $"global(workDirectory=\"{folder}\")\nmodule(load=\"imuxsock\" SysSock.Use=\"off\")\ninput(type=\"imuxsock\" Socket=\"{folder}/log\")\n"
             + $"*.* action(type=\"omfwd\" target=\"127.0.0.1\" port=\"{_port}\" protocol=\"tcp\" TCP_Framing=\"octet-counted\" template=\"RSYSLOG_SyslogProtocol23Format\")\n");
-        using var program = Process.Start("/usr/sbin/rsyslogd", ["-n", "-f", Path.Combine(folder, "conf"), "-i", Path.Combine(folder, "pid")]);
+        using var program = Process.Start(
+            "/usr/sbin/rsyslogd", ["-n", "-f", Path.Combine(folder, "conf"), "-i", Path.Combine(folder, "pid")]);
         try
         {
             Wait.Until(() => File.Exists(Path.Combine(folder, "log")), () => "rsyslogd listens");
             Run("/usr/bin/logger", "-u", Path.Combine(folder, "log"), "-t", "shop", "one");
-            var records = await source.ReadUntilAsync(read => read.Any(record => (string?)((Struct)record.Value!)["message"] == "one"));
+            var records = await source.ReadUntilAsync(
+                read => read.Any(record => (string?)((Struct)record.Value!)["message"] == "one"));
 
             Assert.Contains(records, record => (string?)((Struct)record.Value!)["appName"] == "shop");
         }
@@ -75,10 +81,14 @@ public class SyslogSourceTests
         using (var sender = new TcpClient("127.0.0.1", _port))
         {
             var stream = sender.GetStream();
-            await stream.WriteAsync(Encoding.ASCII.GetBytes($"<13>{new string('a', 65_536)}\n<13>{new string('b', Framing.MaxBytes)}\n<13>cut"));
+            await stream.WriteAsync(
+                Encoding.ASCII.GetBytes(
+                    $"<13>{new string('a', 65_536)}\n<13>{new string('b', Framing.MaxBytes)}\n<13>cut"));
         }
 
-        var messages = (await source.ReadAsync(4)).Select(record => (string)((Struct)record.Value!)["message"]!).ToList();
+        var messages = (await source.ReadAsync(4))
+            .Select(record => (string)((Struct)record.Value!)["message"]!)
+            .ToList();
 
         Assert.Equal([65_536, Framing.MaxBytes - 4, 4, 3], messages.Select(message => message.Length));
         Assert.Equal("cut", messages[3]);
@@ -98,9 +108,11 @@ public class SyslogSourceTests
             ("syslog.ssl.cert.chain.path", Path.Combine(folder, "logs.pem")),
             ("syslog.ssl.key.path", Path.Combine(folder, "logs.key"))).StartAsync();
 
-        // It stays open: closed with the server's session tickets unread, it would be reset, and the message could be lost.
+        // It stays open: closed with the server's session tickets unread, it would be reset, and the message could be
+        // lost.
         using var sender = new TcpClient("127.0.0.1", _port);
-        await using var stream = new SslStream(sender.GetStream(), false, (_, server, _, _) => server!.Subject == "CN=logs");
+        await using var stream =
+            new SslStream(sender.GetStream(), false, (_, server, _, _) => server!.Subject == "CN=logs");
         await stream.AuthenticateAsClientAsync("logs");
         await stream.WriteAsync("8 <13>safe"u8.ToArray());
 
@@ -154,7 +166,9 @@ public class SyslogSourceTests
         await sender.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"{method} /{rest}".PadRight(length, 'a')));
 
         Assert.Empty(await source.ReadUntilAsync(read => read.Count > 0 || !source.Dropped.IsEmpty));
-        Assert.Equal([("TCP from 127.0.0.1", "The connection is closed, because it begins with an HTTP request.", 1L)], source.Dropped);
+        Assert.Equal(
+            [("TCP from 127.0.0.1", "The connection is closed, because it begins with an HTTP request.", 1L)],
+            source.Dropped);
     }
 
     [Fact]
@@ -170,7 +184,9 @@ public class SyslogSourceTests
 
     private static void RequireProgram(string program, string package)
     {
-        Assert.True(File.Exists(program) || Environment.GetEnvironmentVariable("CI") is null, $"The package {package} is missing.");
+        Assert.True(
+            File.Exists(program) || Environment.GetEnvironmentVariable("CI") is null,
+            $"The package {package} is missing.");
         Skip.IfNot(File.Exists(program), $"the package {package} is missing");
     }
 
@@ -182,5 +198,10 @@ public class SyslogSourceTests
     }
 
     private RunningSource CreateSource(string protocol, params (string Name, string Value)[] settings) =>
-        new(() => new SyslogSourceConnector(), [("syslog.port", $"{_port}"), ("syslog.listener", protocol), .. settings]);
+        new(() => new SyslogSourceConnector(),
+        [
+            ("syslog.port", $"{_port}"),
+            ("syslog.listener", protocol),
+            .. settings,
+        ]);
 }

@@ -16,10 +16,14 @@ public sealed class ClusterFailureTests(MilenaFixture milena) : IClassFixture<Mi
     public async Task Clients_hear_why_a_topic_cannot_hold_a_registry(int partitions, string policy, string reason)
     {
         var topic = $"_schemas-{Guid.NewGuid():N}";
-        await milena.Broker.Client.Admin.CreateTopicAsync(topic, partitions, configs: new Dictionary<string, string> { ["cleanup.policy"] = policy });
+        await milena.Broker.Client.Admin.CreateTopicAsync(
+            topic, partitions, configs: new Dictionary<string, string> { ["cleanup.policy"] = policy });
         await using var registry = await StartAsync(milena.Broker, topic);
         Assert.Contains(reason, (await registry.GetAsync("/subjects")).AssertError(50001), StringComparison.Ordinal);
-        Assert.Contains(reason, (await registry.PostAsync("/subjects/users/versions", Body("\"int\""))).AssertError(50001), StringComparison.Ordinal);
+        Assert.Contains(
+            reason,
+            (await registry.PostAsync("/subjects/users/versions", Body("\"int\""))).AssertError(50001),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -32,6 +36,7 @@ public sealed class ClusterFailureTests(MilenaFixture milena) : IClassFixture<Mi
 
         // On a busy machine, a check may find the last broker silent too. The next one corrects the reason.
         await Wait.UntilAsync(
-            async () => (await registry.GetAsync("/subjects")).AssertError(50002), reason => reason.Contains("controller", StringComparison.Ordinal));
+            async () => (await registry.GetAsync("/subjects")).AssertError(50002),
+            reason => reason.Contains("controller", StringComparison.Ordinal));
     }
 }

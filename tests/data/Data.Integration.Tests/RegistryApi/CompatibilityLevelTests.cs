@@ -12,7 +12,9 @@ public sealed class CompatibilityLevelTests(MilenaFixture milena) : IClassFixtur
     private static readonly string IdAndName = Record("User", "id:int", "name:string");
     private static readonly string IdAndDefaultName = Record("User", "id:int", NameWithDefault);
 
-    /// <summary>First two versions are registered without a check, and then a third one is compared with them.</summary>
+    /// <summary>
+    /// First two versions are registered without a check, and then a third one is compared with them.
+    /// </summary>
     public static TheoryData<string, string, string, string, bool> Cases() => new()
     {
         // A new reader lacks a value for a field without a default; an old reader for one that is left out.
@@ -34,7 +36,8 @@ public sealed class CompatibilityLevelTests(MilenaFixture milena) : IClassFixtur
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public async Task Each_level_compares_as_its_name_says(string level, string first, string second, string third, bool isCompatible)
+    public async Task Each_level_compares_as_its_name_says(
+        string level, string first, string second, string third, bool isCompatible)
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.PutAsync("/config/users", new JsonObject { ["compatibility"] = "NONE" });
@@ -58,8 +61,12 @@ public sealed class CompatibilityLevelTests(MilenaFixture milena) : IClassFixtur
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", Id);
-        Assert.Contains("name", (await registry.PostAsync("/subjects/users/versions", Body(IdAndName))).AssertError(40901), StringComparison.Ordinal);
-        var check = await registry.PostAsync("/compatibility/subjects/users/versions/latest?verbose=true", Body(IdAndName));
+        Assert.Contains(
+            "name",
+            (await registry.PostAsync("/subjects/users/versions", Body(IdAndName))).AssertError(40901),
+            StringComparison.Ordinal);
+        var check =
+            await registry.PostAsync("/compatibility/subjects/users/versions/latest?verbose=true", Body(IdAndName));
         Assert.False((bool)check.Json["is_compatible"]!);
         Assert.Contains("name", (string?)check.Json["messages"]![0], StringComparison.Ordinal);
         Assert.Equal([1], (await registry.GetAsync("/subjects/users/versions")).Numbers);
@@ -71,10 +78,13 @@ public sealed class CompatibilityLevelTests(MilenaFixture milena) : IClassFixtur
         static JsonObject Json(string properties) =>
             new() { ["schemaType"] = "JSON", ["schema"] = $$$"""{"type":"object","properties":{{{{properties}}}}}""" };
         await using var registry = await StartAsync(milena.Broker);
-        Assert.Equal("""{"id":1}""", (await registry.PostAsync("/subjects/users/versions", Json("""  "id":{"type":"integer"}  """))).Text);
+        Assert.Equal(
+            """{"id":1}""",
+            (await registry.PostAsync("/subjects/users/versions", Json("""  "id":{"type":"integer"}  """))).Text);
         var schema = (await registry.GetAsync("/schemas/ids/1")).Json;
         Assert.Equal(
-            ("JSON", """{"type":"object","properties":{"id":{"type":"integer"}}}"""), ((string?)schema["schemaType"], (string?)schema["schema"]));
+            ("JSON", """{"type":"object","properties":{"id":{"type":"integer"}}}"""),
+            ((string?)schema["schemaType"], (string?)schema["schema"]));
 
         // Objects were free to have any "name" before.
         var next = Json(""" "id":{"type":"integer"},"name":{"type":"string"} """);
@@ -92,7 +102,9 @@ public sealed class CompatibilityLevelTests(MilenaFixture milena) : IClassFixtur
         (await registry.PostAsync("/compatibility/subjects/nobody/versions/1", Body(Id))).AssertError(40401);
         (await registry.PostAsync("/compatibility/subjects/users/versions/9", Body(Id))).AssertError(40402);
         (await registry.PostAsync("/compatibility/subjects/users/versions/x", Body(Id))).AssertError(42202);
-        Assert.Equal("""{"is_compatible":true}""", (await registry.PostAsync("/compatibility/subjects/nobody/versions/latest", Body(Id))).Text);
+        Assert.Equal(
+            """{"is_compatible":true}""",
+            (await registry.PostAsync("/compatibility/subjects/nobody/versions/latest", Body(Id))).Text);
         (await registry.PostAsync("/compatibility/subjects/users/versions/1", Body("{}"))).AssertError(42201);
         var verbose = await registry.PostAsync("/compatibility/subjects/users/versions/1?verbose=true", Body("{}"));
         Assert.Equal((200, false), (verbose.Status, (bool)verbose.Json["is_compatible"]!));

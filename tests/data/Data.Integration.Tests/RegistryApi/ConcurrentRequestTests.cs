@@ -19,15 +19,21 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     private const int Many = 50;
 
     private readonly ConcurrentQueue<ApiKey> _requests = new();
-    private readonly ConcurrentDictionary<ApiKey, (TaskCompletionSource Reached, TaskCompletionSource Released)> _held = new();
+    private readonly ConcurrentDictionary<ApiKey, (TaskCompletionSource Reached, TaskCompletionSource Released)> _held =
+        new();
     private readonly RegistryOptions _options = WithoutTimeouts with { Topic = $"_schemas-{Guid.NewGuid():N}" };
     private MilenaClient _client = null!;
     private LocalRegistry _registry = null!;
 
     public async Task InitializeAsync()
     {
-        var transport = new WatchedTransport { Asking = (key, _) => _requests.Enqueue(key), Responded = (key, _) => WaitIfHeldAsync(key) };
-        _client = MilenaClient.Connect(transport, milena.Broker.BootstrapServers, new ClientOptions { AllowTopicCreation = false });
+        var transport = new WatchedTransport
+        {
+            Asking = (key, _) => _requests.Enqueue(key),
+            Responded = (key, _) => WaitIfHeldAsync(key),
+        };
+        _client = MilenaClient.Connect(
+            transport, milena.Broker.BootstrapServers, new ClientOptions { AllowTopicCreation = false });
         _registry = new LocalRegistry(_options);
         _registry.Open(_client);
         await RegisterAsync("known", "\"int\"");
@@ -47,7 +53,9 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
         await BeginRoundAsync();
         _requests.Clear();
         var known = Enumerable.Range(0, Many).Select(_ => RegisterAsync("known", "\"int\"")).ToList();
-        var added = Enumerable.Range(0, Many).Select(number => RegisterAsync($"s{number}", Record($"R{number}", "id:int"))).ToList();
+        var added = Enumerable.Range(0, Many)
+            .Select(number => RegisterAsync($"s{number}", Record($"R{number}", "id:int")))
+            .ToList();
         var read = Enumerable.Range(0, Many).Select(_ => _registry.GetVersionAsync("known").AsTask()).ToList();
         Release(ApiKey.ListOffsets);
         Assert.All(await Task.WhenAll(known.Concat(read)), schema => Assert.Equal((1, 1), (schema.Id, schema.Version)));
@@ -78,12 +86,15 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
         var again = RegisterAsync("users", "\"int\"");
         var incompatible = RegisterAsync("users", "\"string\"");
         var left = RegisterAsync("left", "\"bytes\"", leaving.Token);
-        var large = RegisterAsync("large", $$"""{"type":"record","name":"Large","doc":"{{new string('x', 2 << 20)}}","fields":[]}""");
+        var large = RegisterAsync(
+            "large", $$"""{"type":"record","name":"Large","doc":"{{new string('x', 2 << 20)}}","fields":[]}""");
         var second = RegisterAsync("users", "\"long\"");
         await leaving.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => left);
         Release(ApiKey.ListOffsets);
-        Assert.Equal([(1, 1), (1, 1), (2, 2)], (await Task.WhenAll(first, again, second)).Select(schema => (schema.Id, schema.Version!.Value)));
+        Assert.Equal(
+            [(1, 1), (1, 1), (2, 2)],
+            (await Task.WhenAll(first, again, second)).Select(schema => (schema.Id, schema.Version!.Value)));
         Assert.Equal(40901, (await Assert.ThrowsAsync<RegistryException>(() => incompatible)).ErrorCode);
         Assert.Equal(42209, (await Assert.ThrowsAsync<RegistryException>(() => large)).ErrorCode);
         Assert.Equal(["known", "users"], _registry.Log.State.Subjects.Keys);
@@ -117,7 +128,8 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
             },
             CancellationToken.None,
             needsWrittenState: true);
-        await LoseNextRoundAsync(before, registering, () => other.PutAsync("/config/known", new JsonObject { ["compatibility"] = "FULL" }));
+        await LoseNextRoundAsync(
+            before, registering, () => other.PutAsync("/config/known", new JsonObject { ["compatibility"] = "FULL" }));
         Assert.Equal(40901, (await Assert.ThrowsAsync<RegistryException>(() => registering)).ErrorCode);
         Assert.Equal([1], await deleting);
     }
@@ -165,11 +177,14 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private Task<RegisteredSchema> RegisterAsync(string subject, string schema, CancellationToken cancellation = default) =>
-        _registry.RegisterAsync(subject, new SchemaDefinition(SchemaFormat.Avro, schema), cancellation: cancellation).AsTask();
+    private Task<RegisteredSchema> RegisterAsync(
+        string subject, string schema, CancellationToken cancellation = default) =>
+        _registry.RegisterAsync(subject, new SchemaDefinition(SchemaFormat.Avro, schema), cancellation: cancellation)
+            .AsTask();
 
     /// <summary>
-    /// Sends a known schema, and holds back the broker's response about the end of the topic. Later changes wait for the next round.
+    /// Sends a known schema, and holds back the broker's response about the end of the topic. Later changes wait for
+    /// the next round.
     /// </summary>
     private async Task<Task<RegisteredSchema>> BeginRoundAsync()
     {
@@ -179,7 +194,9 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
         return registering;
     }
 
-    /// <summary>Ends the held round, and lets another registry write after the next round has learnt the end of the topic.</summary>
+    /// <summary>
+    /// Ends the held round, and lets another registry write after the next round has learnt the end of the topic.
+    /// </summary>
     private async Task LoseNextRoundAsync(Task held, Task change, Func<Task> writeElsewhere)
     {
         _ = Hold(ApiKey.Fetch);

@@ -20,7 +20,8 @@ public sealed class ConfluentClientTests(MilenaFixture milena) : IClassFixture<M
         var schema = (RecordSchema)Avro.Schema.Parse(RegistryInTest.Record("User", "name:string"));
         var user = new GenericRecord(schema);
         user.Add("name", "Alice");
-        using var producer = new ProducerBuilder<string, GenericRecord>(new ProducerConfig { BootstrapServers = milena.Broker.BootstrapServers })
+        using var producer = new ProducerBuilder<string, GenericRecord>(
+            new ProducerConfig { BootstrapServers = milena.Broker.BootstrapServers })
             .SetValueSerializer(new AvroSerializer<GenericRecord>(client)).Build();
         await producer.ProduceAsync("users", new Message<string, GenericRecord> { Key = "1", Value = user });
 
@@ -50,7 +51,8 @@ public sealed class ConfluentClientTests(MilenaFixture milena) : IClassFixture<M
         Assert.Equal(
             (1, id),
             ((await client.GetLatestSchemaAsync("users")).Version,
-                (await client.LookupSchemaAsync("users", new Confluent.SchemaRegistry.Schema(v1, SchemaType.Avro), false)).Id));
+                (await client.LookupSchemaAsync(
+                    "users", new Confluent.SchemaRegistry.Schema(v1, SchemaType.Avro), false)).Id));
         Assert.False(await client.IsCompatibleAsync("users", new Confluent.SchemaRegistry.Schema(v2, SchemaType.Avro)));
         var rejected = await Assert.ThrowsAsync<SchemaRegistryException>(
             () => client.RegisterSchemaAsync("users", new Confluent.SchemaRegistry.Schema(v2, SchemaType.Avro)));

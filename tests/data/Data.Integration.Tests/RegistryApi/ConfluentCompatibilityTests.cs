@@ -14,14 +14,18 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync("users", """{"type":"record","name":"User","namespace":"old","fields":[]}""");
-        Assert.Equal(2, await registry.RegisterAsync("users", """{"type":"record","name":"User","namespace":"new","fields":[]}"""));
+        Assert.Equal(
+            2,
+            await registry.RegisterAsync("users", """{"type":"record","name":"User","namespace":"new","fields":[]}"""));
     }
 
     [Fact]
     public async Task Serializers_ask_for_associations_first_and_hear_that_there_are_none()
     {
         await using var registry = await StartAsync(milena.Broker);
-        Assert.Equal("[]", (await registry.GetAsync("/associations/resources/-/users?resourceType=topic&associationType=value")).Text);
+        Assert.Equal(
+            "[]",
+            (await registry.GetAsync("/associations/resources/-/users?resourceType=topic&associationType=value")).Text);
         Assert.Equal("[]", (await registry.GetAsync("/associations/subjects/users-value")).Text);
         (await registry.PostAsync("/associations", new JsonObject())).AssertError(404);
         Assert.Equal("""{"attributes":[]}""", (await registry.GetAsync("/v1/metadata/deployment")).Text);
@@ -67,7 +71,8 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync(":.test:address", Record("Address", "street:string"));
         var person = Body(Record("Person", "home:Address"));
-        person["references"] = new JsonArray(new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = -1 });
+        person["references"] = new JsonArray(
+            new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = -1 });
         Assert.Equal(200, (await registry.PostAsync("/subjects/:.test:person/versions", person)).Status);
         Assert.Equal([2], (await registry.GetAsync("/subjects/:.test:address/versions/1/referencedby")).Numbers);
         (await registry.DeleteAsync("/subjects/:.test:address")).AssertError(42206);
@@ -80,13 +85,17 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
         var address = Record("Address", "street:string");
         await registry.RegisterAsync("address", address);
         var person = Body(Record("Person", "home:Address"));
-        person["references"] = new JsonArray(new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = 1 });
+        person["references"] = new JsonArray(
+            new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = 1 });
         await registry.PostAsync("/subjects/person/versions", person);
         await registry.DeleteAsync("/subjects/person");
         await registry.DeleteAsync("/subjects/address");
         Assert.Equal(1, await registry.RegisterAsync("address", address));
         Assert.Equal([1, 2], (await registry.GetAsync("/subjects/address/versions?deleted=true")).Numbers);
-        Assert.Contains("street", (await registry.GetAsync("/schemas/ids/2/schema?format=resolved")).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "street",
+            (await registry.GetAsync("/schemas/ids/2/schema?format=resolved")).Text,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -96,7 +105,8 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
         await registry.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
         await registry.RegisterAsync("all", Record("Address", "street:string"));
         var person = Body(Record("Person", "home:Address"));
-        person["references"] = new JsonArray(new JsonObject { ["name"] = "Address", ["subject"] = "all", ["version"] = 1 });
+        person["references"] = new JsonArray(
+            new JsonObject { ["name"] = "Address", ["subject"] = "all", ["version"] = 1 });
         await registry.PostAsync("/subjects/all/versions", person);
         (await registry.DeleteAsync("/subjects/all/versions/1")).AssertError(42206);
         Assert.Equal([1, 2], (await registry.DeleteAsync("/subjects/all")).Numbers);

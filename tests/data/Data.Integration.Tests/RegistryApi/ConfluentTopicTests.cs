@@ -20,7 +20,8 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
             """{"subject":"gone","version":1,"id":5,"schema":"\"long\"","deleted":false}"""),
         ("""{"keytype":"DELETE_SUBJECT","subject":"gone","magic":0}""", """{"subject":"gone","version":1}"""),
         ("""{"keytype":"MODE","subject":"users-value","magic":0}""", """{"mode":"READONLY"}"""),
-        ("""{"keytype":"CONTEXT","tenant":"default","context":".x","magic":0}""", """{"tenant":"default","context":".x"}"""),
+        ("""{"keytype":"CONTEXT","tenant":"default","context":".x","magic":0}""",
+            """{"tenant":"default","context":".x"}"""),
     ];
 
     [Fact]
@@ -40,19 +41,25 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
             await registry.DeleteAsync("/subjects/old?permanent=true");
         }
 
-        // Compaction keeps the last record of each key, byte by byte: a tombstone under a key of its own would bring the old schema back one day.
-        var last = (await ReadAsync(topic)).GroupBy(record => record.Key!).ToDictionary(records => records.Key, records => records.Last().Value);
+        // Compaction keeps the last record of each key, byte by byte: a tombstone under a key of its own would bring
+        // the old schema back one day.
+        var last = (await ReadAsync(topic))
+            .GroupBy(record => record.Key!)
+            .ToDictionary(records => records.Key, records => records.Last().Value);
         Assert.Null(last["""{"magic":0,"keytype":"SCHEMA","subject":"old","version":1}"""]);
         Assert.DoesNotContain("""{"keytype":"SCHEMA","subject":"old","version":1,"magic":1}""", last.Keys);
         var written = JsonNode.Parse(last["""{"keytype":"SCHEMA","subject":"new","version":1,"magic":1}"""]!)!;
-        Assert.Equal("""{"subject":"new","version":1,"id":6,"schema":"\u0022int\u0022","deleted":false}""", written.ToJsonString());
+        Assert.Equal(
+            """{"subject":"new","version":1,"id":6,"schema":"\u0022int\u0022","deleted":false}""",
+            written.ToJsonString());
     }
 
     [Fact]
     public async Task A_copy_of_a_topic_at_other_offsets_holds_the_same_registry()
     {
         await using var registry = await StartAsync(milena.Broker, await CreateSchemasTopicAsync());
-        var ids = new[] { await registry.RegisterAsync("a", "\"int\""), await registry.RegisterAsync("b", "\"bytes\"") };
+        var ids =
+            new[] { await registry.RegisterAsync("a", "\"int\""), await registry.RegisterAsync("b", "\"bytes\"") };
         var copy = $"_schemas-{Guid.NewGuid():N}";
         await milena.Broker.Client.Admin.CreateTopicAsync(
             copy, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
@@ -62,7 +69,9 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
         }
 
         await using var copied = await StartAsync(milena.Broker, copy);
-        Assert.Equal((await registry.GetAsync("/schemas?deleted=true")).Text, (await copied.GetAsync("/schemas?deleted=true")).Text);
+        Assert.Equal(
+            (await registry.GetAsync("/schemas?deleted=true")).Text,
+            (await copied.GetAsync("/schemas?deleted=true")).Text);
         Assert.Equal(ids[0], await copied.RegisterAsync("a", "\"int\""));
         Assert.Equal(ids[1], await copied.RegisterAsync("b", "\"bytes\""));
     }
@@ -70,7 +79,8 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task A_topic_that_ends_without_a_record_is_read_to_its_end()
     {
-        // Compaction leaves such ends when a new segment has begun. Here the records are deleted, which a compacted topic does not allow.
+        // Compaction leaves such ends when a new segment has begun. Here the records are deleted, which a compacted
+        // topic does not allow.
         var topic = $"_schemas-{Guid.NewGuid():N}";
         var admin = milena.Broker.Client.Admin;
         await admin.CreateTopicAsync(topic, partitions: 1);

@@ -27,8 +27,12 @@ public sealed class ContextReferenceTests(MilenaFixture milena) : IClassFixture<
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.RegisterAsync(":.eu:street", Record("Street", "name:string"));
-        Assert.Equal(200, (await registry.PostAsync("/subjects/:.eu:address/versions", CreateBodyWithReference("Address", "Street", "street"))).Status);
-        var response = await registry.PostAsync("/subjects/person/versions", CreateBodyWithReference("Person", "Address", ":.eu:address"));
+        Assert.Equal(
+            200,
+            (await registry.PostAsync(
+                "/subjects/:.eu:address/versions", CreateBodyWithReference("Address", "Street", "street"))).Status);
+        var response = await registry.PostAsync(
+            "/subjects/person/versions", CreateBodyWithReference("Person", "Address", ":.eu:address"));
         Assert.True(response.Status == 200, response.Text);
     }
 

@@ -15,7 +15,8 @@ public sealed class DeletedReferenceTests(MilenaFixture milena) : IClassFixture<
         var person = new JsonObject
         {
             ["schema"] = Record("Person", "home:Address"),
-            ["references"] = new JsonArray(new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = 1 }),
+            ["references"] = new JsonArray(
+                new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = 1 }),
         };
         Assert.Contains(
             "version 1 of \"address\"",

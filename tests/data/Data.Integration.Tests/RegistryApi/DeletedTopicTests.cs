@@ -9,13 +9,18 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
-/// <summary>Records in other topics carry the ids of schemas, so a topic that is deleted while a registry runs must not take them along.</summary>
+/// <summary>
+/// Records in other topics carry the ids of schemas, so a topic that is deleted while a registry runs must not take
+/// them along.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private static readonly Dictionary<string, string> Compacted = new() { ["cleanup.policy"] = "compact" };
 
-    /// <summary>A topic that brokers create by themselves deletes its records after a week, and all schemas with them.</summary>
+    /// <summary>
+    /// A topic that brokers create by themselves deletes its records after a week, and all schemas with them.
+    /// </summary>
     [Fact]
     public async Task A_node_replaces_a_deleted_topic_by_one_that_keeps_schemas()
     {
@@ -29,7 +34,8 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
         Assert.Equal("[]", await http.GetStringAsync(subjects));
 
         // There is nothing to write back, and no need for a topic.
-        var rejected = await Assert.ThrowsAsync<ClientException>(() => broker.Client.Admin.DescribeTopicAsync("_schemas"));
+        var rejected =
+            await Assert.ThrowsAsync<ClientException>(() => broker.Client.Admin.DescribeTopicAsync("_schemas"));
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, rejected.Code);
         using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, MediaType);
         using var registered = await http.PostAsync(new Uri("/subjects/users/versions", UriKind.Relative), body);
@@ -39,7 +45,9 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
         using var next = await http.PostAsync(new Uri("/subjects/others/versions", UriKind.Relative), other);
         Assert.Contains("\"id\":2,", await next.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.Equal("""["others","users"]""", await http.GetStringAsync(subjects));
-        Assert.Equal("compact", (await broker.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("_schemas")))["cleanup.policy"].Value);
+        Assert.Equal(
+            "compact",
+            (await broker.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("_schemas")))["cleanup.policy"].Value);
     }
 
     [Theory]
@@ -59,14 +67,19 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
         if (policyOfTheNext is not null)
         {
             await milena.Broker.Client.Admin.CreateTopicAsync(
-                registry.Topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = policyOfTheNext });
+                registry.Topic,
+                partitions: 1,
+                configs: new Dictionary<string, string> { ["cleanup.policy"] = policyOfTheNext });
         }
 
         // The id 2 may still stand in records.
         Assert.Equal(3, await registry.RegisterAsync("others", Record("Other", "id:int")));
-        Assert.Contains(logs.Messages, message => message.Contains($"{registry.Topic} was deleted", StringComparison.Ordinal));
+        Assert.Contains(
+            logs.Messages, message => message.Contains($"{registry.Topic} was deleted", StringComparison.Ordinal));
         Assert.Equal(
-            "compact", (await milena.Broker.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(registry.Topic)))["cleanup.policy"].Value);
+            "compact",
+            (await milena.Broker.Client.Admin.DescribeConfigsAsync(
+                ConfigResource.Topic(registry.Topic)))["cleanup.policy"].Value);
         await using var later = await StartAsync(milena.Broker, registry.Topic);
         foreach (var test in new[] { registry, later })
         {
@@ -79,10 +92,16 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
     [Fact]
     public void Schemas_of_the_new_topic_keep_their_ids_and_numbers()
     {
-        var earlier = ApplyVersions(new RegistryState(), Version("a", 1, 1, "\"int\""), Version("a", 2, 2, "\"long\""), Version("b", 1, 3, "\"bytes\""));
-        var present = ApplyVersions(new RegistryState(), Version("c", 1, 1, "\"string\""), Version("a", 2, 2, "\"long\""));
+        var earlier = ApplyVersions(
+            new RegistryState(),
+            Version("a", 1, 1, "\"int\""),
+            Version("a", 2, 2, "\"long\""),
+            Version("b", 1, 3, "\"bytes\""));
+        var present = ApplyVersions(
+            new RegistryState(), Version("c", 1, 1, "\"string\""), Version("a", 2, 2, "\"long\""));
         var missing = WriteBack.Compute(earlier, present);
-        Assert.Equal([RecordKey.UsedIds, new RecordKey(RecordKey.Schema, "b", 1)], missing.Records.Select(record => record.Key));
+        Assert.Equal(
+            [RecordKey.UsedIds, new RecordKey(RecordKey.Schema, "b", 1)], missing.Records.Select(record => record.Key));
         Assert.Equal(1, missing.Conflicts);
 
         // Another registry may do the same at the same time.
@@ -94,5 +113,6 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
         new(subject, version, id, null, null, null, null, schema, Deleted: false);
 
     private static RegistryState ApplyVersions(RegistryState state, params SchemaVersion[] versions) =>
-        versions.Aggregate(state, (before, version) => before.ApplyRecord(RecordKey.Of(version.Key), RegistryState.ToBytes(version)));
+        versions.Aggregate(
+            state, (before, version) => before.ApplyRecord(RecordKey.Of(version.Key), RegistryState.ToBytes(version)));
 }

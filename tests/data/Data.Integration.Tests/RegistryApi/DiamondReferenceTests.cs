@@ -9,7 +9,9 @@ public sealed class DiamondReferenceTests
     private const int Levels = 18;
     private const long MaxBytes = 4 << 20;
 
-    /// <summary>Each schema refers twice to the one below it, so there are 2^18 ways from the top to the bottom, and 18 schemas.</summary>
+    /// <summary>
+    /// Each schema refers twice to the one below it, so there are 2^18 ways from the top to the bottom, and 18 schemas.
+    /// </summary>
     [Fact]
     public void A_schema_that_is_reached_in_many_ways_is_resolved_once()
     {
@@ -17,7 +19,8 @@ public sealed class DiamondReferenceTests
         for (var level = 1; level <= Levels; level++)
         {
             var version = new SchemaVersion(
-                $"s{level}", 1, level, null, level == 1 ? null : CreateReferencesTo(level - 1), null, null, $$"""{"type":"fixed","name":"F{{level}}","size":1}""",
+                $"s{level}", 1, level, null, level == 1 ? null : CreateReferencesTo(level - 1), null, null,
+                $$"""{"type":"fixed","name":"F{{level}}","size":1}""",
                 Deleted: false);
             state = state.ApplyRecord(RecordKey.Of(version.Key), RegistryState.ToBytes(version));
         }
@@ -28,5 +31,6 @@ public sealed class DiamondReferenceTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, MaxBytes);
     }
 
-    private static IReadOnlyList<SchemaReference> CreateReferencesTo(int level) => [new($"a{level}", $"s{level}", 1), new($"b{level}", $"s{level}", 1)];
+    private static IReadOnlyList<SchemaReference> CreateReferencesTo(int level) =>
+        [new($"a{level}", $"s{level}", 1), new($"b{level}", $"s{level}", 1)];
 }

@@ -5,8 +5,8 @@ using Milena.SchemaRegistry.Storage;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// Topics of Confluent's registry may hold an id twice, when two of its nodes took themselves for the leader. That registry then leaves the second
-/// schema out.
+/// Topics of Confluent's registry may hold an id twice, when two of its nodes took themselves for the leader. That
+/// registry then leaves the second schema out.
 /// </summary>
 public sealed class DuplicateIdTests
 {
@@ -14,7 +14,8 @@ public sealed class DuplicateIdTests
     public void An_id_keeps_its_schema_when_another_one_has_it_too()
     {
         var replay = new TopicReplay(Guid.Empty);
-        Assert.Null(replay.Apply(Record(0, "a", """{"subject":"a","version":1,"id":1,"schema":"\"int\"","deleted":false}""")));
+        Assert.Null(
+            replay.Apply(Record(0, "a", """{"subject":"a","version":1,"id":1,"schema":"\"int\"","deleted":false}""")));
         Assert.Contains(
             "id 1",
             replay.Apply(Record(1, "b", """{"subject":"b","version":1,"id":1,"schema":"\"long\"","deleted":false}""")),
@@ -27,8 +28,10 @@ public sealed class DuplicateIdTests
     {
         // Imports could give one id to one text with different references.
         var replay = new TopicReplay(Guid.Empty);
-        replay.Apply(Record(0, "a", """{"id":1,"schema":"\"X\"","references":[{"name":"X","subject":"x","version":1}]}"""));
-        replay.Apply(Record(1, "b", """{"id":1,"schema":"\"X\"","references":[{"name":"X","subject":"x","version":2}]}"""));
+        replay.Apply(
+            Record(0, "a", """{"id":1,"schema":"\"X\"","references":[{"name":"X","subject":"x","version":1}]}"""));
+        replay.Apply(
+            Record(1, "b", """{"id":1,"schema":"\"X\"","references":[{"name":"X","subject":"x","version":2}]}"""));
         var gone = SchemaFingerprint.Of(replay.State.VersionsOf("b")[1]);
         replay.Apply(Record(2, "b", null));
         Assert.DoesNotContain(gone, replay.State.Ids.Keys);
@@ -36,6 +39,11 @@ public sealed class DuplicateIdTests
     }
 
     private static ConsumedRecord<byte[], byte[]> Record(long offset, string subject, string? value) => new(
-        "_schemas", 0, offset, default, Encoding.UTF8.GetBytes($$"""{"keytype":"SCHEMA","subject":"{{subject}}","version":1,"magic":1}"""),
-        value is null ? null : Encoding.UTF8.GetBytes(value), []);
+        "_schemas",
+        0,
+        offset,
+        default,
+        Encoding.UTF8.GetBytes($$"""{"keytype":"SCHEMA","subject":"{{subject}}","version":1,"magic":1}"""),
+        value is null ? null : Encoding.UTF8.GetBytes(value),
+        []);
 }

@@ -25,8 +25,12 @@ public sealed class GuidAndTagTests(MilenaFixture milena) : IClassFixture<Milena
             """)!;
         person["schema"] = Record("Person", "home:Address");
         Assert.Equal("""{"id":3}""", (await registry.PostAsync("/subjects/person/versions", person)).Text);
-        Assert.Equal("\"string\"", (string?)(await registry.GetAsync("/schemas/guids/095d71cf-1255-6b9d-5e33-0ad575b3df5d")).Json["schema"]);
-        Assert.Equal("""[{"context":".","id":3}]""", (await registry.GetAsync("/schemas/guids/c7c1ef82-51a9-657d-29d8-d0a6e62cb9ab/ids")).Text);
+        Assert.Equal(
+            "\"string\"",
+            (string?)(await registry.GetAsync("/schemas/guids/095d71cf-1255-6b9d-5e33-0ad575b3df5d")).Json["schema"]);
+        Assert.Equal(
+            """[{"context":".","id":3}]""",
+            (await registry.GetAsync("/schemas/guids/c7c1ef82-51a9-657d-29d8-d0a6e62cb9ab/ids")).Text);
         Assert.Equal("[]", (await registry.GetAsync($"/schemas/guids/{Guid.Empty}/ids")).Text);
         (await registry.GetAsync($"/schemas/guids/{Guid.Empty}")).AssertError(40403);
         (await registry.GetAsync("/schemas/guids/none")).AssertError(40403);
@@ -39,7 +43,11 @@ public sealed class GuidAndTagTests(MilenaFixture milena) : IClassFixture<Milena
     {
         await using var registry = await StartAsync(milena.Broker);
         registry.Http.DefaultRequestHeaders.Add("Confluent-Accept-Unknown-Properties", "true");
-        var body = new JsonObject { ["schemaType"] = "PROTOBUF", ["schema"] = "syntax = \"proto3\"; message User { int32 id = 1; }" };
+        var body = new JsonObject
+        {
+            ["schemaType"] = "PROTOBUF",
+            ["schema"] = "syntax = \"proto3\"; message User { int32 id = 1; }",
+        };
         var guid = (string?)(await registry.PostAsync("/subjects/users/versions", body)).Json["guid"];
         Assert.NotNull(guid);
         Assert.Equal(guid, (string?)(await registry.GetAsync($"{path}?format=serialized")).Json["guid"]);
@@ -57,7 +65,9 @@ public sealed class GuidAndTagTests(MilenaFixture milena) : IClassFixture<Milena
         Assert.Equal(
             """{"version":1,"id":1,"guid":"095d71cf-1255-6b9d-5e33-0ad575b3df5d","schemaType":"AVRO","schema":"\"string\""}""",
             registered.ToJsonString(RegistryJson.Relaxed.Options));
-        Assert.Equal("095d71cf-1255-6b9d-5e33-0ad575b3df5d", (string?)(await registry.GetAsync("/subjects/text/versions/1")).Json["guid"]);
+        Assert.Equal(
+            "095d71cf-1255-6b9d-5e33-0ad575b3df5d",
+            (string?)(await registry.GetAsync("/subjects/text/versions/1")).Json["guid"]);
         Assert.Null((await registry.GetAsync("/schemas/ids/1")).Json["version"]);
         Assert.Equal(1, (int?)(await registry.GetAsync("/schemas/ids/1?subject=text")).Json["version"]);
     }
@@ -66,7 +76,9 @@ public sealed class GuidAndTagTests(MilenaFixture milena) : IClassFixture<Milena
     public async Task Tags_are_changed_with_a_new_version_and_found_by_their_paths()
     {
         await using var registry = await StartAsync(milena.Broker);
-        await registry.RegisterAsync("users", """{"type":"record","name":"User","namespace":"shop","fields":[{"name":"id","type":"int"},{"name":"home","type":{"type":"record","name":"Home","fields":[]}}]}""");
+        await registry.RegisterAsync(
+            "users",
+            """{"type":"record","name":"User","namespace":"shop","fields":[{"name":"id","type":"int"},{"name":"home","type":{"type":"record","name":"Home","fields":[]}}]}""");
         var change = JsonNode.Parse("""
             {
               "tagsToAdd": [
@@ -83,15 +95,18 @@ public sealed class GuidAndTagTests(MilenaFixture milena) : IClassFixture<Milena
             tagged["schemaTags"]!.ToJsonString());
         Assert.Equal(
             ("2", "encrypt"),
-            ((string?)tagged["metadata"]!["properties"]!["confluent:version"], (string?)tagged["ruleSet"]!["domainRules"]![0]!["name"]));
+            ((string?)tagged["metadata"]!["properties"]!["confluent:version"],
+                (string?)tagged["ruleSet"]!["domainRules"]![0]!["name"]));
         Assert.Equal(2, (await registry.GetAsync("/schemas/ids/2?findTags=*")).Json["schemaTags"]!.AsArray().Count);
 
-        var removal = JsonNode.Parse("""{"tagsToRemove":[{"schemaEntity":{"entityPath":"shop.User.id","entityType":"sr_field"},"tags":["PII","KEY"]}],"rulesToRemove":["encrypt"]}""")!;
+        var removal = JsonNode.Parse(
+            """{"tagsToRemove":[{"schemaEntity":{"entityPath":"shop.User.id","entityType":"sr_field"},"tags":["PII","KEY"]}],"rulesToRemove":["encrypt"]}""")!;
         Assert.Equal("""{"id":3}""", (await registry.PostAsync("/subjects/users/versions/2/tags", removal)).Text);
         var left = (await registry.GetAsync("/subjects/users/versions/3?findTags=*")).Json;
         Assert.Equal(
             ("shop.Home", 0),
-            ((string?)left["schemaTags"]!.AsArray().Single()!["schemaEntity"]!["entityPath"], left["ruleSet"]!["domainRules"]!.AsArray().Count));
+            ((string?)left["schemaTags"]!.AsArray().Single()!["schemaEntity"]!["entityPath"],
+                left["ruleSet"]!["domainRules"]!.AsArray().Count));
         removal["tagsToRemove"]![0]!["schemaEntity"]!["entityPath"] = "shop.Nobody";
         (await registry.PostAsync("/subjects/users/versions/2/tags", removal)).AssertError(42201);
         (await registry.PostAsync("/subjects/users/versions/9/tags", change)).AssertError(40402);
@@ -101,7 +116,8 @@ public sealed class GuidAndTagTests(MilenaFixture milena) : IClassFixture<Milena
     public async Task Tags_in_json_schemas_have_paths_too()
     {
         await using var registry = await StartAsync(milena.Broker);
-        var body = JsonNode.Parse("""{"schemaType":"JSON","schemaTagsToAdd":[{"schemaEntity":{"entityPath":"object.home.object.street","entityType":"sr_field"},"tags":["PII"]}]}""")!;
+        var body = JsonNode.Parse(
+            """{"schemaType":"JSON","schemaTagsToAdd":[{"schemaEntity":{"entityPath":"object.home.object.street","entityType":"sr_field"},"tags":["PII"]}]}""")!;
         body["schema"] = """{"type":"object","properties":{"home":{"type":"object","properties":{"street":{"type":"string"}}}}}""";
         Assert.Equal("""{"id":1}""", (await registry.PostAsync("/subjects/users/versions", body)).Text);
         Assert.Equal(
@@ -116,12 +132,19 @@ public sealed class GuidAndTagTests(MilenaFixture milena) : IClassFixture<Milena
         foreach (var major in new[] { "1", "2" })
         {
             var body = Body(User);
-            body["metadata"] = new JsonObject { ["properties"] = new JsonObject { ["major"] = major, ["team"] = "shop" } };
+            body["metadata"] = new JsonObject
+            {
+                ["properties"] = new JsonObject { ["major"] = major, ["team"] = "shop" },
+            };
             Assert.Equal(200, (await registry.PostAsync("/subjects/users/versions", body)).Status);
         }
 
-        Assert.Equal(2, (int?)(await registry.GetAsync("/subjects/users/metadata?key=team&value=shop")).Json["version"]);
-        Assert.Equal(1, (int?)(await registry.GetAsync("/subjects/users/metadata?key=team&value=shop&key=major&value=1")).Json["version"]);
+        Assert.Equal(
+            2, (int?)(await registry.GetAsync("/subjects/users/metadata?key=team&value=shop")).Json["version"]);
+        Assert.Equal(
+            1,
+            (int?)(await registry.GetAsync("/subjects/users/metadata?key=team&value=shop&key=major&value=1"))
+                .Json["version"]);
         (await registry.GetAsync("/subjects/users/metadata?key=major&value=3")).AssertError(40403);
         (await registry.GetAsync("/subjects/nobody/metadata?key=major&value=3")).AssertError(40401);
     }
@@ -138,14 +161,22 @@ public sealed class GuidAndTagTests(MilenaFixture milena) : IClassFixture<Milena
         // A producer that knows the schema alone neither makes a version nor takes the rules away.
         Assert.Equal(1, await registry.RegisterAsync("users", User));
         Assert.Equal(1, (int?)(await registry.PostAsync("/subjects/users", Body(User))).Json["version"]);
-        Assert.Equal(2, await registry.RegisterAsync("users", Record("User", "id:int", """{"name":"name","type":"string","default":""}""")));
-        Assert.Equal("encrypt", (string?)(await registry.GetAsync("/schemas/ids/2")).Json["ruleSet"]!["domainRules"]![0]!["name"]);
+        Assert.Equal(
+            2,
+            await registry.RegisterAsync(
+                "users", Record("User", "id:int", """{"name":"name","type":"string","default":""}""")));
+        Assert.Equal(
+            "encrypt",
+            (string?)(await registry.GetAsync("/schemas/ids/2")).Json["ruleSet"]!["domainRules"]![0]!["name"]);
         Assert.Equal(
             3,
             (int?)(
                 await registry.PostAsync(
-                    "/subjects/users/versions", JsonNode.Parse("""{"metadata":{"properties":{"owner":"alice"}}}""")!)).Json["id"]);
-        Assert.Equal("alice", (string?)(await registry.GetAsync("/subjects/users/versions/latest")).Json["metadata"]!["properties"]!["owner"]);
+                    "/subjects/users/versions",
+                    JsonNode.Parse("""{"metadata":{"properties":{"owner":"alice"}}}""")!)).Json["id"]);
+        Assert.Equal(
+            "alice",
+            (string?)(await registry.GetAsync("/subjects/users/versions/latest")).Json["metadata"]!["properties"]!["owner"]);
     }
 
     [Theory]
@@ -163,7 +194,8 @@ public sealed class GuidAndTagTests(MilenaFixture milena) : IClassFixture<Milena
         var body = Body(User);
         body["ruleSet"] = JsonNode.Parse(rules);
         (await registry.PostAsync("/subjects/users/versions", body)).AssertError(code);
-        (await registry.PutAsync("/config", new JsonObject { ["defaultRuleSet"] = JsonNode.Parse(rules) })).AssertError(code);
+        (await registry.PutAsync("/config", new JsonObject { ["defaultRuleSet"] = JsonNode.Parse(rules) }))
+            .AssertError(code);
         Assert.Equal("[]", (await registry.GetAsync("/subjects")).Text);
     }
 }

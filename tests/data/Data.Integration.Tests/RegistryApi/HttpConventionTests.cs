@@ -20,10 +20,12 @@ public sealed class HttpConventionTests(MilenaFixture milena) : IClassFixture<Mi
         await registry.RegisterAsync("users", Record("User", "id:int"));
         var version = (await registry.GetAsync("/subjects/users/versions/1")).Json;
         Assert.True(JsonNode.DeepEquals(version, (await registry.PostAsync("/subjects/users", version)).Json));
-        Assert.True((bool)(await registry.PostAsync("/compatibility/subjects/users/versions", version)).Json["is_compatible"]!);
+        Assert.True(
+            (bool)(await registry.PostAsync("/compatibility/subjects/users/versions", version)).Json["is_compatible"]!);
         Assert.Equal(200, (await registry.PutAsync("/mode/others", new JsonObject { ["mode"] = "IMPORT" })).Status);
         Assert.Equal("""{"id":1}""", (await registry.PostAsync("/subjects/others/versions", version)).Text);
-        Assert.Equal(200, (await registry.PutAsync("/mode/others", (await registry.GetAsync("/mode/others")).Json)).Status);
+        Assert.Equal(
+            200, (await registry.PutAsync("/mode/others", (await registry.GetAsync("/mode/others")).Json)).Status);
     }
 
     [Theory]
@@ -40,14 +42,17 @@ public sealed class HttpConventionTests(MilenaFixture milena) : IClassFixture<Mi
         using var get = await registry.Http.GetAsync(uri);
         using var request = new HttpRequestMessage(HttpMethod.Head, uri);
         using var head = await registry.Http.SendAsync(request);
-        Assert.Equal((get.StatusCode, get.Content.Headers.ContentLength), (head.StatusCode, head.Content.Headers.ContentLength));
+        Assert.Equal(
+            (get.StatusCode, get.Content.Headers.ContentLength), (head.StatusCode, head.Content.Headers.ContentLength));
         Assert.Empty(await head.Content.ReadAsByteArrayAsync());
     }
 
     [Theory]
     [InlineData("""{"schema":{"type":"string"}}""", "'schema' must be a string")]
     [InlineData("""{"schema":"\"int\"","references":{}}""", "'references' must be an array")]
-    [InlineData("""{"schema":"\"int\"","references":[{"name":"a","subject":"b","version":"c"}]}""", "'references[0].version' must be a whole number")]
+    [InlineData(
+        """{"schema":"\"int\"","references":[{"name":"a","subject":"b","version":"c"}]}""",
+        "'references[0].version' must be a whole number")]
     [InlineData("""{"schema":"\"int\"","references":[7]}""", "'references[0]' must be an object")]
     [InlineData("[]", "it must be an object")]
     [InlineData("{", "it is no valid JSON")]

@@ -45,12 +45,14 @@ public sealed class ImportedIdTests(MilenaFixture milena) : IClassFixture<Milena
     {
         var reader = new SchemaReader();
         var registration = new Registration(reader, new Compatibility(reader));
-        var state = new RegistryState().ApplyRecord(new RecordKey(RecordKey.Mode), RegistryState.ToBytes(new SubjectMode(null, Levels.Import)));
+        var state = new RegistryState()
+            .ApplyRecord(new RecordKey(RecordKey.Mode), RegistryState.ToBytes(new SubjectMode(null, Levels.Import)));
         var compacted = new Dictionary<RecordKey, byte[]?>();
         foreach (var (schema, id) in new[] { ("\"int\"", 100), ("\"long\"", 5) })
         {
             foreach (var (key, value)
-                in registration.Register(state, "a", new(schema, null, null, null, null, id, Version: 1), normalize: false).Records)
+                in registration.Register(
+                    state, "a", new(schema, null, null, null, null, id, Version: 1), normalize: false).Records)
             {
                 state = state.ApplyRecord(key, value);
                 compacted[key] = value;
@@ -58,7 +60,10 @@ public sealed class ImportedIdTests(MilenaFixture milena) : IClassFixture<Milena
         }
 
         // Compaction keeps the last record of each key. Data may still carry the id 100.
-        Assert.Equal(101, compacted.Aggregate(new RegistryState(), (before, record) => before.ApplyRecord(record.Key, record.Value)).NextId("."));
+        Assert.Equal(
+            101,
+            compacted.Aggregate(new RegistryState(), (before, record) => before.ApplyRecord(record.Key, record.Value))
+                .NextId("."));
     }
 
     [Fact]
@@ -86,7 +91,8 @@ public sealed class ImportedIdTests(MilenaFixture milena) : IClassFixture<Milena
     {
         await registry.SendAsync(HttpMethod.Put, "/mode?force=true", """{"mode":"IMPORT"}""");
         var response = await registry.PostAsync(
-            $"/subjects/{subject}/versions", new JsonObject { ["schema"] = schema, ["id"] = id, ["version"] = version });
+            $"/subjects/{subject}/versions",
+            new JsonObject { ["schema"] = schema, ["id"] = id, ["version"] = version });
         Assert.True(response.Status == 200, response.Text);
     }
 }

@@ -55,7 +55,8 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
         {
             using var content = new ByteArrayContent([.. encoding.GetPreamble(), .. encoding.GetBytes(body)]);
             content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-            using var response = await registry.Http.PostAsync(new Uri("/subjects/users/versions", UriKind.Relative), content);
+            using var response =
+                await registry.Http.PostAsync(new Uri("/subjects/users/versions", UriKind.Relative), content);
             Assert.Equal("""{"id":1}""", await response.Content.ReadAsStringAsync());
         }
 
@@ -73,7 +74,8 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
         await using var registry = await StartAsync(milena.Broker);
         var fields = Enumerable.Range(0, 60_000).Select(number => $"field{number}:string").ToArray();
         (await registry.PostAsync("/subjects/large/versions", Body(Record("Large", fields)))).AssertError(42209);
-        (await registry.PostAsync("/subjects/larger/versions", Body(new string(' ', 5 << 20) + User))).AssertError(42201);
+        (await registry.PostAsync("/subjects/larger/versions", Body(new string(' ', 5 << 20) + User)))
+            .AssertError(42201);
         Assert.Equal("[]", (await registry.GetAsync("/subjects?deleted=true")).Text);
         Assert.Equal(1, await registry.RegisterAsync("small", User));
     }
@@ -83,13 +85,21 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
     {
         await using var registry = await StartAsync(milena.Broker);
         static string Nested(int levels) =>
-            string.Concat(Enumerable.Repeat("""{"type":"array","items":""", levels)) + "\"int\"" + new string('}', levels);
+            string.Concat(Enumerable.Repeat("""{"type":"array","items":""", levels)) + "\"int\""
+            + new string('}', levels);
         Assert.Equal(1, await registry.RegisterAsync("deep", Nested(100)));
         Assert.Equal(Nested(100), (await registry.GetAsync("/subjects/deep/versions/1/schema")).Text);
         (await registry.PostAsync("/subjects/deeper/versions", Body(Nested(100_000)))).AssertError(42201);
-        (await registry.PostAsync("/subjects/deeper/versions", new JsonObject { ["schemaType"] = "JSON", ["schema"] = Nested(100_000) }))
+        (await registry.PostAsync(
+            "/subjects/deeper/versions", new JsonObject { ["schemaType"] = "JSON", ["schema"] = Nested(100_000) }))
             .AssertError(42201);
-        (await registry.PostAsync("/subjects/deeper/versions", new JsonObject { ["schemaType"] = "PROTOBUF", ["schema"] = string.Concat(Enumerable.Repeat("message A {", 100_000)) })).AssertError(42201);
+        (await registry.PostAsync(
+            "/subjects/deeper/versions",
+            new JsonObject
+            {
+                ["schemaType"] = "PROTOBUF",
+                ["schema"] = string.Concat(Enumerable.Repeat("message A {", 100_000)),
+            })).AssertError(42201);
     }
 
     [Fact]
@@ -100,7 +110,8 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
         JsonObject Referring(string name, string field, string other, int version) => new()
         {
             ["schema"] = Record(name, field),
-            ["references"] = new JsonArray(new JsonObject { ["name"] = other, ["subject"] = other, ["version"] = version }),
+            ["references"] = new JsonArray(
+                new JsonObject { ["name"] = other, ["subject"] = other, ["version"] = version }),
         };
         await registry.RegisterAsync("A", Record("A"));
         Assert.Equal(200, (await registry.PostAsync("/subjects/B/versions", Referring("B", "a:A", "A", -1))).Status);

@@ -16,15 +16,18 @@ public sealed class LatestReferenceTests(MilenaFixture milena) : IClassFixture<M
         Assert.Equal(1, (int?)(await registry.PostAsync("/subjects/person", Person())).Json["version"]);
 
         // Data with the id 2 is written with the first address. Readers must not take it for data with the second one.
-        await registry.RegisterAsync("address", Record("Address", "street:string", """{"name":"zip","type":"int","default":0}"""));
+        await registry.RegisterAsync(
+            "address", Record("Address", "street:string", """{"name":"zip","type":"int","default":0}"""));
         Assert.Equal(1, (int?)(await registry.GetAsync("/schemas/ids/2")).Json["references"]![0]!["version"]);
-        Assert.DoesNotContain("zip", (await registry.GetAsync("/schemas/ids/2/schema?format=resolved")).Text, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "zip", (await registry.GetAsync("/schemas/ids/2/schema?format=resolved")).Text, StringComparison.Ordinal);
         (await registry.DeleteAsync("/subjects/address/versions/1")).AssertError(42206);
     }
 
     private static JsonObject Person() => new()
     {
         ["schema"] = Record("Person", "home:Address"),
-        ["references"] = new JsonArray(new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = -1 }),
+        ["references"] = new JsonArray(
+            new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = -1 }),
     };
 }

@@ -15,15 +15,22 @@ public sealed class LevelAndModeTests(MilenaFixture milena) : IClassFixture<Mile
         Assert.Equal("""{"compatibilityLevel":"BACKWARD"}""", (await registry.GetAsync("/config")).Text);
         (await registry.GetAsync("/config/users")).AssertError(40408);
         (await registry.DeleteAsync("/config/users")).AssertError(40401);
-        Assert.Equal("""{"compatibility":"FULL"}""", (await registry.PutAsync("/config", new JsonObject { ["compatibility"] = "FULL" })).Text);
+        Assert.Equal(
+            """{"compatibility":"FULL"}""",
+            (await registry.PutAsync("/config", new JsonObject { ["compatibility"] = "FULL" })).Text);
         await registry.PutAsync("/config/:.test:", new JsonObject { ["compatibility"] = "forward" });
-        Assert.Equal("""{"compatibilityLevel":"FULL"}""", (await registry.GetAsync("/config/users?defaultToGlobal=true")).Text);
-        Assert.Equal("""{"compatibilityLevel":"FORWARD"}""", (await registry.GetAsync("/config/:.test:users?defaultToGlobal=true")).Text);
+        Assert.Equal(
+            """{"compatibilityLevel":"FULL"}""", (await registry.GetAsync("/config/users?defaultToGlobal=true")).Text);
+        Assert.Equal(
+            """{"compatibilityLevel":"FORWARD"}""",
+            (await registry.GetAsync("/config/:.test:users?defaultToGlobal=true")).Text);
         await registry.PutAsync("/config/users", new JsonObject { ["compatibility"] = "NONE" });
         Assert.Equal("""{"compatibilityLevel":"NONE"}""", (await registry.GetAsync("/config/users")).Text);
         Assert.Equal("""{"compatibilityLevel":"NONE"}""", (await registry.DeleteAsync("/config/users")).Text);
         await registry.DeleteAsync("/config");
-        Assert.Equal("""{"compatibilityLevel":"BACKWARD"}""", (await registry.GetAsync("/config/users?defaultToGlobal=true")).Text);
+        Assert.Equal(
+            """{"compatibilityLevel":"BACKWARD"}""",
+            (await registry.GetAsync("/config/users?defaultToGlobal=true")).Text);
         (await registry.PutAsync("/config", new JsonObject { ["compatibility"] = "SOMETIMES" })).AssertError(42203);
     }
 
@@ -32,9 +39,13 @@ public sealed class LevelAndModeTests(MilenaFixture milena) : IClassFixture<Mile
     {
         await using var registry = await StartAsync(milena.Broker);
         var id = await registry.RegisterAsync("users", User);
-        Assert.Equal("""{"mode":"READONLY"}""", (await registry.PutAsync("/mode", new JsonObject { ["mode"] = "READONLY" })).Text);
+        Assert.Equal(
+            """{"mode":"READONLY"}""",
+            (await registry.PutAsync("/mode", new JsonObject { ["mode"] = "READONLY" })).Text);
         Assert.Equal(id, await registry.RegisterAsync("users", User));
-        (await registry.PostAsync("/subjects/users/versions", Body(Record("User", """{"name":"id","type":"int","default":0}""")))).AssertError(42205);
+        (await registry.PostAsync(
+            "/subjects/users/versions",
+            Body(Record("User", """{"name":"id","type":"int","default":0}""")))).AssertError(42205);
         (await registry.DeleteAsync("/subjects/users")).AssertError(42205);
         (await registry.PutAsync("/config/users", new JsonObject { ["compatibility"] = "NONE" })).AssertError(42205);
         (await registry.GetAsync("/mode/users")).AssertError(40409);
@@ -52,7 +63,14 @@ public sealed class LevelAndModeTests(MilenaFixture milena) : IClassFixture<Mile
         (await registry.PostAsync("/subjects/users/versions", import)).AssertError(42205);
         await registry.PutAsync("/mode/users", new JsonObject { ["mode"] = "IMPORT" });
         Assert.Equal("""{"id":40}""", (await registry.PostAsync("/subjects/users/versions", import)).Text);
-        (await registry.PostAsync("/subjects/users/versions", new JsonObject { ["schema"] = Record("Other", "id:int"), ["id"] = 40, ["version"] = 8 })).AssertError(42205);
+        (await registry.PostAsync(
+            "/subjects/users/versions",
+            new JsonObject
+            {
+                ["schema"] = Record("Other", "id:int"),
+                ["id"] = 40,
+                ["version"] = 8,
+            })).AssertError(42205);
         (await registry.PutAsync("/mode", new JsonObject { ["mode"] = "IMPORT" })).AssertError(42205);
         await registry.DeleteAsync("/mode/users");
         Assert.Equal([7], (await registry.GetAsync("/subjects/users/versions")).Numbers);

@@ -11,14 +11,17 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private static readonly SchemaDefinition User = new(SchemaFormat.Avro, Record("User", "id:int"));
-    private static readonly SchemaDefinition UserWithName = new(SchemaFormat.Avro, Record("User", "id:int", "name:string"));
+    private static readonly SchemaDefinition UserWithName =
+        new(SchemaFormat.Avro, Record("User", "id:int", "name:string"));
 
     [Fact]
     public async Task They_are_those_that_are_served_over_http()
     {
         await using var registry = await StartAsync(milena.Broker);
         var registered = await registry.Schemas.RegisterAsync("users", User);
-        Assert.Equal((1, "users", 1, User.Text), (registered.Id, registered.Subject, registered.Version, registered.Schema.CanonicalText));
+        Assert.Equal(
+            (1, "users", 1, User.Text),
+            (registered.Id, registered.Subject, registered.Version, registered.Schema.CanonicalText));
         Assert.Equal(User.Text, (await registry.GetAsync("/schemas/ids/1/schema")).Text);
         Assert.Equal(2, await registry.RegisterAsync("others", UserWithName.Text));
         Assert.Equal(UserWithName.Text, (await registry.Schemas.GetAsync(2)).Schema.CanonicalText);
@@ -26,10 +29,20 @@ public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Equal(1, (await registry.Schemas.FindAsync("users", User)).Version);
         Assert.Equal(registered.Schema, (await registry.Schemas.GetAsync(registered.Guid!.Value)).Schema);
         Assert.Equal(
-            40901, (await Assert.ThrowsAsync<RegistryException>(async () => await registry.Schemas.RegisterAsync("users", UserWithName))).ErrorCode);
-        Assert.Equal(40401, (await Assert.ThrowsAsync<RegistryException>(async () => await registry.Schemas.GetVersionAsync("nobody"))).ErrorCode);
-        Assert.Equal(40403, (await Assert.ThrowsAsync<RegistryException>(async () => await registry.Schemas.GetAsync(99))).ErrorCode);
-        Assert.Equal(40403, (await Assert.ThrowsAsync<RegistryException>(async () => await registry.Schemas.GetAsync(Guid.NewGuid()))).ErrorCode);
+            40901,
+            (await Assert.ThrowsAsync<RegistryException>(
+                async () => await registry.Schemas.RegisterAsync("users", UserWithName))).ErrorCode);
+        Assert.Equal(
+            40401,
+            (await Assert.ThrowsAsync<RegistryException>(async () => await registry.Schemas.GetVersionAsync("nobody")))
+                .ErrorCode);
+        Assert.Equal(
+            40403,
+            (await Assert.ThrowsAsync<RegistryException>(async () => await registry.Schemas.GetAsync(99))).ErrorCode);
+        Assert.Equal(
+            40403,
+            (await Assert.ThrowsAsync<RegistryException>(async () => await registry.Schemas.GetAsync(Guid.NewGuid())))
+                .ErrorCode);
     }
 
     [Fact]
@@ -46,7 +59,8 @@ public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<Mil
             byGuid = registry.Schemas.GetAsync(guid);
         });
         Assert.Equal(0, allocatedBytes);
-        Assert.True(byId.IsCompletedSuccessfully && bySubject.IsCompletedSuccessfully && byGuid.IsCompletedSuccessfully);
+        Assert.True(
+            byId.IsCompletedSuccessfully && bySubject.IsCompletedSuccessfully && byGuid.IsCompletedSuccessfully);
         Assert.Equal((await byId, await byId), (await bySubject, await byGuid));
     }
 
@@ -59,7 +73,9 @@ public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<Mil
         await registry.DeleteAsync("/subjects/users");
         Assert.Equal(User.Text, (await registry.Schemas.GetAsync(1)).Schema.CanonicalText);
         await registry.DeleteAsync("/subjects/users?permanent=true");
-        Assert.Equal(40403, (await Assert.ThrowsAsync<RegistryException>(async () => await registry.Schemas.GetAsync(1))).ErrorCode);
+        Assert.Equal(
+            40403,
+            (await Assert.ThrowsAsync<RegistryException>(async () => await registry.Schemas.GetAsync(1))).ErrorCode);
     }
 
     [Fact]
@@ -73,12 +89,19 @@ public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<Mil
         first.Open(client);
         second.Open(client);
         Assert.Equal(40401, (await Assert.ThrowsAsync<RegistryException>(() => early)).ErrorCode);
-        Assert.Equal(40403, (await Assert.ThrowsAsync<RegistryException>(async () => await second.GetAsync(1))).ErrorCode);
-        Assert.Equal(42201, (await Assert.ThrowsAsync<RegistryException>(async () => await second.RegisterAsync("users", new SchemaDefinition(SchemaFormat.Avro, "{}")))).ErrorCode);
         Assert.Equal(
-            ErrorCode.UnknownTopicOrPartition, (await Assert.ThrowsAsync<ClientException>(() => client.Admin.DescribeTopicAsync(topic))).Code);
+            40403, (await Assert.ThrowsAsync<RegistryException>(async () => await second.GetAsync(1))).ErrorCode);
+        Assert.Equal(
+            42201,
+            (await Assert.ThrowsAsync<RegistryException>(
+                async () =>
+                    await second.RegisterAsync("users", new SchemaDefinition(SchemaFormat.Avro, "{}")))).ErrorCode);
+        Assert.Equal(
+            ErrorCode.UnknownTopicOrPartition,
+            (await Assert.ThrowsAsync<ClientException>(() => client.Admin.DescribeTopicAsync(topic))).Code);
 
-        var ids = await Task.WhenAll(first.RegisterAsync("users", User).AsTask(), second.RegisterAsync("people", UserWithName).AsTask());
+        var ids = await Task.WhenAll(
+            first.RegisterAsync("users", User).AsTask(), second.RegisterAsync("people", UserWithName).AsTask());
         Assert.Equal([1, 2], ids.Select(schema => schema.Id).Order());
         Assert.Equal(ids[1].Id, (await first.GetVersionAsync("people")).Id);
         Assert.Equal(ids[0].Id, (await second.GetVersionAsync("users")).Id);

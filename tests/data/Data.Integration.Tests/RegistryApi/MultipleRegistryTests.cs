@@ -27,7 +27,8 @@ public sealed class MultipleRegistryTests(MilenaFixture milena) : IClassFixture<
         await using var later = await StartAsync(milena.Broker, first.Topic);
         foreach (var registry in registries.Append(later))
         {
-            Assert.Equal(Enumerable.Range(1, Schemas * 2), (await registry.GetAsync("/subjects/users/versions")).Numbers);
+            Assert.Equal(
+                Enumerable.Range(1, Schemas * 2), (await registry.GetAsync("/subjects/users/versions")).Numbers);
             foreach (var (schema, id) in registered)
             {
                 Assert.Equal(schema, (await registry.GetAsync($"/schemas/ids/{id}/schema")).Text);

@@ -1,6 +1,9 @@
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
-/// <summary>A clock for a registry whose broker a test kills: timeouts that begin during the outage end at once, and others never.</summary>
+/// <summary>
+/// A clock for a registry whose broker a test kills: timeouts that begin during the outage end at once, and others
+/// never.
+/// </summary>
 internal sealed class OutageClock : TimeProvider
 {
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(10);

@@ -4,8 +4,8 @@ using Milena.SchemaRegistry.Storage;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// The records of a change may lie in several batches. When another registry writes between them, the first ones count and the others are left out,
-/// and the change is decided again.
+/// The records of a change may lie in several batches. When another registry writes between them, the first ones count
+/// and the others are left out, and the change is decided again.
 /// </summary>
 public sealed class PartialWriteTests
 {
@@ -17,8 +17,11 @@ public sealed class PartialWriteTests
         var version = new SchemaVersion("a", 1, 1, null, null, null, null, "\"int\"", Deleted: false);
         var state = new RegistryState()
             .ApplyRecord(RecordKey.Of(version.Key), RegistryState.ToBytes(version))
-            .ApplyRecord(new RecordKey(RecordKey.Config, "a"), RegistryState.ToBytes(new SubjectConfig("a", Compatibility.None, null, null, null)))
-            .ApplyRecord(new RecordKey(RecordKey.Mode, "a"), RegistryState.ToBytes(new SubjectMode("a", Levels.ReadWrite)));
+            .ApplyRecord(
+                new RecordKey(RecordKey.Config, "a"),
+                RegistryState.ToBytes(new SubjectConfig("a", Compatibility.None, null, null, null)))
+            .ApplyRecord(
+                new RecordKey(RecordKey.Mode, "a"), RegistryState.ToBytes(new SubjectMode("a", Levels.ReadWrite)));
         var records = Delete(state);
         Assert.Equal(3, records.Count);
         for (var counting = 0; counting < records.Count; counting++)
@@ -31,23 +34,33 @@ public sealed class PartialWriteTests
         }
 
         IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> Delete(RegistryState from) =>
-            ofSubject ? Deletion.DeleteSubject(from, "a", permanent: false).Records : Deletion.DeleteVersion(from, "a", 1, permanent: false).Records;
+            ofSubject
+                ? Deletion.DeleteSubject(from, "a", permanent: false).Records
+                : Deletion.DeleteVersion(from, "a", 1, permanent: false).Records;
     }
 
     [Fact]
     public void A_deletion_that_was_cut_short_returns_all_versions()
     {
         var versions = Enumerable.Range(1, 3)
-            .Select(number => new SchemaVersion("a", number, number, null, null, null, null, $"\"s{number}\"", Deleted: false));
+            .Select(
+                number =>
+                    new SchemaVersion("a", number, number, null, null, null, null, $"\"s{number}\"", Deleted: false));
         var state = ApplyRecords(
-            new RegistryState(), versions.Select(version => KeyValuePair.Create(RecordKey.Of(version.Key), (byte[]?)RegistryState.ToBytes(version))));
+            new RegistryState(),
+            versions.Select(
+                version => KeyValuePair.Create(RecordKey.Of(version.Key), (byte[]?)RegistryState.ToBytes(version))));
         var first = Deletion.DeleteSubject(state, "a", permanent: false);
-        var second = Deletion.DeleteSubject(ApplyRecords(state, first.Records.Take(2)), "a", permanent: false, first.Result);
+        var second = Deletion.DeleteSubject(
+            ApplyRecords(state, first.Records.Take(2)), "a", permanent: false, first.Result);
         Assert.Equal([1, 2, 3], second.Result);
         Assert.Single(second.Records);
-        Assert.Equal([1, 2, 3], Deletion.DeleteSubject(ApplyRecords(state, first.Records), "a", permanent: false, first.Result).Result);
+        Assert.Equal(
+            [1, 2, 3],
+            Deletion.DeleteSubject(ApplyRecords(state, first.Records), "a", permanent: false, first.Result).Result);
     }
 
-    private static RegistryState ApplyRecords(RegistryState state, IEnumerable<KeyValuePair<RecordKey, byte[]?>> records) =>
+    private static RegistryState ApplyRecords(
+        RegistryState state, IEnumerable<KeyValuePair<RecordKey, byte[]?>> records) =>
         records.Aggregate(state, (before, record) => before.ApplyRecord(record.Key, record.Value));
 }

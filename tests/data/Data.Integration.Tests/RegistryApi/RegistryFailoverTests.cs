@@ -29,7 +29,8 @@ public sealed class RegistryFailoverTests
             while (registered.Count < Volatile.Read(ref stop))
             {
                 var schema = Record($"User{Interlocked.Increment(ref number)}", "id:int");
-                var response = await (writer % 2 == 0 ? first : second).PostAsync("/subjects/users/versions", Body(schema));
+                var response =
+                    await (writer % 2 == 0 ? first : second).PostAsync("/subjects/users/versions", Body(schema));
                 if (response.Status != 200)
                 {
                     // A change may fail while there is no leader, and not otherwise.

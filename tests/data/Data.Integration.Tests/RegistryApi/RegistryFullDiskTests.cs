@@ -24,7 +24,10 @@ public sealed class RegistryFullDiskTests
         await using var cluster = new InProcessCluster(1);
         var address = $"127.0.0.1:{FreePorts.One()}";
         string[] settings =
-            ["--data", $"{cluster.FolderOf(1)},{Path.Combine(disk.Folder, "data")}", "--listen", address, "--set", "milena.disk.reserve.bytes=0"];
+            [
+                "--data", $"{cluster.FolderOf(1)},{Path.Combine(disk.Folder, "data")}", "--listen", address, "--set",
+                "milena.disk.reserve.bytes=0",
+            ];
         using var logs = new CapturedLogs();
         await cluster.StartAsync(id: 1, logs: logs, more: settings);
 
@@ -61,11 +64,15 @@ public sealed class RegistryFullDiskTests
         again.Open(later);
         foreach (var schema in registered)
         {
-            Assert.Equal(schema.Schema.CanonicalText, (await again.GetVersionAsync(schema.Subject!, 1)).Schema.CanonicalText);
+            Assert.Equal(
+                schema.Schema.CanonicalText, (await again.GetVersionAsync(schema.Subject!, 1)).Schema.CanonicalText);
         }
 
         // The schema that was refused may have been written all the same.
-        Assert.InRange((await again.RegisterAsync("after", CreateLargeSchema(MaxTries))).Id, registered[^1].Id + 1, registered[^1].Id + 2);
+        Assert.InRange(
+            (await again.RegisterAsync("after", CreateLargeSchema(MaxTries))).Id,
+            registered[^1].Id + 1,
+            registered[^1].Id + 2);
     }
 
     /// <summary>On a full disk, the producer would retry until the write times out.</summary>
@@ -81,7 +88,8 @@ public sealed class RegistryFullDiskTests
 
         return await registering;
 
-        async Task<RegisteredSchema> RegisterAsync() => await registry.RegisterAsync($"subject-{number}", CreateLargeSchema(number));
+        async Task<RegisteredSchema> RegisterAsync() =>
+            await registry.RegisterAsync($"subject-{number}", CreateLargeSchema(number));
     }
 
     /// <summary>The node chooses the directory of each topic.</summary>
@@ -90,7 +98,8 @@ public sealed class RegistryFullDiskTests
         for (var number = 1; ; number++)
         {
             var topic = $"_schemas-{number}";
-            var registry = new LocalRegistry(new RegistryOptions { Topic = topic, Time = _time, WriteTimeout = Wait.Timeout });
+            var registry =
+                new LocalRegistry(new RegistryOptions { Topic = topic, Time = _time, WriteTimeout = Wait.Timeout });
             registry.Open(client);
             await registry.RegisterAsync("first", new SchemaDefinition(SchemaFormat.Avro, "\"int\""));
             if (Directory.Exists(Path.Combine(disk.Folder, "data", $"{topic}-0")))
@@ -105,7 +114,8 @@ public sealed class RegistryFullDiskTests
     private static SchemaDefinition CreateLargeSchema(int number) =>
         new(
             SchemaFormat.Avro,
-            RegistryInTest.Record($"Large{number}", [.. Enumerable.Range(0, FieldsOfLarge).Select(field => $"field{field}:string")]));
+            RegistryInTest.Record(
+                $"Large{number}", [.. Enumerable.Range(0, FieldsOfLarge).Select(field => $"field{field}:string")]));
 
     private sealed record OnDisk(LocalRegistry Schemas, string Topic) : IAsyncDisposable
     {

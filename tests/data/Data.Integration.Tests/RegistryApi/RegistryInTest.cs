@@ -29,8 +29,12 @@ internal sealed class RegistryInTest : IAsyncDisposable
         Http.DefaultRequestHeaders.UserAgent.ParseAdd("Java/1.8.0_202");
     }
 
-    /// <summary>By the real clock, a read that takes a busy machine two seconds is served from memory, and misses what others have written.</summary>
-    public static RegistryOptions WithoutTimeouts => new() { Time = new FakeTimeProvider(), WriteTimeout = Wait.Timeout };
+    /// <summary>
+    /// By the real clock, a read that takes a busy machine two seconds is served from memory, and misses what others
+    /// have written.
+    /// </summary>
+    public static RegistryOptions WithoutTimeouts =>
+        new() { Time = new FakeTimeProvider(), WriteTimeout = Wait.Timeout };
 
     public HttpClient Http { get; }
 
@@ -50,24 +54,32 @@ internal sealed class RegistryInTest : IAsyncDisposable
         // As in a node, a metadata request does not create the topic.
         var client = broker.CreateClient(new ClientOptions { AllowTopicCreation = false });
         options = (options ?? WithoutTimeouts) with { Topic = topic };
-        return new RegistryInTest(client, await RegistryServer.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), client, options, logs), topic);
+        return new RegistryInTest(
+            client,
+            await RegistryServer.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), client, options, logs),
+            topic);
     }
 
     public Task<Response> GetAsync(string path) => SendAsync(HttpMethod.Get, path);
 
-    public Task<Response> PostAsync(string path, JsonNode body) => SendAsync(HttpMethod.Post, path, body.ToJsonString());
+    public Task<Response> PostAsync(string path, JsonNode body) =>
+        SendAsync(HttpMethod.Post, path, body.ToJsonString());
 
     public Task<Response> PutAsync(string path, JsonNode body) => SendAsync(HttpMethod.Put, path, body.ToJsonString());
 
     public Task<Response> DeleteAsync(string path) => SendAsync(HttpMethod.Delete, path);
 
     /// <param name="path">Sent as it is, with its encoded characters.</param>
-    public async Task<Response> SendAsync(HttpMethod method, string path, string? body = null, string mediaType = MediaType)
+    public async Task<Response> SendAsync(
+        HttpMethod method, string path, string? body = null, string mediaType = MediaType)
     {
         using var request = new HttpRequestMessage(method, new Uri(Url + path));
         request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, mediaType);
         using var response = await Http.SendAsync(request);
-        return new Response((int)response.StatusCode, await response.Content.ReadAsStringAsync(), response.Content.Headers.ContentType?.MediaType);
+        return new Response(
+            (int)response.StatusCode,
+            await response.Content.ReadAsStringAsync(),
+            response.Content.Headers.ContentType?.MediaType);
     }
 
     /// <returns>The schema's id.</returns>

@@ -29,7 +29,8 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         await _source.DeleteAsync("/subjects/z-part/versions/1");
         await _source.RegisterAsync(":.other:a-value", "\"bytes\"");
         var ruled = Body("\"string\"");
-        ruled["ruleSet"] = JsonNode.Parse("""{"domainRules":[{"name":"r","kind":"CONDITION","mode":"WRITE","type":"CEL","expr":"true"}]}""");
+        ruled["ruleSet"] = JsonNode.Parse(
+            """{"domainRules":[{"name":"r","kind":"CONDITION","mode":"WRITE","type":"CEL","expr":"true"}]}""");
         Assert.Equal(200, (await _source.PostAsync("/subjects/ruled/versions", ruled)).Status);
         await _source.PutAsync("/config/a-value", new JsonObject { ["compatibility"] = "FULL" });
 
@@ -66,7 +67,8 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         GetOrCreateMirror();
         var read = await _source.RegisterAsync("a-value", "\"int\"");
         Assert.Equal("\"int\"", (string?)(await _own.GetAsync($"/schemas/ids/{read}")).Json["schema"]);
-        Assert.Equal(await _source.RegisterAsync("b-value", "\"long\""), await _own.RegisterAsync("b-value", "\"long\""));
+        Assert.Equal(
+            await _source.RegisterAsync("b-value", "\"long\""), await _own.RegisterAsync("b-value", "\"long\""));
         var local = await _source.RegisterAsync(":.other:c", "\"bytes\"");
         Assert.Equal("\"bytes\"", (await _own.Schemas.GetAsync(local, ":.other:c")).Schema.CanonicalText);
         (await _own.GetAsync("/schemas/ids/99")).AssertError(40403);
@@ -84,7 +86,9 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         await _source.RegisterAsync("z-part", Record("Part", "theirs:int"));
         var referrer = await RegisterWithReferenceAsync(_source, "a-value", 1);
         await _source.RegisterAsync("b-value", "\"int\"");
-        Assert.Equal(["a-value", "z-part"], (await CopyAsync()).Where(note => note.IsConflict).Select(note => note.Subject).Order());
+        Assert.Equal(
+            ["a-value", "z-part"],
+            (await CopyAsync()).Where(note => note.IsConflict).Select(note => note.Subject).Order());
         Assert.Equal(["b-value", "z-part"], (await _own.GetAsync("/subjects")).Texts);
         (await _own.GetAsync($"/schemas/ids/{referrer}")).AssertError(40403);
 
@@ -105,7 +109,9 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
             ids.Add(await _own.RegisterAsync("z-part", Record("Part", $"own{round}:int")));
             ids.Add(await _own.RegisterAsync("own-value", Record("Other", $"own{round}:int")));
             ids.Add(await _source.RegisterAsync("z-part", Record("Part", $"source{round}:int")));
-            ids.Add(await RegisterWithReferenceAsync(_source, $"a{round}-value", (await _source.GetAsync("/subjects/z-part/versions")).Numbers.Last()));
+            ids.Add(
+                await RegisterWithReferenceAsync(
+                    _source, $"a{round}-value", (await _source.GetAsync("/subjects/z-part/versions")).Numbers.Last()));
             // At first only a part goes back, after which the source counts on.
             var notes = await _mirrors[0].CopyAsync(_ => true, subject => round > 0 || subject == "z-part", default);
             Assert.DoesNotContain(notes, note => note.IsConflict);
@@ -114,7 +120,9 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         Assert.Equal(ids.Count, ids.Distinct().Count());
         foreach (var path in ids.Select(id => $"/schemas/ids/{id}?format=resolved"))
         {
-            Assert.Equal((string)(await _source.GetAsync(path)).Json["schema"]!, (string)(await _own.GetAsync(path)).Json["schema"]!);
+            Assert.Equal(
+                (string)(await _source.GetAsync(path)).Json["schema"]!,
+                (string)(await _own.GetAsync(path)).Json["schema"]!);
         }
 
         (await _source.GetAsync("/mode/z-part")).AssertError(40409);
@@ -133,7 +141,14 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     {
         var source = new RegistryOptions { IdentitySlot = () => sourceSlot };
         var own = new RegistryOptions { IdentitySlot = () => ownSlot };
-        foreach (var highestCopied in new[] { 0, 1, RegistryMirror.FirstOwnId - 1, RegistryMirror.FirstOwnId + ownSlot, 1_500_000_001 })
+        foreach (var highestCopied in new[]
+        {
+            0,
+            1,
+            RegistryMirror.FirstOwnId - 1,
+            RegistryMirror.FirstOwnId + ownSlot,
+            1_500_000_001,
+        })
         {
             Assert.Empty(IdsAfter(highestCopied, source).Intersect(IdsAfter(highestCopied, own)));
         }
@@ -157,7 +172,8 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     public async Task A_subject_is_in_conflict_until_its_encryption_keys_are_here()
     {
         var body = Body("\"string\"");
-        body["ruleSet"] = JsonNode.Parse("""{"domainRules":[{"name":"r","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT","tags":["PII"]}]}""");
+        body["ruleSet"] = JsonNode.Parse(
+            """{"domainRules":[{"name":"r","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT","tags":["PII"]}]}""");
         Assert.Equal(200, (await _source.PostAsync("/subjects/a-value/versions", body)).Status);
         await AddKeyAsync(_source);
         Assert.Equal([("a-value", true)], (await CopyAsync()).Select(note => (note.Subject, note.IsConflict)));
@@ -166,8 +182,11 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
 
         static async Task AddKeyAsync(RegistryInTest registry)
         {
-            await registry.PostAsync("/dek-registry/v1/keks", new JsonObject { ["name"] = "k", ["kmsType"] = "local-kms", ["kmsKeyId"] = "k" });
-            await registry.PostAsync("/dek-registry/v1/keks/k/deks/a-value", new JsonObject { ["encryptedKeyMaterial"] = "AAAA" });
+            await registry.PostAsync(
+                "/dek-registry/v1/keks",
+                new JsonObject { ["name"] = "k", ["kmsType"] = "local-kms", ["kmsKeyId"] = "k" });
+            await registry.PostAsync(
+                "/dek-registry/v1/keks/k/deks/a-value", new JsonObject { ["encryptedKeyMaterial"] = "AAAA" });
         }
     }
 
@@ -187,7 +206,8 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     private static async Task<int> RegisterWithReferenceAsync(RegistryInTest registry, string subject, int version)
     {
         var body = Body(Record("Whole", "part:Part"));
-        body["references"] = new JsonArray(new JsonObject { ["name"] = "Part", ["subject"] = "z-part", ["version"] = version });
+        body["references"] = new JsonArray(
+            new JsonObject { ["name"] = "Part", ["subject"] = "z-part", ["version"] = version });
         return (int)(await registry.PostAsync($"/subjects/{subject}/versions", body)).Json["id"]!;
     }
 
@@ -211,7 +231,8 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
 
         public int Writes { get; private set; }
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             if (request.Method != HttpMethod.Get)
             {

@@ -25,7 +25,8 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
         _registry = await StartAsync(milena.Broker);
         await _registry.RegisterAsync("users", "\"int\"");
         _other = await StartAsync(milena.Broker, _registry.Topic);
-        _server = await RegistryServer.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), _registry.Local, security: new() { Logins = _access });
+        _server = await RegistryServer.StartAsync(
+            new IPEndPoint(IPAddress.Loopback, 0), _registry.Local, security: new() { Logins = _access });
     }
 
     public async Task DisposeAsync()
@@ -66,7 +67,9 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
         foreach (var isDenied in new[] { true, false, true })
         {
             _access.Denied = isDenied ? (Operation.Describe, "users") : null;
-            Assert.Equal(isDenied ? "open" : "users", (string?)(await SendAsync("/schemas/ids/1?subject=users")).Json["subject"]);
+            Assert.Equal(
+                isDenied ? "open" : "users",
+                (string?)(await SendAsync("/schemas/ids/1?subject=users")).Json["subject"]);
         }
     }
 
@@ -74,7 +77,8 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
     [InlineData("/subjects/users/versions/1", null, 404, null)]
     [InlineData("/subjects/users", Int, 404, null)]
     [InlineData("/subjects/users/versions", Int, 200, 2)]
-    public async Task What_another_registry_has_deleted_is_not_served(string path, string? body, int status, int? version)
+    public async Task What_another_registry_has_deleted_is_not_served(
+        string path, string? body, int status, int? version)
     {
         await CacheAsync(path, body);
         await _other.DeleteAsync("/subjects/users");
@@ -139,11 +143,15 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
 
     private async Task<Response> SendAsync(string path, string? body = null, string agent = "test")
     {
-        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, new Uri(_server.Address, path));
+        using var request =
+            new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, new Uri(_server.Address, path));
         request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, MediaType);
         request.Headers.UserAgent.ParseAdd(agent);
         using var response = await _registry.Http.SendAsync(request).InTime();
-        return new Response((int)response.StatusCode, await response.Content.ReadAsStringAsync(), response.Content.Headers.ContentType?.MediaType);
+        return new Response(
+            (int)response.StatusCode,
+            await response.Content.ReadAsStringAsync(),
+            response.Content.Headers.ContentType?.MediaType);
     }
 
     private sealed class Access : IHttpLogins, IAuthorizer
@@ -154,7 +162,8 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
 
         public IReadOnlyList<string> Challenges => [];
 
-        public ValueTask<HttpCaller?> LogInAsync(string? authorization, X509Certificate2? certificate, string host, CancellationToken cancellation) =>
+        public ValueTask<HttpCaller?> LogInAsync(
+            string? authorization, X509Certificate2? certificate, string host, CancellationToken cancellation) =>
             new(new HttpCaller(Principal.User("alice"), host, this));
 
         public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource)

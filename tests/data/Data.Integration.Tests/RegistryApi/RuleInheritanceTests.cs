@@ -5,8 +5,8 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// Serializers run the rules of the newest version, such as the encryption of fields. Producers that register their schema at each start know nothing
-/// of them.
+/// Serializers run the rules of the newest version, such as the encryption of fields. Producers that register their
+/// schema at each start know nothing of them.
 /// </summary>
 public sealed class RuleInheritanceTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {

@@ -7,7 +7,8 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private static readonly string User = Record("User", "id:int");
-    private static readonly string UserWithName = Record("User", "id:int", """{"name":"name","type":"string","default":""}""");
+    private static readonly string UserWithName = Record(
+        "User", "id:int", """{"name":"name","type":"string","default":""}""");
 
     [Fact]
     public async Task A_schema_is_found_by_its_id_its_version_and_its_text()
@@ -15,18 +16,26 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
         await using var registry = await StartAsync(milena.Broker);
         var response = await registry.PostAsync("/subjects/users-value/versions", Body(User));
         Assert.Equal((200, """{"id":1}""", MediaType), (response.Status, response.Text, response.MediaType));
-        Assert.Equal(new JsonObject { ["schema"] = User }.ToString(), (await registry.GetAsync("/schemas/ids/1")).Json.ToString());
+        Assert.Equal(
+            new JsonObject { ["schema"] = User }.ToString(),
+            (await registry.GetAsync("/schemas/ids/1")).Json.ToString());
         Assert.Equal(User, (await registry.GetAsync("/schemas/ids/1/schema")).Text);
         Assert.Equal(User, (await registry.GetAsync("/subjects/users-value/versions/latest/schema")).Text);
         Assert.Equal(["users-value"], (await registry.GetAsync("/subjects")).Texts);
         Assert.Equal([1], (await registry.GetAsync("/subjects/users-value/versions")).Numbers);
-        Assert.Equal("""[{"subject":"users-value","version":1}]""", (await registry.GetAsync("/schemas/ids/1/versions")).Text);
+        Assert.Equal(
+            """[{"subject":"users-value","version":1}]""", (await registry.GetAsync("/schemas/ids/1/versions")).Text);
         foreach (var found
-            in new[] { await registry.GetAsync("/subjects/users-value/versions/1"), await registry.PostAsync("/subjects/users-value", Body(User)) })
+            in new[]
+            {
+                await registry.GetAsync("/subjects/users-value/versions/1"),
+                await registry.PostAsync("/subjects/users-value", Body(User)),
+            })
         {
             Assert.Equal(
                 ("users-value", 1, 1, User),
-                ((string?)found.Json["subject"], (int?)found.Json["version"], (int?)found.Json["id"], (string?)found.Json["schema"]));
+                ((string?)found.Json["subject"], (int?)found.Json["version"], (int?)found.Json["id"],
+                    (string?)found.Json["schema"]));
         }
     }
 
@@ -63,12 +72,15 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
     public async Task Bad_requests_are_refused_and_store_nothing()
     {
         await using var registry = await StartAsync(milena.Broker);
-        (await registry.PostAsync("/subjects/s/versions", Body("""{"type":"record","name":"User"}"""))).AssertError(42201);
+        (await registry.PostAsync("/subjects/s/versions", Body("""{"type":"record","name":"User"}""")))
+            .AssertError(42201);
         (await registry.PostAsync("/subjects/s/versions", Body(""))).AssertError(42201);
-        (await registry.PostAsync("/subjects/s/versions", new JsonObject { ["schema"] = User, ["schemaType"] = "XML" })).AssertError(42201);
+        (await registry.PostAsync("/subjects/s/versions", new JsonObject { ["schema"] = User, ["schemaType"] = "XML" }))
+            .AssertError(42201);
         (await registry.PostAsync("/subjects/a%0Ab/versions", Body(User))).AssertError(42208);
         (await registry.SendAsync(HttpMethod.Post, "/subjects/s/versions", "{")).AssertError(400);
-        (await registry.SendAsync(HttpMethod.Post, "/subjects/s/versions", "schema=x", "application/x-www-form-urlencoded")).AssertError(415);
+        (await registry.SendAsync(
+            HttpMethod.Post, "/subjects/s/versions", "schema=x", "application/x-www-form-urlencoded")).AssertError(415);
         (await registry.SendAsync(HttpMethod.Patch, "/subjects/s/versions", "{}")).AssertError(405);
         Assert.Equal("[]", (await registry.GetAsync("/subjects?deleted=true")).Text);
     }
@@ -81,7 +93,10 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
         foreach (var name in names)
         {
             await registry.RegisterAsync(Uri.EscapeDataString(name), User);
-            Assert.Equal(name, (string?)(await registry.GetAsync($"/subjects/{Uri.EscapeDataString(name)}/versions/1")).Json["subject"]);
+            Assert.Equal(
+                name,
+                (string?)(await registry.GetAsync($"/subjects/{Uri.EscapeDataString(name)}/versions/1"))
+                    .Json["subject"]);
         }
 
         Assert.Equal(names.Order(StringComparer.Ordinal), (await registry.GetAsync("/subjects")).Texts);
@@ -95,10 +110,12 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
         var person = new JsonObject
         {
             ["schema"] = Record("Person", "home:Address"),
-            ["references"] = new JsonArray(new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = 1 }),
+            ["references"] = new JsonArray(
+                new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = 1 }),
         };
         Assert.Equal(2, (int?)(await registry.PostAsync("/subjects/person/versions", person)).Json["id"]);
-        Assert.Equal("address", (string?)(await registry.GetAsync("/schemas/ids/2")).Json["references"]![0]!["subject"]);
+        Assert.Equal(
+            "address", (string?)(await registry.GetAsync("/schemas/ids/2")).Json["references"]![0]!["subject"]);
 
         // Serializers know the schema with its references written out, and find it.
         var resolved = (await registry.GetAsync("/schemas/ids/2/schema?format=resolved")).Text;
@@ -123,7 +140,8 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
         var person = new JsonObject
         {
             ["schema"] = Record("Person", "home:Address"),
-            ["references"] = new JsonArray(new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = 1 }),
+            ["references"] = new JsonArray(
+                new JsonObject { ["name"] = "Address", ["subject"] = "address", ["version"] = 1 }),
         };
         Assert.Contains(
             "version 1 of \"address\"",
@@ -135,9 +153,14 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
     public async Task A_protobuf_schema_is_given_back_as_text_and_as_a_descriptor_which_registers_as_the_same()
     {
         await using var registry = await StartAsync(milena.Broker);
-        var body = new JsonObject { ["schemaType"] = "PROTOBUF", ["schema"] = "syntax = \"proto3\"; message User { int32 id = 1; }" };
+        var body = new JsonObject
+        {
+            ["schemaType"] = "PROTOBUF",
+            ["schema"] = "syntax = \"proto3\"; message User { int32 id = 1; }",
+        };
         Assert.Equal("""{"id":1}""", (await registry.PostAsync("/subjects/users/versions", body)).Text);
-        Assert.Contains("message User", (await registry.GetAsync("/schemas/ids/1/schema")).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "message User", (await registry.GetAsync("/schemas/ids/1/schema")).Text, StringComparison.Ordinal);
         var descriptor = (await registry.GetAsync("/schemas/ids/1/schema?format=serialized")).Text;
         Assert.NotEmpty(Convert.FromBase64String(descriptor));
         body["schema"] = descriptor;

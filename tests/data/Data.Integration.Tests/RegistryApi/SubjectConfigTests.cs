@@ -14,14 +14,16 @@ public sealed class SubjectConfigTests(MilenaFixture milena) : IClassFixture<Mil
         await using var registry = await StartAsync(milena.Broker);
         Assert.Equal(
             """{"normalize":true,"compatibility":"FULL"}""",
-            (await registry.PutAsync("/config/users", JsonNode.Parse("""{"compatibility":"full","normalize":true}""")!)).Text);
+            (await registry.PutAsync("/config/users", JsonNode.Parse("""{"compatibility":"full","normalize":true}""")!))
+                .Text);
         Assert.Equal(
             """{"normalize":true,"validateRules":true,"compatibility":"FULL"}""",
             (await registry.PutAsync("/config/users", JsonNode.Parse("""{"validateRules":true,"unknown":1}""")!)).Text);
         Assert.Equal(
             """{"validateRules":true,"compatibility":"FULL"}""",
             (await registry.PutAsync("/config/users", JsonNode.Parse("""{"normalize":null}""")!)).Text);
-        Assert.Equal("""{"compatibilityLevel":"FULL","validateRules":true}""", (await registry.GetAsync("/config/users")).Text);
+        Assert.Equal(
+            """{"compatibilityLevel":"FULL","validateRules":true}""", (await registry.GetAsync("/config/users")).Text);
         (await registry.PutAsync("/config/users", JsonNode.Parse("""{"normalize":"often"}""")!)).AssertError(400);
         (await registry.PutAsync("/config/users", new JsonArray())).AssertError(400);
         Assert.Contains(
@@ -59,8 +61,11 @@ public sealed class SubjectConfigTests(MilenaFixture milena) : IClassFixture<Mil
         body["metadata"] = new JsonObject { ["properties"] = new JsonObject { ["owner"] = "bob", ["audited"] = "no" } };
         await registry.PostAsync("/subjects/users/versions", body);
         var schema = (await registry.GetAsync("/schemas/ids/1")).Json;
-        Assert.Equal("""{"team":"shop","owner":"bob","audited":"yes"}""", schema["metadata"]!["properties"]!.ToJsonString());
-        Assert.Equal(["a:default", "b:override"], schema["ruleSet"]!["domainRules"]!.AsArray().Select(rule => $"{rule!["name"]}:{rule["expr"]}"));
+        Assert.Equal(
+            """{"team":"shop","owner":"bob","audited":"yes"}""", schema["metadata"]!["properties"]!.ToJsonString());
+        Assert.Equal(
+            ["a:default", "b:override"],
+            schema["ruleSet"]!["domainRules"]!.AsArray().Select(rule => $"{rule!["name"]}:{rule["expr"]}"));
         Assert.Equal(1, await registry.RegisterAsync("users", User));
     }
 
@@ -69,16 +74,23 @@ public sealed class SubjectConfigTests(MilenaFixture milena) : IClassFixture<Mil
     {
         await using var registry = await StartAsync(milena.Broker);
         var body = Body(User);
-        body["metadata"] = new JsonObject { ["properties"] = new JsonObject { ["confluent:reserved"] = "secret, name" } };
+        body["metadata"] = new JsonObject
+        {
+            ["properties"] = new JsonObject { ["confluent:reserved"] = "secret, name" },
+        };
         await registry.PutAsync("/config", JsonNode.Parse("""{"validateFields":true,"compatibility":"NONE"}""")!);
         Assert.Equal(200, (await registry.PostAsync("/subjects/users/versions", body)).Status);
         Assert.Contains(
             "name",
-            (await registry.PostAsync("/subjects/users/versions", Body(Record("User", "name:string")))).AssertError(40901),
+            (await registry.PostAsync("/subjects/users/versions", Body(Record("User", "name:string"))))
+                .AssertError(40901),
             StringComparison.Ordinal);
         var other = Body(Record("User", "age:int"));
         other["metadata"] = new JsonObject { ["properties"] = new JsonObject { ["confluent:reserved"] = "name" } };
-        Assert.Contains("secret", (await registry.PostAsync("/subjects/users/versions", other)).AssertError(40901), StringComparison.Ordinal);
+        Assert.Contains(
+            "secret",
+            (await registry.PostAsync("/subjects/users/versions", other)).AssertError(40901),
+            StringComparison.Ordinal);
 
         var proto = new JsonObject
         {
@@ -88,7 +100,13 @@ public sealed class SubjectConfigTests(MilenaFixture milena) : IClassFixture<Mil
         };
         (await registry.PostAsync("/subjects/proto/versions", proto)).AssertError(40901);
         Assert.Equal(200, (await registry.PostAsync("/subjects/proto/versions?force=true", proto)).Status);
-        (await registry.PostAsync("/subjects/json/versions", new JsonObject { ["schemaType"] = "JSON", ["schema"] = """{"type":"object","properties":{"$$id":{}}}""" })).AssertError(40901);
+        (await registry.PostAsync(
+            "/subjects/json/versions",
+            new JsonObject
+            {
+                ["schemaType"] = "JSON",
+                ["schema"] = """{"type":"object","properties":{"$$id":{}}}""",
+            })).AssertError(40901);
     }
 
     [Fact]
@@ -96,10 +114,15 @@ public sealed class SubjectConfigTests(MilenaFixture milena) : IClassFixture<Mil
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
-        Assert.Equal("""{"compatibilityLevel":"BACKWARD"}""", (await registry.GetAsync("/config/:.test:users?defaultToGlobal=true")).Text);
+        Assert.Equal(
+            """{"compatibilityLevel":"BACKWARD"}""",
+            (await registry.GetAsync("/config/:.test:users?defaultToGlobal=true")).Text);
         await registry.PutAsync("/config/:.__GLOBAL:", new JsonObject { ["compatibility"] = "FULL" });
-        Assert.Equal("""{"compatibilityLevel":"FULL"}""", (await registry.GetAsync("/config/:.test:users?defaultToGlobal=true")).Text);
-        Assert.Equal("""{"compatibilityLevel":"NONE"}""", (await registry.GetAsync("/config/users?defaultToGlobal=true")).Text);
+        Assert.Equal(
+            """{"compatibilityLevel":"FULL"}""",
+            (await registry.GetAsync("/config/:.test:users?defaultToGlobal=true")).Text);
+        Assert.Equal(
+            """{"compatibilityLevel":"NONE"}""", (await registry.GetAsync("/config/users?defaultToGlobal=true")).Text);
         (await registry.PostAsync("/subjects/:.__GLOBAL:users/versions", Body(User))).AssertError(42208);
         (await registry.PutAsync("/config/__GLOBAL", new JsonObject { ["compatibility"] = "FULL" })).AssertError(42208);
     }
@@ -115,19 +138,29 @@ public sealed class SubjectConfigTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Equal("[]", (await registry.GetAsync("/subjects?deleted=true")).Text);
         foreach (var version in new[] { 3, 5, 5 })
         {
-            Assert.Equal("""{"id":40}""", (await registry.PostAsync("/subjects/users/versions", new JsonObject { ["schema"] = User, ["id"] = 40, ["version"] = version })).Text);
+            Assert.Equal(
+                """{"id":40}""",
+                (await registry.PostAsync(
+                    "/subjects/users/versions",
+                    new JsonObject { ["schema"] = User, ["id"] = 40, ["version"] = version })).Text);
         }
 
         Assert.Equal([3, 5], (await registry.GetAsync("/subjects/users/versions")).Numbers);
         (await registry.PostAsync("/subjects/users/versions", Body(Record("Other", "id:int")))).AssertError(42205);
-        Assert.Equal(200, (await registry.PutAsync("/mode/others?force=true", new JsonObject { ["mode"] = "IMPORT" })).Status);
+        Assert.Equal(
+            200, (await registry.PutAsync("/mode/others?force=true", new JsonObject { ["mode"] = "IMPORT" })).Status);
         (await registry.PutAsync("/mode", new JsonObject { ["mode"] = "FORWARD" })).AssertError(42204);
-        Assert.Equal(200, (await registry.PutAsync("/mode/:.__GLOBAL:", new JsonObject { ["mode"] = "FORWARD" })).Status);
+        Assert.Equal(
+            200, (await registry.PutAsync("/mode/:.__GLOBAL:", new JsonObject { ["mode"] = "FORWARD" })).Status);
         Assert.Equal(
             """{"id":7}""",
-            (await registry.PostAsync("/subjects/:.copy:users/versions", new JsonObject { ["schema"] = User, ["id"] = 7, ["version"] = 1 })).Text);
+            (await registry.PostAsync(
+                "/subjects/:.copy:users/versions",
+                new JsonObject { ["schema"] = User, ["id"] = 7, ["version"] = 1 })).Text);
         (await registry.DeleteAsync("/mode/nobody")).AssertError(40401);
-        Assert.Equal("""{"mode":null}""", (await registry.DeleteAsync("/mode?recursive=true")).Text.Replace("\"READWRITE\"", "null"));
+        Assert.Equal(
+            """{"mode":null}""",
+            (await registry.DeleteAsync("/mode?recursive=true")).Text.Replace("\"READWRITE\"", "null"));
         (await registry.GetAsync("/mode/users")).AssertError(40409);
     }
 }

@@ -37,7 +37,9 @@ public sealed class TopicReplayTests
     {
         var replay = new TopicReplay(Topic);
         Assert.NotNull(replay.Apply(CreateRawRecord(0, "no JSON", "{}")));
-        Assert.NotNull(replay.Apply(CreateRawRecord(1, """{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}""", "no JSON")));
+        Assert.NotNull(
+            replay.Apply(
+                CreateRawRecord(1, """{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}""", "no JSON")));
         Assert.NotNull(replay.Apply(new ConsumedRecord<byte[], byte[]>("_schemas", 0, 2, default, null, null, [])));
         Assert.Equal(3, replay.State.NextOffset);
         Assert.Empty(replay.State.Subjects);
@@ -46,10 +48,16 @@ public sealed class TopicReplayTests
     private static SchemaVersion Version(string subject, int id, string schema) =>
         new(subject, 1, id, null, null, null, null, schema, Deleted: false);
 
-    private static ConsumedRecord<byte[], byte[]> Record(TopicReplay replay, long offset, long expected, SchemaVersion version) =>
+    private static ConsumedRecord<byte[], byte[]> Record(
+        TopicReplay replay, long offset, long expected, SchemaVersion version) =>
         new(
-            "_schemas", 0, offset, default, RecordKey.Of(version.Key).ToBytes(),
-            JsonSerializer.SerializeToUtf8Bytes(version, RegistryJson.Relaxed.SchemaVersion), [replay.CreateExpectedOffsetHeader(expected)]);
+            "_schemas",
+            0,
+            offset,
+            default,
+            RecordKey.Of(version.Key).ToBytes(),
+            JsonSerializer.SerializeToUtf8Bytes(version, RegistryJson.Relaxed.SchemaVersion),
+            [replay.CreateExpectedOffsetHeader(expected)]);
 
     private static ConsumedRecord<byte[], byte[]> CreateRawRecord(long offset, string key, string value) =>
         new("_schemas", 0, offset, default, System.Text.Encoding.UTF8.GetBytes(key), System.Text.Encoding.UTF8.GetBytes(value), []);

@@ -5,14 +5,20 @@ using Milena.SchemaRegistry.Storage;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// An exception other than the one for bad JSON ends the reading of the topic, and with it every later change, until the node restarts.
+/// An exception other than the one for bad JSON ends the reading of the topic, and with it every later change, until
+/// the node restarts.
 /// </summary>
 public sealed class UnreadableRecordTests
 {
     [Theory]
-    [InlineData("""{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}""", """{"subject":"a","version":1,"id":1}""")]
-    [InlineData("""{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}""", """{"subject":"a","version":1,"schema":"\"int\""}""")]
-    [InlineData("""{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}""", """{"id":1,"schema":"\"int\"","references":[{"name":"b"}]}""")]
+    [InlineData(
+        """{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}""", """{"subject":"a","version":1,"id":1}""")]
+    [InlineData(
+        """{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}""",
+        """{"subject":"a","version":1,"schema":"\"int\""}""")]
+    [InlineData(
+        """{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}""",
+        """{"id":1,"schema":"\"int\"","references":[{"name":"b"}]}""")]
     [InlineData("""{"keytype":"DELETE_SUBJECT","subject":"a","magic":0}""", """{"version":1}""")]
     [InlineData("""{"keytype":"MODE","subject":"a","magic":0}""", "{}")]
     [InlineData("""{"keytype":"NOOP","magic":0}""", "{}")]
@@ -22,7 +28,8 @@ public sealed class UnreadableRecordTests
         Assert.Contains(
             "cannot be read",
             replay.Apply(
-                new ConsumedRecord<byte[], byte[]>("_schemas", 0, 0, default, Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value), [])),
+                new ConsumedRecord<byte[], byte[]>(
+                    "_schemas", 0, 0, default, Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value), [])),
             StringComparison.Ordinal);
         Assert.Equal(1, replay.State.NextOffset);
         Assert.Empty(replay.State.Subjects);

@@ -9,10 +9,13 @@ public sealed class UnreadableVersionTests
     [Fact]
     public void An_old_version_that_cannot_be_read_keeps_no_new_one_out()
     {
-        var old = new SchemaVersion("a", 1, 1, null, [new("X", "gone", 1)], null, null, """{"type":"array","items":"X"}""", Deleted: false);
+        var old = new SchemaVersion(
+            "a", 1, 1, null, [new("X", "gone", 1)], null, null, """{"type":"array","items":"X"}""", Deleted: false);
         var state = new RegistryState()
             .ApplyRecord(RecordKey.Of(old.Key), RegistryState.ToBytes(old))
-            .ApplyRecord(new RecordKey(RecordKey.Config, "a"), RegistryState.ToBytes(new SubjectConfig("a", Compatibility.None, null, null, null)));
+            .ApplyRecord(
+                new RecordKey(RecordKey.Config, "a"),
+                RegistryState.ToBytes(new SubjectConfig("a", Compatibility.None, null, null, null)));
         var reader = new SchemaReader();
         var change = new Registration(reader, new Compatibility(reader))
             .Register(state, "a", new("\"int\"", null, null, null, null, null, null), normalize: false);

@@ -9,7 +9,9 @@ public sealed class UnresponsiveClusterTests
 {
     private readonly OutageClock _clock = new();
 
-    /// <summary>Consumers take 404 for final, and skip the record or stop. Any other registry may have given the id.</summary>
+    /// <summary>
+    /// Consumers take 404 for final, and skip the record or stop. Any other registry may have given the id.
+    /// </summary>
     [Fact]
     public async Task An_unknown_id_is_not_denied_without_asking_the_cluster()
     {

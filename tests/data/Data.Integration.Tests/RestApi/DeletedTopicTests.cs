@@ -15,7 +15,8 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
     [InlineData(2, true, 40402, 40402)]
     [InlineData(3, false, 40403, 40401)]
     [InlineData(3, true, 40403, 40403)]
-    public async Task Writes_to_a_deleted_partition_get_not_found_and_no_timeout(int version, bool isRecreated, int firstError, int laterError)
+    public async Task Writes_to_a_deleted_partition_get_not_found_and_no_timeout(
+        int version, bool isRecreated, int firstError, int laterError)
     {
         var time = new FakeTimeProvider();
         var options = new RestOptions { Time = time };
@@ -27,7 +28,8 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
         (await admin.DeleteAsync($"/topics/{topic}")).Expect(204);
         if (isRecreated)
         {
-            (await admin.PostAsync("/topics", RestV2.Parse($$"""{"topic_name":"{{topic}}","partitions_count":1}"""))).Expect(201);
+            (await admin.PostAsync("/topics", RestV2.Parse($$"""{"topic_name":"{{topic}}","partitions_count":1}""")))
+                .Expect(201);
         }
 
         await milena.Broker.WaitForMetadataAsync();

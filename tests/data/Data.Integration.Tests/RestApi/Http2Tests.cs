@@ -36,19 +36,23 @@ public sealed class Http2Tests(MilenaFixture milena) : IClassFixture<MilenaFixtu
     public async Task The_address_of_a_consumer_instance_has_the_scheme_that_the_client_used()
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
-        using var request = Post("/consumers/two", new StringContent("""{"name": "one"}""", Encoding.UTF8, "application/vnd.kafka.v2+json"));
+        using var request = Post(
+            "/consumers/two", new StringContent("""{"name": "one"}""", Encoding.UTF8, "application/vnd.kafka.v2+json"));
 
         using var response = await rest.Http.SendAsync(request);
 
-        Assert.Equal($"{rest.Url}/consumers/two/instances/one", (string?)(await response.Content.ReadFromJsonAsync<JsonNode>())!["base_uri"]);
+        Assert.Equal(
+            $"{rest.Url}/consumers/two/instances/one",
+            (string?)(await response.Content.ReadFromJsonAsync<JsonNode>())!["base_uri"]);
     }
 
-    private static HttpRequestMessage Post(string path, HttpContent content) => new(HttpMethod.Post, new Uri(path, UriKind.Relative))
-    {
-        Version = HttpVersion.Version20,
-        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        Content = content,
-    };
+    private static HttpRequestMessage Post(string path, HttpContent content) =>
+        new(HttpMethod.Post, new Uri(path, UriKind.Relative))
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = content,
+        };
 
     /// <summary>Sends each piece at once, while the response is read.</summary>
     private sealed class DuplexContent : HttpContent

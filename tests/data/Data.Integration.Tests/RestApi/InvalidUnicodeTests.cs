@@ -27,6 +27,7 @@ public sealed class InvalidUnicodeTests(MilenaFixture milena) : IClassFixture<Mi
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
-        (await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records:batch", """{"\ud800entries":[]}""")).AssertError(400);
+        (await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records:batch", """{"\ud800entries":[]}"""))
+            .AssertError(400);
     }
 }

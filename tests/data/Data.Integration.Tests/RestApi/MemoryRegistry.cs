@@ -2,7 +2,9 @@ using Milena.Schemas;
 
 namespace Milena.Data.Integration.Tests.RestApi;
 
-/// <summary>A registry in the test's memory. It takes every valid schema: compatibility is the registry's own matter.</summary>
+/// <summary>
+/// A registry in the test's memory. It takes every valid schema: compatibility is the registry's own matter.
+/// </summary>
 internal sealed class MemoryRegistry : ISchemaRegistry
 {
     private readonly Lock _lock = new();
@@ -21,7 +23,8 @@ internal sealed class MemoryRegistry : ISchemaRegistry
         }
     }
 
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default)
+    public ValueTask<RegisteredSchema> GetAsync(
+        int id, string? subject = null, CancellationToken cancellation = default)
     {
         lock (_lock)
         {
@@ -37,7 +40,8 @@ internal sealed class MemoryRegistry : ISchemaRegistry
     public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
         throw new RegistryException(40403, $"Schema {guid} not found");
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default)
+    public ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version = null, CancellationToken cancellation = default)
     {
         lock (_lock)
         {
@@ -95,7 +99,8 @@ internal sealed class MemoryRegistry : ISchemaRegistry
         }
     }
 
-    private static bool IsSame(ParsedSchema one, ParsedSchema other) => one.Format == other.Format && one.CanonicalText == other.CanonicalText;
+    private static bool IsSame(ParsedSchema one, ParsedSchema other) =>
+        one.Format == other.Format && one.CanonicalText == other.CanonicalText;
 
     private List<int> IdsOf(string subject)
     {

@@ -19,11 +19,16 @@ public sealed class NewTopicTests(MilenaFixture milena) : IClassFixture<MilenaFi
         var options = new RestOptions { Time = time };
         var asked = NewSignal();
         var released = NewSignal();
-        var transport = new WatchedTransport { Responded = (key, _) => key == ApiKey.Produce ? HoldAsync() : Task.CompletedTask };
-        await using var rest = await RestInTest.StartAsync(milena.Broker, options, MilenaClient.Connect(transport, milena.Broker.BootstrapServers));
+        var transport = new WatchedTransport
+        {
+            Responded = (key, _) => key == ApiKey.Produce ? HoldAsync() : Task.CompletedTask,
+        };
+        await using var rest = await RestInTest.StartAsync(
+            milena.Broker, options, MilenaClient.Connect(transport, milena.Broker.BootstrapServers));
         var cluster = (string)(await rest.GetAsync("/v3/clusters")).Expect(200)["data"]![0]!["cluster_id"]!;
         var older = await SendWithDelayedResponseAsync(
-            () => rest.PostAsync($"/topics/{RestV2.NewName("late")}", RestV2.Parse("""{"records":[{"value":1}]}"""), RestV2.Json));
+            () => rest.PostAsync(
+                $"/topics/{RestV2.NewName("late")}", RestV2.Parse("""{"records":[{"value":1}]}"""), RestV2.Json));
         Assert.Equal(0, (int?)older.Expect(200)["offsets"]![0]!["offset"]);
         var newer = await SendWithDelayedResponseAsync(
             () =>

@@ -31,19 +31,24 @@ internal sealed class RestInTest : IAsyncDisposable
     /// <summary>Without a slash at its end.</summary>
     public string Url => _server.Address.ToString().TrimEnd('/');
 
-    /// <param name="options">Null for those with which a read waits until there is something, however slow the machine is.</param>
+    /// <param name="options">
+    /// Null for those with which a read waits until there is something, however slow the machine is.
+    /// </param>
     /// <param name="client">Null for one that the broker makes.</param>
-    public static async Task<RestInTest> StartAsync(MilenaTestBroker broker, RestOptions? options = null, MilenaClient? client = null)
+    public static async Task<RestInTest> StartAsync(
+        MilenaTestBroker broker, RestOptions? options = null, MilenaClient? client = null)
     {
         options ??= new RestOptions { ReadTimeout = TimeSpan.FromMinutes(1) };
         var rest = new RestInTest(
             client ?? broker.CreateClient(),
-            await RestServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), options, new LoggerFactory([new UnreadLogs()])));
+            await RestServer.BindAsync(
+                new IPEndPoint(IPAddress.Loopback, 0), options, new LoggerFactory([new UnreadLogs()])));
         rest._server.Open(rest.Client, rest.Schemas);
         return rest;
     }
 
-    public Task<Response> GetAsync(string path, string? accept = null) => SendAsync(HttpMethod.Get, path, accept: accept);
+    public Task<Response> GetAsync(string path, string? accept = null) =>
+        SendAsync(HttpMethod.Get, path, accept: accept);
 
     public Task<Response> PostAsync(string path, JsonNode body, string mediaType = "application/json") =>
         SendAsync(HttpMethod.Post, path, body.ToJsonString(), mediaType);
@@ -54,7 +59,11 @@ internal sealed class RestInTest : IAsyncDisposable
 
     /// <param name="path">Sent as it is, with its encoded characters.</param>
     public async Task<Response> SendAsync(
-        HttpMethod method, string path, string? body = null, string mediaType = "application/json", string? accept = null)
+        HttpMethod method,
+        string path,
+        string? body = null,
+        string mediaType = "application/json",
+        string? accept = null)
     {
         using var request = new HttpRequestMessage(method, new Uri(Url + path));
         request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, mediaType);

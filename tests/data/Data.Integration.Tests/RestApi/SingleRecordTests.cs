@@ -6,7 +6,9 @@ using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi;
 
-/// <summary>The first request for a topic runs on a service thread. Later ones with a single plain record are served inline.</summary>
+/// <summary>
+/// The first request for a topic runs on a service thread. Later ones with a single plain record are served inline.
+/// </summary>
 public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private const string Plain = """{"value":{"type":"STRING","data":"tea"}}""";
@@ -46,13 +48,17 @@ public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<Mile
     [InlineData(Plain, 5000, true)]
     [InlineData(Plain + Plain, 0, true)]
     [InlineData("""{"key":{"type":"AVRO","schema":"\"int\"","data":1}}""", 0, true)]
-    public async Task Only_one_small_record_without_a_schema_avoids_the_service_threads(string body, int padding, bool isOnServiceThread)
+    public async Task Only_one_small_record_without_a_schema_avoids_the_service_threads(
+        string body, int padding, bool isOnServiceThread)
     {
         var clock = new WatchedClock();
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker, new RestOptions { Time = clock });
         var path = $"/topics/{await cluster.CreateTopicAsync()}/records";
         await cluster.SendAsync(HttpMethod.Post, path, Plain);
-        Assert.Contains("\"offset\":1,", (await cluster.SendAsync(HttpMethod.Post, path, body.PadRight(padding))).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"offset\":1,",
+            (await cluster.SendAsync(HttpMethod.Post, path, body.PadRight(padding))).Text,
+            StringComparison.Ordinal);
         Assert.Equal(isOnServiceThread, clock.LastThread == "milena.service");
     }
 
@@ -61,11 +67,15 @@ public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<Mile
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var path = $"{cluster.Path}/topics/{await cluster.CreateTopicAsync()}/records";
-        using var request = await RawRequest.OpenAsync(cluster.Rest, path, headers: $"Content-Length: {2 * Plain.Length}\r\n");
+        using var request =
+            await RawRequest.OpenAsync(cluster.Rest, path, headers: $"Content-Length: {2 * Plain.Length}\r\n");
         for (var offset = 0; offset < 2; offset++)
         {
             await request.SendAsync(Plain);
-            Assert.Contains($"\"offset\":{offset},", await request.ReadLineAsync(line => line.StartsWith('{')), StringComparison.Ordinal);
+            Assert.Contains(
+                $"\"offset\":{offset},",
+                await request.ReadLineAsync(line => line.StartsWith('{')),
+                StringComparison.Ordinal);
         }
     }
 
@@ -81,8 +91,11 @@ public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<Mile
         await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", Plain);
         Assert.All(await ProduceRecordTests.ReadAsync(cluster, topic, 2), record =>
         {
-            var headers = record.Headers.ToDictionary(header => header.Key, header => Encoding.UTF8.GetString(header.Value!));
-            Assert.Equal(("tea", trace, "shop=1"), (record.Value, headers["traceparent"][..trace.Length], headers["tracestate"]));
+            var headers = record.Headers.ToDictionary(
+                header => header.Key, header => Encoding.UTF8.GetString(header.Value!));
+            Assert.Equal(
+                ("tea", trace, "shop=1"),
+                (record.Value, headers["traceparent"][..trace.Length], headers["tracestate"]));
         });
     }
 

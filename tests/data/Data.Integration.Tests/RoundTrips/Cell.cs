@@ -37,7 +37,11 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
         Format.Json => Shape.Kind is not (Kind.Enum or Kind.Union),
         Format.Protobuf => Shape.Kind != Kind.Union
             && !Shape.Levels.Any(level =>
-                level is { Kind: Kind.Optional or Kind.Array or Kind.Map, Inner.Kind: Kind.Optional or Kind.Array or Kind.Map }),
+                level is
+                {
+                    Kind: Kind.Optional or Kind.Array or Kind.Map, Inner.Kind: Kind.Optional or Kind.Array
+                    or Kind.Map
+                }),
         _ => true,
     };
 
@@ -63,7 +67,8 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
         Kind.Int32 => "\"int\"",
         Kind.Int64 => "\"long\"",
         Kind.Text => "\"string\"",
-        Kind.Decimal => $$"""{"type":"bytes","logicalType":"decimal","precision":{{shape.Precision}},"scale":{{shape.Scale}}}""",
+        Kind.Decimal =>
+            $$"""{"type":"bytes","logicalType":"decimal","precision":{{shape.Precision}},"scale":{{shape.Scale}}}""",
         Kind.Date => """{"type":"int","logicalType":"date"}""",
         Kind.Time => """{"type":"int","logicalType":"time-millis"}""",
         Kind.Timestamp => """{"type":"long","logicalType":"timestamp-millis"}""",
@@ -81,7 +86,8 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
     private static string BuildJsonSchema(Shape shape) => shape.Kind switch
     {
         Kind.Boolean => """{"type":"boolean"}""",
-        Kind.Float or Kind.Double => $$"""{"type":"number","connect.type":"float{{(shape.Kind == Kind.Float ? 32 : 64)}}"}""",
+        Kind.Float or Kind.Double =>
+            $$"""{"type":"number","connect.type":"float{{(shape.Kind == Kind.Float ? 32 : 64)}}"}""",
         Kind.Text => """{"type":"string"}""",
         Kind.Bytes => """{"type":"string","connect.type":"bytes"}""",
         Kind.Decimal => $$"""
@@ -95,7 +101,8 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
         Kind.Union => """{"oneOf":[{"type":"integer","connect.type":"int32"},{"type":"string"}]}""",
         Kind.Optional => $$"""{"oneOf":[{"type":"null"},{{BuildJsonSchema(shape.Inner!)}}]}""",
         Kind.Array => $$"""{"type":"array","items":{{BuildJsonSchema(shape.Inner!)}}}""",
-        Kind.Map => $$"""{"type":"object","connect.type":"map","additionalProperties":{{BuildJsonSchema(shape.Inner!)}}}""",
+        Kind.Map =>
+            $$"""{"type":"object","connect.type":"map","additionalProperties":{{BuildJsonSchema(shape.Inner!)}}}""",
         Kind.Struct => $$"""{"type":"object","properties":{"V":{{BuildJsonSchema(shape.Inner!)}},"Z":{{BuildJsonSchema(Shape.Int32)}} } }""",
         _ => $$"""{"type":"integer","connect.type":"{{shape.Kind.ToString().ToLowerInvariant()}}"}""",
     };
@@ -111,7 +118,8 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
             _ => [],
         };
         var messages = Row.Levels.Where(level => level.Kind == Kind.Struct)
-            .Select(level => $"message {NameOf(level)} {{ {GetProtobufType(level.Inner!)} V = 1{FormatFieldOptions(level.Inner!)}; int32 Z = 2; }}\n");
+            .Select(
+                level => $"message {NameOf(level)} {{ {GetProtobufType(level.Inner!)} V = 1{FormatFieldOptions(level.Inner!)}; int32 Z = 2; }}\n");
         return $"syntax = \"proto3\";\n{string.Concat(imports.Select(file => $"import \"{file}.proto\";\n"))}{string.Concat(messages)}"
             + $"enum Colour {{ {string.Concat(Shape.Symbols.Select((symbol, number) => $"{symbol} = {number}; "))}}}\n";
 

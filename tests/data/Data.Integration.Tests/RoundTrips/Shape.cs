@@ -8,14 +8,17 @@ internal enum Kind
     Union,
     Optional, Array, Map,
 
-    /// <summary>The field V of the inner shape, and behind it the int Z, which shows that a reader has found the end of V.</summary>
+    /// <summary>
+    /// The field V of the inner shape, and behind it the int Z, which shows that a reader has found the end of V.
+    /// </summary>
     Struct,
 }
 
 /// <summary>A type, in the terms of no format.</summary>
 /// <remarks>
-/// Whole numbers, dates (days since 1970), times and timestamps (milliseconds) are <see cref="long"/>; decimals are <c>BigDecimal</c>; arrays are
-/// <see cref="List{T}"/>; maps and structs are <see cref="Dictionary{TKey, TValue}"/> by names.
+/// Whole numbers, dates (days since 1970), times and timestamps (milliseconds) are <see cref="long"/>; decimals are
+/// <c>BigDecimal</c>; arrays are <see cref="List{T}"/>; maps and structs are <see cref="Dictionary{TKey, TValue}"/> by
+/// names.
 /// </remarks>
 internal sealed record Shape(Kind Kind, Shape? Inner = null, int Precision = 0, int Scale = 0)
 {
@@ -39,7 +42,8 @@ internal sealed record Shape(Kind Kind, Shape? Inner = null, int Precision = 0, 
         (_, null) => null,
         (Kind.Optional, _) => Inner!.Map(value, leaf),
         (Kind.Array, List<object?> items) => items.ConvertAll(item => Inner!.Map(item, leaf)),
-        (_, Dictionary<string, object?> members) => members.ToDictionary(member => member.Key, member => Of(member.Key).Map(member.Value, leaf)),
+        (_, Dictionary<string, object?> members) =>
+            members.ToDictionary(member => member.Key, member => Of(member.Key).Map(member.Value, leaf)),
         _ => leaf(this, value),
     };
 

@@ -28,7 +28,8 @@ internal static class Spelling
     public static object InJson(Shape leaf, object value) => value switch
     {
         byte[] bytes => Convert.ToBase64String(bytes),
-        float or double when !double.IsFinite(Convert.ToDouble(value, null)) => Convert.ToString(value, CultureInfo.InvariantCulture)!,
+        float or double when !double.IsFinite(Convert.ToDouble(value, null)) =>
+            Convert.ToString(value, CultureInfo.InvariantCulture)!,
         _ => value,
     };
 
@@ -37,7 +38,8 @@ internal static class Spelling
     {
         (Kind.Date, long days) => FormatDate(days),
         (Kind.Time, long ms) => FormatTime(ms),
-        (Kind.Timestamp, long ms) => $"{FormatDate(FloorDivRem(ms, Day).Whole)}T{FormatTime(FloorDivRem(ms, Day).Left)}",
+        (Kind.Timestamp, long ms) =>
+            $"{FormatDate(FloorDivRem(ms, Day).Whole)}T{FormatTime(FloorDivRem(ms, Day).Left)}",
         _ => InJson(leaf, value),
     };
 
@@ -61,14 +63,21 @@ internal static class Spelling
     };
 
     /// <summary>The fields of the message that Protobuf has for a decimal, date or time.</summary>
-    public static (int Number, string Name, object Value)[] MessageOf(Shape leaf, object value) => (leaf.Kind, value) switch
-    {
-        (Kind.Date, long days) => GetDateFields(days),
-        (Kind.Time, long ms) =>
-            [(1, "hours", ms / 3_600_000), (2, "minutes", ms / 60_000 % 60), (3, "seconds", ms / 1000 % 60), (4, "nanos", ms % 1000 * 1_000_000)],
-        (Kind.Timestamp, long ms) => [(1, "seconds", FloorDivRem(ms, 1000).Whole), (2, "nanos", FloorDivRem(ms, 1000).Left * 1_000_000)],
-        _ => [(1, "value", InAvro(leaf, value)), (3, "scale", (long)leaf.Scale)],
-    };
+    public static (int Number, string Name, object Value)[] MessageOf(Shape leaf, object value) =>
+        (leaf.Kind, value) switch
+        {
+            (Kind.Date, long days) => GetDateFields(days),
+            (Kind.Time, long ms) =>
+                [
+                    (1, "hours", ms / 3_600_000),
+                    (2, "minutes", ms / 60_000 % 60),
+                    (3, "seconds", ms / 1000 % 60),
+                    (4, "nanos", ms % 1000 * 1_000_000),
+                ],
+            (Kind.Timestamp, long ms) =>
+                [(1, "seconds", FloorDivRem(ms, 1000).Whole), (2, "nanos", FloorDivRem(ms, 1000).Left * 1_000_000)],
+            _ => [(1, "value", InAvro(leaf, value)), (3, "scale", (long)leaf.Scale)],
+        };
 
     /// <summary>As the types of .NET.</summary>
     /// <exception cref="OverflowException">They cannot hold the value.</exception>
@@ -97,7 +106,9 @@ internal static class Spelling
     }
 
     private static string FormatTime(long ms) =>
-        string.Create(CultureInfo.InvariantCulture, $"{ms / 3_600_000:00}:{ms / 60_000 % 60:00}:{ms / 1000 % 60:00}.{ms % 1000:000}");
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{ms / 3_600_000:00}:{ms / 60_000 % 60:00}:{ms / 1000 % 60:00}.{ms % 1000:000}");
 
     /// <summary>The year, and a date with the same month and day: the calendar repeats after 400 years.</summary>
     private static (long Year, DateOnly Date) ToCivilDate(long days)

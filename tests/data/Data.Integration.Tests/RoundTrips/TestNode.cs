@@ -33,7 +33,10 @@ public sealed class TestNode : IAsyncLifetime
 
     internal string Folder { get; } = Directory.CreateTempSubdirectory("milena-values-").FullName;
 
-    /// <summary>SQL is first: it registers its schema only for a topic that has none. The command line follows: it writes with the newest.</summary>
+    /// <summary>
+    /// SQL is first: it registers its schema only for a topic that has none. The command line follows: it writes with
+    /// the newest.
+    /// </summary>
     internal IReadOnlyList<Way> Ways { get; private set; } = [];
 
     public async Task InitializeAsync()
@@ -46,14 +49,17 @@ public sealed class TestNode : IAsyncLifetime
         Registry = new SchemaRegistryClient($"{Running.AddressOf(RegistryModule.Port)}");
         // Each way registers a schema of its own under the topic's subject.
         using var none = new StringContent("""{"compatibility":"NONE"}""", Encoding.UTF8, "application/json");
-        (await Http.PutAsync(new Uri(Running.AddressOf(RegistryModule.Port)!, "config"), none)).EnsureSuccessStatusCode();
+        (await Http.PutAsync(new Uri(Running.AddressOf(RegistryModule.Port)!, "config"), none))
+            .EnsureSuccessStatusCode();
         Ways =
         [
             new SqlRows(this), new SqlLiterals(this), new SqlPrint(this), new CommandLine(this),
-            new Judges.ApacheAvro(this), new GoogleProtobuf(this), new PlainTexts(this), new ConfluentSerializers(this), new KafkaJsonConverter(this),
+            new Judges.ApacheAvro(this), new GoogleProtobuf(this), new PlainTexts(this),
+            new ConfluentSerializers(this), new KafkaJsonConverter(this),
             new Converters(this), new Serializers(this), new Rest(this), new Ways.WebConsole(this),
             new SourceFiles(this, "json"), new SourceFiles(this, "csv"),
-            new S3Objects(this, "Avro"), new S3Objects(this, "Json"), new S3Objects(this, "Parquet"), .. LooseJson.All(this),
+            new S3Objects(this, "Avro"), new S3Objects(this, "Json"), new S3Objects(this, "Parquet"),
+            .. LooseJson.All(this),
         ];
     }
 
@@ -95,9 +101,17 @@ public sealed class TestNode : IAsyncLifetime
         return [0, .. schemaId, .. messageIndexes, .. data];
     }
 
-    internal async Task<List<ShownRecord>> ShowAsync(Cell cell, PartFormat format) => await new TopicReader(Client, Registry)
-        .StreamAsync(new RecordQuery(cell.Topic) { Start = RecordStart.Oldest, ValueFormat = format, MaxRecords = int.MaxValue }, false)
-        .ToListAsync();
+    internal async Task<List<ShownRecord>> ShowAsync(Cell cell, PartFormat format) =>
+        await new TopicReader(Client, Registry)
+            .StreamAsync(
+                new RecordQuery(cell.Topic)
+                {
+                    Start = RecordStart.Oldest,
+                    ValueFormat = format,
+                    MaxRecords = int.MaxValue,
+                },
+                false)
+            .ToListAsync();
 
     internal async Task<string> PostAsync(Uri server, string path, string body)
     {

@@ -10,14 +10,17 @@ namespace Milena.Data.Integration.Tests.RoundTrips;
 /// <summary>Writes, reads and compares trees of lists, dictionaries and leaves.</summary>
 internal static partial class Trees
 {
-    /// <summary>JSON in ASCII, which keeps half an emoji. Leaves that JSON lacks are written for people, in messages.</summary>
+    /// <summary>
+    /// JSON in ASCII, which keeps half an emoji. Leaves that JSON lacks are written for people, in messages.
+    /// </summary>
     public static string Json(object? tree) => tree switch
     {
         null => "null",
         bool flag => flag ? "true" : "false",
         string text => $"\"{Special().Replace(text, match => $"\\u{(int)match.Value[0]:x4}")}\"",
         byte[] bytes => $"0x{Convert.ToHexString(bytes)}",
-        Dictionary<string, object?> members => $"{{{string.Join(',', members.Select(member => $"{Json(member.Key)}:{Json(member.Value)}"))}}}",
+        Dictionary<string, object?> members =>
+            $"{{{string.Join(',', members.Select(member => $"{Json(member.Key)}:{Json(member.Value)}"))}}}",
         IEnumerable items => $"[{string.Join(',', items.Cast<object?>().Select(Json))}]",
         DateTime or DateOnly or TimeOnly => ((IFormattable)tree).ToString("O", CultureInfo.InvariantCulture),
         Avro.AvroDecimal number => $"{new BigDecimal(number.UnscaledValue, number.Scale)}",
@@ -39,7 +42,9 @@ internal static partial class Trees
         path.Aggregate(tree, (item, name) => (item as Dictionary<string, object?>)?.GetValueOrDefault(name));
 
     /// <param name="wanted">A value of the shape, with leaves in the reader's notation.</param>
-    /// <param name="got">It may name the branches of unions, and have a map as a list of entries: that depends on the writer's schema.</param>
+    /// <param name="got">
+    /// It may name the branches of unions, and have a map as a list of entries: that depends on the writer's schema.
+    /// </param>
     public static bool AreSame(Shape shape, object? wanted, object? got)
     {
         if (wanted is null || got is null)
@@ -59,11 +64,18 @@ internal static partial class Trees
             (Kind.Array, List<object?> one, List<object?> other) =>
                 one.Count == other.Count && one.Zip(other).All(pair => AreSame(shape.Inner!, pair.First, pair.Second)),
             (Kind.Map, _, List<object?> entries) => AreSame(
-                shape, wanted, entries.ToDictionary(entry => (string)(entry.At("key", "string") ?? entry.At("key"))!, entry => entry.At("value"))),
-            (Kind.Map, Dictionary<string, object?> one, Dictionary<string, object?> other) when !one.Keys.ToHashSet().SetEquals(other.Keys) => false,
+                shape,
+                wanted,
+                entries.ToDictionary(
+                    entry => (string)(entry.At("key", "string") ?? entry.At("key"))!, entry => entry.At("value"))),
+            (Kind.Map, Dictionary<string, object?> one, Dictionary<string, object?> other)
+                when !one.Keys.ToHashSet().SetEquals(other.Keys) => false,
             (_, Dictionary<string, object?> one, Dictionary<string, object?>) =>
-                one.All(member => AreSame(shape.Inner is null ? shape : shape.Of(member.Key), member.Value, got.At(member.Key))),
-            // UTF-8 has no unpaired surrogates. Java writes a question mark for one, and .NET the replacement character.
+                one.All(
+                    member =>
+                        AreSame(shape.Inner is null ? shape : shape.Of(member.Key), member.Value, got.At(member.Key))),
+            // UTF-8 has no unpaired surrogates. Java writes a question mark for one, and .NET the replacement
+            // character.
             (_, Samples.HalfAnEmoji, _) => got is Samples.HalfAnEmoji or "cut ?" or "cut \ufffd",
             (_, float, Number number) => Json(wanted) == Json(float.Parse(number.Text, CultureInfo.InvariantCulture)),
             (_, double, Number number) => Json(wanted) == Json(double.Parse(number.Text, CultureInfo.InvariantCulture)),
@@ -81,7 +93,8 @@ internal static partial class Trees
 
     private static object? ToTree(JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.Object => json.EnumerateObject().ToDictionary(property => property.Name, property => ToTree(property.Value)),
+        JsonValueKind.Object =>
+            json.EnumerateObject().ToDictionary(property => property.Name, property => ToTree(property.Value)),
         JsonValueKind.Array => json.EnumerateArray().Select(ToTree).ToList(),
         // GetString refuses half an emoji.
         JsonValueKind.String => Regex.Unescape(json.GetRawText()[1..^1]),

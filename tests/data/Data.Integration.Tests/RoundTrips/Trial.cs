@@ -6,7 +6,9 @@ using Milena.Operations.Records;
 
 namespace Milena.Data.Integration.Tests.RoundTrips;
 
-/// <summary>The run of one cell: each way writes all samples to the cell's topic, and each way reads all that is there.</summary>
+/// <summary>
+/// The run of one cell: each way writes all samples to the cell's topic, and each way reads all that is there.
+/// </summary>
 internal sealed partial class Trial(TestNode node, Cell cell)
 {
     private readonly Dictionary<string, (Way Writer, object? Row)> _written = [];
@@ -30,15 +32,18 @@ internal sealed partial class Trial(TestNode node, Cell cell)
             await ReadAsync(way, records);
         }
 
-        return _faults.GroupBy(fault => fault.Fault, fault => fault.Writer).Select(group => $"{group.Key} [{string.Join(", ", group.Distinct())}]");
+        return _faults.GroupBy(fault => fault.Fault, fault => fault.Writer)
+            .Select(group => $"{group.Key} [{string.Join(", ", group.Distinct())}]");
     }
 
     private async Task WriteAsync(Way way, List<object?> rows)
     {
-        var taken = rows.Select((row, index) => (Row: row, Sent: new Sent($"{way.Name} #{index}", ConvertToNotation(row, way.Taken))))
+        var taken = rows.Select(
+            (row, index) => (Row: row, Sent: new Sent($"{way.Name} #{index}", ConvertToNotation(row, way.Taken))))
             .Where(entry => entry.Sent.Row is not OverflowException && !IsSkipped(way, way, entry.Row)).ToList();
         var sending = new List<Task>();
-        foreach (var ((row, sent), result) in taken.Zip(await way.WriteAsync(cell, taken.ConvertAll(entry => entry.Sent))))
+        foreach (var ((row, sent), result) in taken.Zip(
+            await way.WriteAsync(cell, taken.ConvertAll(entry => entry.Sent))))
         {
             if (result is Rejection or Exception)
             {
@@ -74,20 +79,28 @@ internal sealed partial class Trial(TestNode node, Cell cell)
     {
         var expected = ConvertToNotation(row, way.Shown);
         var unsupportedLeaves = cell.Row.LeavesOf(row).FindAll(leaf =>
-            cell.Lacks(leaf.Shape, leaf.Value) || way.Lacks(cell, leaf.Shape, leaf.Value) || (isWriting && leaf.Value is Samples.HalfAnEmoji));
+            cell.Lacks(leaf.Shape, leaf.Value)
+                || way.Lacks(cell, leaf.Shape, leaf.Value)
+                || (isWriting && leaf.Value is Samples.HalfAnEmoji));
         var fault = actual switch
         {
             Unjudged => null,
             Exception e => $"{e.GetType().Name}: {e.Message} {e.StackTrace?.Split('\n').FirstOrDefault(line => line.Contains(":line"))?.Trim()}",
             Rejection error when unsupportedLeaves.Count == 0 => $"refused: {error.Message ?? "the row is left out"}",
-            Rejection { Message: { } message } when !unsupportedLeaves.Exists(leaf => MentionsValue(message, leaf.Shape, leaf.Value)) => $"names no value: {message}",
+            Rejection { Message: { } message }
+                when !unsupportedLeaves.Exists(leaf => MentionsValue(message, leaf.Shape, leaf.Value)) =>
+                    $"names no value: {message}",
             Rejection => null,
             _ when expected is OverflowException => $"got {ToShortJson(actual)} in place of an error",
-            _ => Trees.AreSame(cell.Row, expected, actual) ? null : $"got {ToShortJson(actual)} in place of {ToShortJson(expected)}",
+            _ => Trees.AreSame(cell.Row, expected, actual)
+                ? null
+                : $"got {ToShortJson(actual)} in place of {ToShortJson(expected)}",
         };
         if (fault is not null)
         {
-            _faults.Add(($"{cell.Format}: {way.Name} {(isWriting ? "writes" : "reads")} {ToShortJson(row)}: {fault}", writer.Name));
+            _faults.Add(
+                ($"{cell.Format}: {way.Name} {(isWriting ? "writes" : "reads")} {ToShortJson(row)}: {fault}",
+                    writer.Name));
         }
     }
 

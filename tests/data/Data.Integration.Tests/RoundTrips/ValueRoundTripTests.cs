@@ -11,7 +11,9 @@ public sealed class ValueRoundTripTests(TestNode node) : IClassFixture<TestNode>
     {
         var (shape, seed) = Samples.Shapes[type];
         var trials = Enum.GetValues<Format>().Where(format => new Cell(shape, format, "").Exists)
-            .Select(format => Task.Run(async () => await new Trial(node, await node.CreateAsync(shape, format)).RunAsync(seed)));
+            .Select(
+                format =>
+                    Task.Run(async () => await new Trial(node, await node.CreateAsync(shape, format)).RunAsync(seed)));
         var faults = (await Task.WhenAll(trials)).SelectMany(lines => lines).ToList();
         Assert.True(faults.Count == 0, string.Join('\n', faults));
     }

@@ -27,12 +27,15 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         var due = Now.AddMilliseconds(300);
         await using var producer = Client.CreateProducer(new ProducerOptions { Partitioner = Partitioners.Consistent });
         var text = Serdes.For<string>();
-        await producer.ScheduleAsync(topic.Name, "alice", "first", text, text, due, id: "a", Headers("trace=1", "empty"));
+        await producer.ScheduleAsync(
+            topic.Name, "alice", "first", text, text, due, id: "a", Headers("trace=1", "empty"));
         await producer.ScheduleAsync(topic.Name, "alice", "", text, text, due, id: "b");
         await producer.ScheduleAsync(topic.Name, null, "keyless", text, text, due, id: "c");
 
         var records = (await topic.ReceiveAsync(3)).OrderBy(record => record.Value, StringComparer.Ordinal).ToList();
-        Assert.Equal([("alice", ""), ("alice", "first"), (null, "keyless")], records.Select(record => (record.Key, record.Value)));
+        Assert.Equal(
+            [("alice", ""), ("alice", "first"), (null, "keyless")],
+            records.Select(record => (record.Key, record.Value)));
         Assert.Equal([("trace", "1"), ("empty", null)], records[1].Headers.Select(
             header => (header.Key, header.Value is null ? null : Encoding.UTF8.GetString(header.Value))));
         Assert.All(records.Take(2), record => Assert.Equal(Murmur2Hash.PartitionOf("alice"u8, 5), record.Partition));
@@ -56,7 +59,9 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         Assert.Equal((7, $"Delivery is paused by {Paused}."), (status.Overdue, status.Problem));
 
         var metrics = new MetricsText();
-        node.Node.Context.All<IMetricsSource>().Single(source => source.GetType().Name == "SchedulerMetrics").Write(metrics);
+        node.Node.Context.All<IMetricsSource>()
+            .Single(source => source.GetType().Name == "SchedulerMetrics")
+            .Write(metrics);
         var lines = Encoding.UTF8.GetString(metrics.Written.Span).Split('\n');
         Assert.Contains($"milena_schedules_pending{{topic=\"{topic.Name}\",partition=\"0\"}} 8", lines);
         Assert.Contains($"milena_schedules_overdue{{topic=\"{topic.Name}\",partition=\"0\"}} 7", lines);
@@ -71,7 +76,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     [InlineData(null, true, null)]
     [InlineData("replacement", false, "original")]
     [InlineData(null, false, "original")]
-    public async Task A_transaction_that_is_open_during_a_delivery_decides_it(string? change, bool commits, string? delivered)
+    public async Task A_transaction_that_is_open_during_a_delivery_decides_it(
+        string? change, bool commits, string? delivered)
     {
         var topic = await CreateAsync(Client, settings: $"{Paused}=true");
         await Client.ScheduleAsync(topic.Name, "key", "original", Now);
@@ -144,7 +150,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await SetMaxMessageBytesAsync(topic.Target, maxBytes: 10_000);
         Assert.Equal(["before", "after", "large"], (await topic.ReceiveAsync(3)).Select(record => record.Key));
 
-        // A record that an open transaction holds back is not blamed on the old rejection, and has not stalled since its time in the past.
+        // A record that an open transaction holds back is not blamed on the old rejection, and has not stalled since
+        // its time in the past.
         await topic.SetAsync(Paused, "true");
         await Client.ScheduleAsync(topic.Name, "held", "small", Now.AddDays(-1));
         await topic.StatusAsync(node.Node, status => status.Pending == 1 && status.Lateness > TimeSpan.FromHours(1));
@@ -170,7 +177,10 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await SetMaxMessageBytesAsync(topic.Name, maxBytes: 600);
         await topic.SetAsync(Paused, "false");
         var stuck = await topic.StatusAsync(node.Node, status => status.Pending == 1 && NamesRejection(status));
-        Assert.Contains("offset 1 was rejected. The schedule topic refuses its tombstone.", stuck.Problem, StringComparison.Ordinal);
+        Assert.Contains(
+            "offset 1 was rejected. The schedule topic refuses its tombstone.",
+            stuck.Problem,
+            StringComparison.Ordinal);
 
         await SetMaxMessageBytesAsync(topic.Name, maxBytes: 10_000);
         Assert.Equal(keys, (await topic.ReceiveAsync(3)).Select(record => record.Key));
@@ -219,7 +229,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await Client.ScheduleAsync(topic.Name, "key", "into the second", Now.AddMinutes(-1));
         await Client.Admin.DeleteTopicAsync(topic.Target);
         await topic.SetAsync(Paused, "false");
-        var status = await topic.StatusAsync(node.Node, status => status.Overdue == 1 && status.Stall >= TimeSpan.FromMinutes(1));
+        var status = await topic.StatusAsync(
+            node.Node, status => status.Overdue == 1 && status.Stall >= TimeSpan.FromMinutes(1));
         Assert.Equal($"The target topic {topic.Target} does not exist.", status.Problem);
 
         await Client.Admin.CreateTopicAsync(topic.Target, 1, 1);
@@ -251,7 +262,11 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await Client.SendAsync(source, "key", "value", Headers("trace=1"));
         await Client.SendAsync<string, string>(source, "key", value: null);
         await Client.SendAsync<string, string>(source, key: null, "keyless");
-        await Client.SendAsync(source, "key", "timed", Headers("milena.deliver.after=1d", "milena.deliver.at=never", "milena.deliver.key=other"));
+        await Client.SendAsync(
+            source,
+            "key",
+            "timed",
+            Headers("milena.deliver.after=1d", "milena.deliver.at=never", "milena.deliver.key=other"));
         var attempts = new Recorded<(long Offset, string? Key, string? Value, int Headers)>();
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddMilenaClient(node.Cluster.BootstrapServers).AddMilenaConsumer<string, string>(
@@ -267,13 +282,22 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
 
                 return Task.CompletedTask;
             },
-            new() { RetryTopics = [new(retries.Target, TimeSpan.FromMilliseconds(200)) { ScheduleTopic = retries.Name }] });
+            new()
+            {
+                RetryTopics = [new(retries.Target, TimeSpan.FromMilliseconds(200)) { ScheduleTopic = retries.Name }],
+            });
         using var host = builder.Build();
         await host.StartAsync();
 
         var all = await attempts.WhenCountAsync(8);
         Assert.Equal(
-            [(0L, "key", "value", 1), (1L, "key", null, 0), (2L, null, "keyless", 0), (3L, "key", "timed", 3), (3L, "key", "timed", 0)],
+            [
+                (0L, "key", "value", 1),
+                (1L, "key", null, 0),
+                (2L, null, "keyless", 0),
+                (3L, "key", "timed", 3),
+                (3L, "key", "timed", 0),
+            ],
             all.Distinct());
         await retries.StatusAsync(node.Node, status => status is { Pending: 0, Problem: null });
 
@@ -289,13 +313,20 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     [Trait("Set", "Full")]
     public async Task Kcat_schedules_and_cancels_only_with_the_partitioner_of_Java()
     {
-        var hasKcat = Environment.GetEnvironmentVariable("PATH")!.Split(Path.PathSeparator).Any(folder => File.Exists(Path.Combine(folder, "kcat")));
+        var hasKcat = Environment.GetEnvironmentVariable("PATH")!.Split(Path.PathSeparator)
+            .Any(folder => File.Exists(Path.Combine(folder, "kcat")));
         Skip.If(!hasKcat && Environment.GetEnvironmentVariable("CI") is null, "kcat is missing");
         var topic = await CreateAsync(Client, partitions: 4, settings: $"{Paused}=true");
         Task<ProgramResult> KcatAsync(string lines, params string[] arguments) => ExternalProgram.RunAsync(
-            new ProcessStartInfo("kcat", ["-b", node.Cluster.BootstrapServers, "-P", "-t", topic.Name, "-K:", "-Z", .. arguments]),
+            new ProcessStartInfo(
+                "kcat", ["-b", node.Cluster.BootstrapServers, "-P", "-t", topic.Name, "-K:", "-Z", .. arguments]),
             Encoding.UTF8.GetBytes(lines));
-        (await KcatAsync("cancelled:no\nkept:yes\n", "-X", "partitioner=murmur2_random", "-H", "milena.deliver.after=10ms")).EnsureSuccess();
+        (await KcatAsync(
+            "cancelled:no\nkept:yes\n",
+            "-X",
+            "partitioner=murmur2_random",
+            "-H",
+            "milena.deliver.after=10ms")).EnsureSuccess();
         (await KcatAsync("cancelled:\n", "-X", "partitioner=murmur2_random")).EnsureSuccess();
 
         // With CRC-32, librdkafka's default, this cancel would miss its schedule.
@@ -307,12 +338,14 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         Assert.Single(await topic.ReadAllAsync(topic.Target));
     }
 
-    private static bool NamesRejection(ScheduleStatus status) => status.Problem?.Contains("was rejected", StringComparison.Ordinal) is true;
+    private static bool NamesRejection(ScheduleStatus status) =>
+        status.Problem?.Contains("was rejected", StringComparison.Ordinal) is true;
 
     /// <summary>A replica gets its new settings after the response.</summary>
     private async Task SetMaxMessageBytesAsync(string topic, int maxBytes)
     {
         await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic), "max.message.bytes", $"{maxBytes}");
-        await Wait.UntilAsync(() => node.Node.Replicas.Find(new TopicPartition(topic, 0))?.Log.Settings.MaxMessageBytes == maxBytes);
+        await Wait.UntilAsync(
+            () => node.Node.Replicas.Find(new TopicPartition(topic, 0))?.Log.Settings.MaxMessageBytes == maxBytes);
     }
 }

@@ -45,9 +45,12 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     public async Task A_compressed_schedule_is_rejected_if_its_tombstone_would_be()
     {
         var topic = await CreateAsync(node.Client, settings: "max.message.bytes=600");
-        await using var producer = node.Client.CreateProducer(new ProducerOptions { Compression = CompressionCodec.Zstd });
+        await using var producer = node.Client.CreateProducer(
+            new ProducerOptions { Compression = CompressionCodec.Zstd });
         var text = Serdes.For<string>();
-        await AssertRejectedAsync("The tombstone of", producer.ScheduleAsync(topic.Name, new string('k', 1000), "value", text, text, Now).AsTask());
+        await AssertRejectedAsync(
+            "The tombstone of",
+            producer.ScheduleAsync(topic.Name, new string('k', 1000), "value", text, text, Now).AsTask());
     }
 
     [Theory]
@@ -67,7 +70,8 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     {
         var topic = await CreateAsync(node.Client);
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), KeyIndexes.Setting, "true");
-        await AssertRejectedAsync("key index is 4096", topic.SendAsync("key", "value", Soon, $"milena.deliver.key={new string('k', 4097)}"));
+        await AssertRejectedAsync(
+            "key index is 4096", topic.SendAsync("key", "value", Soon, $"milena.deliver.key={new string('k', 4097)}"));
         await Admin.AlterConfigAsync(ConfigResource.Topic(topic.Target), KeyIndexes.ConditionalOnlySetting, "true");
         await AssertRejectedAsync("only conditional appends", topic.SendAsync("key", "value", Soon));
     }
@@ -87,8 +91,10 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         var topic = await CreateAsync(node.Client);
         await using var alice = node.ClientOf(Principal.User("alice"));
         await AllowAsync(topic.Name);
-        await AssertRejectedAsync(nameof(ErrorCode.TopicAuthorizationFailed), alice.ScheduleAsync(topic.Name, "key", "denied", Now).AsTask());
-        await AssertRejectedAsync(nameof(ErrorCode.TopicAuthorizationFailed), alice.CancelScheduleAsync(topic.Name, "key").AsTask());
+        await AssertRejectedAsync(
+            nameof(ErrorCode.TopicAuthorizationFailed), alice.ScheduleAsync(topic.Name, "key", "denied", Now).AsTask());
+        await AssertRejectedAsync(
+            nameof(ErrorCode.TopicAuthorizationFailed), alice.CancelScheduleAsync(topic.Name, "key").AsTask());
 
         // SQL asks the same authorizer before it writes for a user.
         Assert.False(IsAllowed(Principal.User("alice"), Operation.Write, Resource.Topic(topic.Name)));
@@ -98,14 +104,16 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         Assert.Equal("allowed", (await topic.ReceiveAsync(1))[0].Value);
 
         async Task AllowAsync(string name) =>
-            (await Admin.CreateAclsAsync([new(AclResourceType.Topic, name, "User:alice", AclOperation.Write)])).ThrowIfFailed();
+            (await Admin.CreateAclsAsync([new(AclResourceType.Topic, name, "User:alice", AclOperation.Write)]))
+                .ThrowIfFailed();
     }
 
     [Fact]
     public async Task The_scheduler_may_write_targets_and_neither_read_them_nor_use_other_topics()
     {
         var topic = await CreateAsync(node.Client);
-        bool May(Operation operation, Resource resource) => IsAllowed(Principal.Service("scheduler"), operation, resource);
+        bool May(Operation operation, Resource resource) =>
+            IsAllowed(Principal.Service("scheduler"), operation, resource);
         Assert.True(May(Operation.Write, Resource.Topic(topic.Target)));
         Assert.False(May(Operation.Read, Resource.Topic(topic.Target)));
         Assert.False(May(Operation.Delete, Resource.Topic(topic.Name)));
@@ -118,12 +126,17 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     {
         var topic = await CreateAsync(node.Client);
         await Admin.CreateTopicAsync("filled", 1, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
-        await AssertRejectedAsync("when a topic is created", Admin.AlterConfigAsync(ConfigResource.Topic("filled"), TargetSetting, topic.Target));
+        await AssertRejectedAsync(
+            "when a topic is created",
+            Admin.AlterConfigAsync(ConfigResource.Topic("filled"), TargetSetting, topic.Target));
         await AssertRejectedAsync("when a topic is created", topic.SetAsync(TargetSetting, "filled"));
-        await AssertRejectedAsync("when a topic is created", Admin.AlterConfigsAsync(ConfigResource.Topic(topic.Name), [ConfigChange.Reset(TargetSetting)]));
+        await AssertRejectedAsync(
+            "when a topic is created",
+            Admin.AlterConfigsAsync(ConfigResource.Topic(topic.Name), [ConfigChange.Reset(TargetSetting)]));
         await AssertRejectedAsync("cleanup.policy=compact", topic.SetAsync("cleanup.policy", "compact,delete"));
         await AssertRejectedAsync("cannot change", Admin.CreatePartitionsAsync(topic.Name, 2));
-        await AssertRejectedAsync("no effect", Admin.AlterConfigAsync(ConfigResource.Topic("filled"), "milena.schedule.paused", "true"));
+        await AssertRejectedAsync(
+            "no effect", Admin.AlterConfigAsync(ConfigResource.Topic("filled"), "milena.schedule.paused", "true"));
     }
 
     [Theory]
@@ -147,17 +160,21 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         await AssertRejectedAsync("cannot itself be", Admin.CreateTopicAsync("zeroth", 1, 1, SettingsFor("first")));
 
         // The topics of one request do not see each other.
-        NewTopic[] cycle = [new("ping") { Configs = SettingsFor("pong") }, new("pong") { Configs = SettingsFor("ping") }];
+        NewTopic[] cycle =
+            [new("ping") { Configs = SettingsFor("pong") }, new("pong") { Configs = SettingsFor("ping") }];
         (await Admin.CreateTopicsAsync(cycle)).ThrowIfFailed();
-        await AssertRejectedAsync("is itself a schedule topic", node.Client.ScheduleAsync("ping", "key", "value", Now).AsTask());
+        await AssertRejectedAsync(
+            "is itself a schedule topic", node.Client.ScheduleAsync("ping", "key", "value", Now).AsTask());
     }
 
     [Fact]
     public async Task The_client_schedules_nothing_in_an_ordinary_topic_and_creates_none()
     {
         var topic = await CreateAsync(node.Client);
-        await AssertRejectedAsync("is no schedule topic", node.Client.ScheduleAsync(topic.Target, "key", "value", Tomorrow).AsTask());
-        await AssertRejectedAsync("is no schedule topic", node.Client.CancelScheduleAsync(topic.Target, "key").AsTask());
+        await AssertRejectedAsync(
+            "is no schedule topic", node.Client.ScheduleAsync(topic.Target, "key", "value", Tomorrow).AsTask());
+        await AssertRejectedAsync(
+            "is no schedule topic", node.Client.CancelScheduleAsync(topic.Target, "key").AsTask());
         Assert.Empty(await topic.ReadAllAsync(topic.Target));
 
         await AssertRejectedAsync("mistyped", node.Client.ScheduleAsync("mistyped", "key", "value", Tomorrow).AsTask());

@@ -45,13 +45,17 @@ public sealed class ScheduleIndexTests : IDisposable
             var nowMs = StartMs + random.Next(100);
             var due = _index.ReadDue(nowMs, maxCount: 50);
             var retries = _index.ReadRetries(nowMs, maxCount: 50);
-            var ordered = model.Values.OrderBy(entry => (entry.RetryMs, entry.Schedule.DueMs, entry.Schedule.Offset)).ToList();
+            var ordered = model.Values.OrderBy(entry => (entry.RetryMs, entry.Schedule.DueMs, entry.Schedule.Offset))
+                .ToList();
             AssertFirst(ordered.Where(entry => entry.RetryMs == 0 && entry.Schedule.DueMs <= nowMs), due);
             AssertFirst(ordered.Where(entry => entry.RetryMs > 0 && entry.RetryMs <= nowMs), retries);
-            Assert.Equal(ordered.Min(entry => entry.RetryMs > 0 ? entry.RetryMs : entry.Schedule.DueMs), _index.FindNextDeliveryMs());
+            Assert.Equal(
+                ordered.Min(entry => entry.RetryMs > 0 ? entry.RetryMs : entry.Schedule.DueMs),
+                _index.FindNextDeliveryMs());
             var overdue = ordered.Count(entry => entry.RetryMs > 0 || entry.Schedule.DueMs < nowMs);
             var postponed = ordered.Count(entry => entry.RetryMs > 0);
-            Assert.Equal((model.Count, overdue, postponed, ordered.Min(entry => entry.Schedule.DueMs)), _index.Count(nowMs));
+            Assert.Equal(
+                (model.Count, overdue, postponed, ordered.Min(entry => entry.Schedule.DueMs)), _index.Count(nowMs));
 
             foreach (var schedule in due.Concat(retries).Where(_ => random.Next(4) == 0))
             {
@@ -84,7 +88,9 @@ public sealed class ScheduleIndexTests : IDisposable
                 return (key, null);
             }
 
-            model[number] = (new Schedule(offset++, key, StartMs + random.Next(100), new byte[random.Next(3)], [new($"{offset}", null)]), 0);
+            model[number] = (new Schedule(
+                offset++, key, StartMs + random.Next(100), new byte[random.Next(3)], [new($"{offset}", null)]),
+                0);
             return (key, model[number].Schedule);
         }
 
@@ -108,7 +114,8 @@ public sealed class ScheduleIndexTests : IDisposable
         _index.Add(Enumerable.Range(1, 40).Select(offset => ChangeOf(offset, valueBytes: 200_000)));
         using (var file = File.OpenHandle(FilePath, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite))
         {
-            // The second page is the first table's. Its fifth byte is the number of its rows, and it ends with the due time.
+            // The second page is the first table's. Its fifth byte is the number of its rows, and it ends with the due
+            // time.
             var page = new byte[8192];
             Assert.Equal(page.Length, RandomAccess.Read(file, page, page.Length));
             page[removesRow ? 4 : page.Length - 1] ^= 1;
@@ -116,7 +123,10 @@ public sealed class ScheduleIndexTests : IDisposable
         }
 
         Assert.Empty(_index.ReadDue(StartMs, maxCount: 10));
-        Assert.Contains("is damaged", Assert.Throws<IOException>(() => _index.Scrub(maxRows: 10)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "is damaged",
+            Assert.Throws<IOException>(() => _index.Scrub(maxRows: 10)).Message,
+            StringComparison.Ordinal);
 
         static (byte[], Schedule?) ChangeOf(int offset, int valueBytes)
         {

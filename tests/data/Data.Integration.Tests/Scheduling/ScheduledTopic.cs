@@ -18,7 +18,8 @@ internal sealed record ScheduledTopic(MilenaClient Client, string Name, string T
     public static DateTimeOffset Tomorrow => Now.AddDays(1);
 
     /// <param name="settings">Of the schedule topic, as <c>name=value</c>.</param>
-    public static async Task<ScheduledTopic> CreateAsync(MilenaClient client, int partitions = 1, int replicas = 1, params string[] settings)
+    public static async Task<ScheduledTopic> CreateAsync(
+        MilenaClient client, int partitions = 1, int replicas = 1, params string[] settings)
     {
         var target = $"orders-{Guid.NewGuid():N}";
         var topic = new ScheduledTopic(client, $"{target}-later", target);
@@ -28,7 +29,9 @@ internal sealed record ScheduledTopic(MilenaClient Client, string Name, string T
     }
 
     public static Dictionary<string, string> SettingsFor(string target, params string[] more) =>
-        more.Prepend($"{TargetSetting}={target}").Prepend("cleanup.policy=compact").Select(setting => setting.Split('='))
+        more.Prepend($"{TargetSetting}={target}")
+            .Prepend("cleanup.policy=compact")
+            .Select(setting => setting.Split('='))
             .GroupBy(pair => pair[0]).ToDictionary(same => same.Key, same => same.Last()[1]);
 
     /// <param name="headers">As <c>name=value</c>, or only the name for a header without a value.</param>
@@ -41,16 +44,20 @@ internal sealed record ScheduledTopic(MilenaClient Client, string Name, string T
     public Task<RecordPosition> SendAsync(string? key, string? value, params string[] headers) =>
         Client.SendAsync(Name, key, value, Headers(headers)).AsTask();
 
-    public Task SetAsync(string setting, string value) => Client.Admin.AlterConfigAsync(ConfigResource.Topic(Name), setting, value);
+    public Task SetAsync(string setting, string value) =>
+        Client.Admin.AlterConfigAsync(ConfigResource.Topic(Name), setting, value);
 
     /// <summary>Waits for so many committed records of the target.</summary>
     public async Task<List<ConsumedRecord<string, string>>> ReceiveAsync(int count)
     {
-        await using var consumer = Client.CreateConsumer<string, string>([Target], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = Client.CreateConsumer<string, string>(
+            [Target], group: null, new ConsumerOptions { ReadCommitted = true });
         return await consumer.Take(count).ToListAsync(Wait.Token());
     }
 
-    /// <summary>All committed records that a topic has now, up to a last record that this call writes into each partition.</summary>
+    /// <summary>
+    /// All committed records that a topic has now, up to a last record that this call writes into each partition.
+    /// </summary>
     public async Task<List<ConsumedRecord<string, string>>> ReadAllAsync(string topic)
     {
         var partitions = await Client.Producer.CountPartitionsAsync(topic);
@@ -62,7 +69,8 @@ internal sealed record ScheduledTopic(MilenaClient Client, string Name, string T
             ends.Add(await Client.SendAsync<string, string>(topic, key, value: null));
         }
 
-        await using var consumer = Client.CreateConsumer<string, string>([topic], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = Client.CreateConsumer<string, string>(
+            [topic], group: null, new ConsumerOptions { ReadCommitted = true });
         var records = new List<ConsumedRecord<string, string>>();
         var timeout = Wait.Token();
         while (ends.Count > 0)
@@ -76,8 +84,9 @@ internal sealed record ScheduledTopic(MilenaClient Client, string Name, string T
     }
 
     /// <summary>Waits for the status of partition 0.</summary>
-    public async Task<ScheduleStatus> StatusAsync(MilenaNode node, Func<ScheduleStatus, bool> isExpected) => (await Wait.UntilAsync(
-        () => Task.FromResult(node.Context.Get<SchedulerService>().ReadStatus()
-            .FirstOrDefault(status => status.Partition == new TopicPartition(Name, 0))),
-        status => status is not null && isExpected(status)))!;
+    public async Task<ScheduleStatus> StatusAsync(MilenaNode node, Func<ScheduleStatus, bool> isExpected) =>
+        (await Wait.UntilAsync(
+            () => Task.FromResult(node.Context.Get<SchedulerService>().ReadStatus()
+                .FirstOrDefault(status => status.Partition == new TopicPartition(Name, 0))),
+            status => status is not null && isExpected(status)))!;
 }

@@ -19,9 +19,14 @@ public sealed class SchedulerFullDiskTests
         await using var cluster = await InProcessCluster.StartedAsync(1, [.. NodeProcess.SmallCoordinators]);
         await using var client = cluster[1].CreateClient();
         var topic = await CreateAsync(client);
-        var partition = new SchedulePartition(new(topic.Name, 0), cluster[1].Metadata.Current.FindTopic(topic.Name)!.Id, topic.Target);
+        var partition = new SchedulePartition(
+            new(topic.Name, 0), cluster[1].Metadata.Current.FindTopic(topic.Name)!.Id, topic.Target);
         await using var scheduler = new PartitionScheduler(
-            partition, options => MilenaClient.Connect(cluster.BootstrapServers, options), new ClientOptions(), disk.Folder, () => null);
+            partition,
+            options => MilenaClient.Connect(cluster.BootstrapServers, options),
+            new ClientOptions(),
+            disk.Folder,
+            () => null);
         await client.ScheduleAsync(topic.Name, "before", "value", Now);
         await client.ScheduleAsync(topic.Name, "waits", "value", Tomorrow);
         await client.ScheduleAsync(topic.Name, "cancelled", "value", Tomorrow);
@@ -33,14 +38,16 @@ public sealed class SchedulerFullDiskTests
         await client.ScheduleAsync(topic.Name, "large", new string('v', 500_000), Now);
         await client.ScheduleAsync(topic.Name, "during", "value", Now);
         await client.CancelScheduleAsync(topic.Name, "cancelled");
-        var full = await StatusAsync(status => status.Problem?.Contains("disk is full", StringComparison.Ordinal) is true);
+        var full =
+            await StatusAsync(status => status.Problem?.Contains("disk is full", StringComparison.Ordinal) is true);
         Assert.Contains(disk.Folder, full.Problem, StringComparison.Ordinal);
         await StatusAsync(status => status.Stall > full.Stall);
         Assert.Equal("before", Assert.Single(await topic.ReadAllAsync(topic.Target)).Key);
 
         disk.Free();
         await StatusAsync(status => status is { Pending: 1, Problem: null, Stall.Ticks: 0 });
-        Assert.Equal(["before", "large", "during"], (await topic.ReadAllAsync(topic.Target)).Select(record => record.Key));
+        Assert.Equal(
+            ["before", "large", "during"], (await topic.ReadAllAsync(topic.Target)).Select(record => record.Key));
 
         Task<ScheduleStatus> StatusAsync(Func<ScheduleStatus, bool> isExpected) =>
             Wait.UntilAsync(() => Task.FromResult(scheduler.ReadStatus()), isExpected);

@@ -9,16 +9,22 @@ using static Milena.Data.Integration.Tests.Scheduling.ScheduledTopic;
 
 namespace Milena.Data.Integration.Tests.Scheduling;
 
-/// <summary>Writers schedule, replace and cancel around the due times, while the topic is compacted and schedulers are killed.</summary>
+/// <summary>
+/// Writers schedule, replace and cancel around the due times, while the topic is compacted and schedulers are killed.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class SchedulerModelTests
 {
     private const int Writers = 4;
     private const int KeysPerWriter = 40;
 
-    private static readonly string[] Compacting = ["segment.ms=50", "min.cleanable.dirty.ratio=0", "file.delete.delay.ms=0"];
+    private static readonly string[] Compacting =
+        ["segment.ms=50", "min.cleanable.dirty.ratio=0", "file.delete.delay.ms=0"];
     private static readonly string[] NodeSettings =
-        [.. NodeProcess.SmallCoordinators, "--set", "log.cleaner.backoff.ms=20", "--set", "log.cleaner.dedupe.buffer.size=2097152"];
+        [
+            .. NodeProcess.SmallCoordinators, "--set", "log.cleaner.backoff.ms=20", "--set",
+            "log.cleaner.dedupe.buffer.size=2097152",
+        ];
 
     /// <summary>The committed changes of each key, in order.</summary>
     private readonly ConcurrentDictionary<string, List<Change>> _changes = new();
@@ -35,7 +41,8 @@ public sealed class SchedulerModelTests
         await using var cluster = await InProcessCluster.StartedAsync(1, NodeSettings);
         await using var client = cluster[1].CreateClient();
         var topic = await CreateAsync(client, settings: Compacting);
-        var partition = new SchedulePartition(new(topic.Name, 0), cluster[1].Metadata.Current.FindTopic(topic.Name)!.Id, topic.Target);
+        var partition = new SchedulePartition(
+            new(topic.Name, 0), cluster[1].Metadata.Current.FindTopic(topic.Name)!.Id, topic.Target);
         var random = new Random(seed);
         if (seed % 2 == 1)
         {
@@ -46,7 +53,8 @@ public sealed class SchedulerModelTests
         var disposals = new List<Task>();
         for (var life = 0; !writing.IsCompleted; life++)
         {
-            var (transport, killed) = CreateFailingTransport(requests: random.Next(1, 16), isResponseLost: random.Next(2) == 0, survives: random.Next(4) == 0);
+            var (transport, killed) = CreateFailingTransport(
+                requests: random.Next(1, 16), isResponseLost: random.Next(2) == 0, survives: random.Next(4) == 0);
             var scheduler = Start(transport, life);
             await Task.WhenAny(killed, writing).InTime();
             disposals.Add(scheduler.DisposeAsync().AsTask());
@@ -83,7 +91,10 @@ public sealed class SchedulerModelTests
         await cluster[killed].KillAsync();
         await writing.InTime();
 
-        var survivors = Enumerable.Range(1, 3).Where(id => id != killed).Select(id => cluster[id].Context.Get<SchedulerService>()).ToList();
+        var survivors = Enumerable.Range(1, 3)
+            .Where(id => id != killed)
+            .Select(id => cluster[id].Context.Get<SchedulerService>())
+            .ToList();
         await AssertMatchesModelAsync(topic, () => [.. survivors.SelectMany(service => service.ReadStatus())]);
     }
 
@@ -93,7 +104,14 @@ public sealed class SchedulerModelTests
         await using var cluster = await InProcessCluster.StartedAsync(1, NodeSettings);
         await using var client = cluster[1].CreateClient();
         var topic = await CreateAsync(client);
-        foreach (var (key, due) in new[] { ("due", Now), ("cancelled", Now), ("postponed", Now), ("advanced", Tomorrow), ("waits", Tomorrow) })
+        foreach (var (key, due) in new[]
+        {
+            ("due", Now),
+            ("cancelled", Now),
+            ("postponed", Now),
+            ("advanced", Tomorrow),
+            ("waits", Tomorrow),
+        })
         {
             await client.ScheduleAsync(topic.Name, key, "first", due);
         }
@@ -102,11 +120,16 @@ public sealed class SchedulerModelTests
         await client.CancelScheduleAsync(topic.Name, "cancelled");
         await client.ScheduleAsync(topic.Name, "postponed", "second", Tomorrow);
         await client.ScheduleAsync(topic.Name, "advanced", "second", Now);
-        var partition = new SchedulePartition(new(topic.Name, 0), cluster[1].Metadata.Current.FindTopic(topic.Name)!.Id, topic.Target);
+        var partition = new SchedulePartition(
+            new(topic.Name, 0), cluster[1].Metadata.Current.FindTopic(topic.Name)!.Id, topic.Target);
         var folder = Path.Combine(cluster.FolderOf(1), "own_index");
         var indexes = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var scheduler = new PartitionScheduler(
-            partition, options => MilenaClient.Connect(cluster.BootstrapServers, options), new ClientOptions(), folder, CountIndexes);
+            partition,
+            options => MilenaClient.Connect(cluster.BootstrapServers, options),
+            new ClientOptions(),
+            folder,
+            CountIndexes);
 
         Assert.Equal(2, await indexes.Task.InTime());
         await Wait.UntilAsync(() => scheduler.ReadStatus() is { Pending: 2, Problem: null });
@@ -125,7 +148,9 @@ public sealed class SchedulerModelTests
         }
     }
 
-    /// <summary>Has each new scheduler of the topic begin with a small index, and change over to the whole one.</summary>
+    /// <summary>
+    /// Has each new scheduler of the topic begin with a small index, and change over to the whole one.
+    /// </summary>
     private static async Task MakeLargeAsync(ScheduledTopic topic)
     {
         for (var count = 0; count < PartitionScheduler.LargeEndOffset; count++)
@@ -136,9 +161,14 @@ public sealed class SchedulerModelTests
         await topic.Client.Producer.FlushAsync();
     }
 
-    /// <summary>A transport that dies at one of the requests of a transaction, before it is sent or before its response is seen.</summary>
-    /// <param name="survives">Whether the transport keeps working, so that its scheduler competes with the next one for a moment.</param>
-    private static (WatchedTransport Transport, Task Killed) CreateFailingTransport(int requests, bool isResponseLost, bool survives)
+    /// <summary>
+    /// A transport that dies at one of the requests of a transaction, before it is sent or before its response is seen.
+    /// </summary>
+    /// <param name="survives">
+    /// Whether the transport keeps working, so that its scheduler competes with the next one for a moment.
+    /// </param>
+    private static (WatchedTransport Transport, Task Killed) CreateFailingTransport(
+        int requests, bool isResponseLost, bool survives)
     {
         var killed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         void CountOrFailRequest(ApiKey key, bool counts)
@@ -163,14 +193,19 @@ public sealed class SchedulerModelTests
     }
 
     private Task WriteAsync(ScheduledTopic topic, int seed) =>
-        Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => WriteAsync(topic, writer, new Random((seed * Writers) + writer)))));
+        Task.WhenAll(
+            Enumerable.Range(0, Writers)
+                .Select(writer => Task.Run(() => WriteAsync(topic, writer, new Random((seed * Writers) + writer)))));
 
-    /// <summary>Changes each key a few times in a row, and then leaves it, so that its last change must take effect.</summary>
+    /// <summary>
+    /// Changes each key a few times in a row, and then leaves it, so that its last change must take effect.
+    /// </summary>
     private async Task WriteAsync(ScheduledTopic topic, int writer, Random random)
     {
         var text = Serdes.For<string>();
         var isTransactional = writer == 0 && await topic.Client.Producer.CountPartitionsAsync(topic.Name) == 1;
-        await using var producer = topic.Client.CreateProducer(new ProducerOptions { TransactionalId = isTransactional ? "writer" : null });
+        await using var producer = topic.Client.CreateProducer(
+            new ProducerOptions { TransactionalId = isTransactional ? "writer" : null });
         foreach (var key in Enumerable.Range(0, KeysPerWriter).Select(number => $"{writer}-{number}"))
         {
             var changes = _changes[key] = [];
@@ -197,17 +232,24 @@ public sealed class SchedulerModelTests
 
     private async Task AssertMatchesModelAsync(ScheduledTopic topic, Func<IReadOnlyList<ScheduleStatus>> readStatus)
     {
-        var waiting = _changes.Values.Select(changes => changes.LastOrDefault()).Where(change => change is { Value: not null, IsFar: true })
+        var waiting = _changes.Values.Select(changes => changes.LastOrDefault())
+            .Where(change => change is { Value: not null, IsFar: true })
             .Select(change => change!.Value).Order(StringComparer.Ordinal).ToList();
 
-        // Compaction and the service agree with the model on what still waits, and compaction has really removed records.
+        // Compaction and the service agree with the model on what still waits, and compaction has really removed
+        // records.
         var kept = await Wait.UntilAsync(
             () => topic.ReadAllAsync(topic.Name),
-            records => records.DistinctBy(record => record.Key).Count() == records.Count && records.Count(record => record.HasValue) <= waiting.Count,
+            records => records.DistinctBy(record => record.Key).Count() == records.Count
+                && records.Count(record => record.HasValue) <= waiting.Count,
             records => $"{records.Count} records, {records.Count(record => record.HasValue)} with values, {waiting.Count} waiting");
-        Assert.Equal(waiting, kept.Where(record => record.HasValue).Select(record => record.Value).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            waiting,
+            kept.Where(record => record.HasValue).Select(record => record.Value).Order(StringComparer.Ordinal));
         await Wait.UntilAsync(
-            () => Task.FromResult(readStatus()), all => all.Sum(status => status.Pending) == waiting.Count, all => string.Join(", ", all));
+            () => Task.FromResult(readStatus()),
+            all => all.Sum(status => status.Pending) == waiting.Count,
+            all => string.Join(", ", all));
 
         var delivered = (await topic.ReadAllAsync(topic.Target)).ToLookup(record => record.Key!);
         Assert.All(_changes, entry =>
@@ -217,11 +259,16 @@ public sealed class SchedulerModelTests
             var indexes = records.ConvertAll(record => changes.FindIndex(change => change.Value == record.Value));
             Assert.True(!indexes.Contains(-1), "An aborted schedule was delivered.");
             Assert.Equal(indexes.Distinct().Order(), indexes);
-            Assert.All(indexes.Zip(records), pair => Assert.True(pair.Second.Timestamp >= changes[pair.First].Due, "A record was early."));
+            Assert.All(
+                indexes.Zip(records),
+                pair => Assert.True(pair.Second.Timestamp >= changes[pair.First].Due, "A record was early."));
             Assert.True(
-                indexes.TrueForAll(index => index == changes.Count - 1 || changes[index + 1].Acknowledged >= changes[index].Due),
+                indexes.TrueForAll(
+                    index => index == changes.Count - 1 || changes[index + 1].Acknowledged >= changes[index].Due),
                 "A schedule was delivered that was replaced before it was due.");
-            Assert.True(changes is not [.., { Value: not null, IsFar: false }] || indexes.Contains(changes.Count - 1), "A schedule was lost.");
+            Assert.True(
+                changes is not [.., { Value: not null, IsFar: false }] || indexes.Contains(changes.Count - 1),
+                "A schedule was lost.");
         });
     }
 }

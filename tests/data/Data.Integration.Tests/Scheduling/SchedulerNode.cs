@@ -7,7 +7,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.Data.Integration.Tests.Scheduling;
 
-/// <summary>One node with ACLs, so that every test also shows that the scheduler has the rights that it needs.</summary>
+/// <summary>
+/// One node with ACLs, so that every test also shows that the scheduler has the rights that it needs.
+/// </summary>
 public sealed class SchedulerNode : IAsyncLifetime
 {
     public InProcessCluster Cluster { get; private set; } = null!;
@@ -17,7 +19,8 @@ public sealed class SchedulerNode : IAsyncLifetime
     /// <summary>It may do everything.</summary>
     public MilenaClient Client { get; private set; } = null!;
 
-    public MilenaClient ClientOf(Principal principal) => Node.Context.CreateClient(new Requester(principal, "127.0.0.1"), "test", false);
+    public MilenaClient ClientOf(Principal principal) =>
+        Node.Context.CreateClient(new Requester(principal, "127.0.0.1"), "test", false);
 
     public async Task InitializeAsync()
     {
@@ -26,7 +29,8 @@ public sealed class SchedulerNode : IAsyncLifetime
             1,
             [
                 .. NodeProcess.SmallCoordinators,
-                "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS",
+                "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set",
+                "super.users=User:ANONYMOUS",
             ]);
         Client = Node.CreateClient();
     }

@@ -15,7 +15,8 @@ public sealed class AvroReflectionTests
         var read = RoundTrip<Everything, Everything>(Everything.Sample);
         // Of a time with an offset, the moment is kept.
         Assert.Equal(
-            JsonSerializer.Serialize(Everything.Sample with { Until = Everything.Sample.Until!.Value.ToUniversalTime() }),
+            JsonSerializer.Serialize(
+                Everything.Sample with { Until = Everything.Sample.Until!.Value.ToUniversalTime() }),
             JsonSerializer.Serialize(read));
         Assert.Equal((DateTimeKind.Utc, TimeSpan.Zero), (read.At.Kind, read.Until!.Value.Offset));
     }
@@ -30,7 +31,9 @@ public sealed class AvroReflectionTests
     public void A_decimal_has_the_scale_that_was_declared(string written, string declared, string plain)
     {
         var value = JsonSerializer.Deserialize<decimal>(written);
-        Assert.Equal($$"""{"Declared":{{declared}},"Plain":{{plain}}}""", JsonSerializer.Serialize(RoundTrip<Prices, Prices>(new(value, value))));
+        Assert.Equal(
+            $$"""{"Declared":{{declared}},"Plain":{{plain}}}""",
+            JsonSerializer.Serialize(RoundTrip<Prices, Prices>(new(value, value))));
     }
 
     [Fact]
@@ -44,8 +47,13 @@ public sealed class AvroReflectionTests
             SchemaOf<Versions.V2>().CanonicalText);
         var everything = SchemaOf<Everything>().CanonicalText;
         Assert.Contains(
-            """{"name":"Price","type":{"type":"bytes","logicalType":"decimal","precision":12,"scale":2}}""", everything, StringComparison.Ordinal);
-        Assert.Contains("""{"type":"enum","name":"Level","symbols":["Low","MIDDLE","High"]}""", everything, StringComparison.Ordinal);
+            """{"name":"Price","type":{"type":"bytes","logicalType":"decimal","precision":12,"scale":2}}""",
+            everything,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            """{"type":"enum","name":"Level","symbols":["Low","MIDDLE","High"]}""",
+            everything,
+            StringComparison.Ordinal);
         Assert.DoesNotContain("Length", everything, StringComparison.Ordinal);
     }
 
@@ -55,7 +63,9 @@ public sealed class AvroReflectionTests
         var schema = Avro.Schema.Parse(SchemaOf<Everything>().CanonicalText);
         var record = new GenericDatumReader<GenericRecord>(schema, schema)
             .Read(null!, new BinaryDecoder(new MemoryStream(Serialize(Everything.Sample))));
-        Assert.Equal((Everything.Sample.Text, Everything.Sample.At, Everything.Sample.Id), (record["Text"], record["At"], record["Id"]));
+        Assert.Equal(
+            (Everything.Sample.Text, Everything.Sample.At, Everything.Sample.Id),
+            (record["Text"], record["At"], record["Id"]));
         Assert.Equal((new Avro.AvroDecimal(-12.50m), Everything.Sample.Alarm), (record["Price"], record["Alarm"]));
         Assert.Equal("MIDDLE", ((GenericEnum)record["Level"]).Value);
     }
@@ -63,19 +73,26 @@ public sealed class AvroReflectionTests
     [Fact]
     public void A_type_may_contain_itself()
     {
-        var tree = new Tree { Name = "root", Branches = [new() { Name = "left", Next = new() { Name = "behind" } }, new() { Name = "right" }] };
+        var tree = new Tree
+        {
+            Name = "root",
+            Branches = [new() { Name = "left", Next = new() { Name = "behind" } }, new() { Name = "right" }],
+        };
         Assert.Equal(JsonSerializer.Serialize(tree), JsonSerializer.Serialize(RoundTrip<Tree, Tree>(tree)));
 
         var ring = new Tree();
         ring.Next = ring;
-        Assert.Contains("contain itself", Assert.Throws<FormatException>(() => Serialize(ring)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "contain itself", Assert.Throws<FormatException>(() => Serialize(ring)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Old_data_is_read_with_a_new_type_and_new_data_with_an_old_one()
     {
-        Assert.Equal(new Versions.V2(30, null, "Alice", 3, "IT"), RoundTrip<Versions.V1, Versions.V2>(new("Alice", 30)));
-        var problem = Assert.Throws<InvalidSchemaException>(() => RoundTrip<Versions.V1, Versions.Incompatible>(new("Alice", 30)));
+        Assert.Equal(
+            new Versions.V2(30, null, "Alice", 3, "IT"), RoundTrip<Versions.V1, Versions.V2>(new("Alice", 30)));
+        var problem = Assert.Throws<InvalidSchemaException>(
+            () => RoundTrip<Versions.V1, Versions.Incompatible>(new("Alice", 30)));
         Assert.Contains("IsNew", problem.Message, StringComparison.Ordinal);
     }
 
@@ -107,7 +124,10 @@ public sealed class AvroReflectionTests
             "strings as keys",
             Assert.Throws<NotSupportedException>(() => new PlainAvro<Dictionary<int, string>>(null)).Message,
             StringComparison.Ordinal);
-        Assert.Contains("constructor", Assert.Throws<NotSupportedException>(() => new PlainAvro<Uri>(null)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "constructor",
+            Assert.Throws<NotSupportedException>(() => new PlainAvro<Uri>(null)).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -119,7 +139,10 @@ public sealed class AvroReflectionTests
             () => registry.Avro<(int Sum, int Count)>(), () => registry.Avro<List<System.Numerics.BigInteger>>(),
             () => registry.Json<(int Sum, int Count)>(), () => registry.Json<List<(int Sum, int Count)>>(),
         ];
-        Assert.All(losing, make => Assert.Contains("empty", Assert.Throws<NotSupportedException>(make).Message, StringComparison.Ordinal));
+        Assert.All(
+            losing,
+            make => Assert.Contains(
+                "empty", Assert.Throws<NotSupportedException>(make).Message, StringComparison.Ordinal));
         Assert.Equal(new Ping(), RoundTrip<Ping, Ping>(new()));
         Assert.NotNull(registry.Json<Ping>());
         Assert.NotNull(registry.Json<(int Sum, int Count)>(new() { Json = new() { IncludeFields = true } }));
@@ -132,7 +155,8 @@ public sealed class AvroReflectionTests
     {
         Check(new { Sum = 9L, Count = 2 });
 
-        static void Check<T>(T value) => Assert.Equal(("AnonymousOfInt64AndInt32", value), (SchemaOf<T>().Name, RoundTrip<T, T>(value)));
+        static void Check<T>(T value) =>
+            Assert.Equal(("AnonymousOfInt64AndInt32", value), (SchemaOf<T>().Name, RoundTrip<T, T>(value)));
     }
 
     [Fact]
@@ -149,7 +173,11 @@ public sealed class AvroReflectionTests
         // A tree whose every node says that another one follows.
         var deep = new byte[10_000_000];
         Array.Fill(deep, (byte)0);
-        for (var i = 2; i < deep.Length; i += 3) deep[i] = 2;
+        for (var i = 2; i < deep.Length; i += 3)
+        {
+            deep[i] = 2;
+        }
+
         Assert.Throws<FormatException>(() => new PlainAvro<Tree>(null).CreateReader(SchemaOf<Tree>())(deep));
     }
 
@@ -162,11 +190,14 @@ public sealed class AvroReflectionTests
             {"type":"record","name":"R{{{i}}}","fields":[{"name":"Next","type":["null","R{{{(i + 1) % count}}}"]},
             {"name":"Branches","type":{"type":"array","items":["null","R{{{(i + 1) % count}}}"]}},{"name":"Name","type":"int"}]}
             """);
-        var read = new PlainAvro<Tree>(null).CreateReader(ParsedSchema.Parse(SchemaFormat.Avro, $"[{string.Join(',', records)}]"));
-        Assert.Contains("Tree.Name", Assert.Throws<FormatException>(() => read([0, 0, 0, 0])).Message, StringComparison.Ordinal);
+        var read = new PlainAvro<Tree>(null)
+            .CreateReader(ParsedSchema.Parse(SchemaFormat.Avro, $"[{string.Join(',', records)}]"));
+        Assert.Contains(
+            "Tree.Name", Assert.Throws<FormatException>(() => read([0, 0, 0, 0])).Message, StringComparison.Ordinal);
     }
 
-    private static ParsedSchema SchemaOf<T>() => ParsedSchema.Parse(SchemaFormat.Avro, new PlainAvro<T>(null).SchemaOf(default!).Definition.Text);
+    private static ParsedSchema SchemaOf<T>() =>
+        ParsedSchema.Parse(SchemaFormat.Avro, new PlainAvro<T>(null).SchemaOf(default!).Definition.Text);
 
     private static byte[] Serialize<T>(T value)
     {
@@ -175,5 +206,6 @@ public sealed class AvroReflectionTests
         return data.WrittenSpan.ToArray();
     }
 
-    private static TRead RoundTrip<TWritten, TRead>(TWritten value) => new PlainAvro<TRead>(null).CreateReader(SchemaOf<TWritten>())(Serialize(value));
+    private static TRead RoundTrip<TWritten, TRead>(TWritten value) =>
+        new PlainAvro<TRead>(null).CreateReader(SchemaOf<TWritten>())(Serialize(value));
 }

@@ -39,7 +39,8 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
     public async Task Generic_records_of_Confluents_are_read_as_plain_types_and_of_newer_ones()
     {
         var schema = (RecordSchema)Avro.Schema.Parse(
-            ParsedSchema.Parse(SchemaFormat.Avro, new PlainAvro<Versions.V1>(null).SchemaOf(default!).Definition.Text).CanonicalText);
+            ParsedSchema.Parse(SchemaFormat.Avro, new PlainAvro<Versions.V1>(null).SchemaOf(default!).Definition.Text)
+                .CanonicalText);
         var user = new GenericRecord(schema);
         user.Add("Name", "Alice");
         user.Add("Age", 30);
@@ -55,8 +56,10 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
     public async Task Confluents_reads_plain_types()
     {
         var bytes = await _registry.Avro<Everything>().WriteAsync(Everything.Sample);
-        var record = await new AvroDeserializer<GenericRecord>(_confluent).DeserializeAsync(bytes, isNull: false, Value);
-        Assert.Equal((Everything.Sample.Text, Everything.Sample.Day.ToDateTime(default)), (record["Text"], record["Day"]));
+        var record =
+            await new AvroDeserializer<GenericRecord>(_confluent).DeserializeAsync(bytes, isNull: false, Value);
+        Assert.Equal(
+            (Everything.Sample.Text, Everything.Sample.Day.ToDateTime(default)), (record["Text"], record["Day"]));
     }
 
     [Fact]
@@ -65,7 +68,9 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
         var user = new GeneratedUser { Name = "Alice", Age = 30 };
         var bytes = await _registry.Avro<GeneratedUser>().WriteAsync(user);
         Assert.Equal(bytes, await new AvroSerializer<GeneratedUser>(_confluent).SerializeAsync(user, Value));
-        Assert.Equal(30, (await new AvroDeserializer<GeneratedUser>(_confluent).DeserializeAsync(bytes, isNull: false, Value)).Age);
+        Assert.Equal(
+            30,
+            (await new AvroDeserializer<GeneratedUser>(_confluent).DeserializeAsync(bytes, isNull: false, Value)).Age);
         Assert.Equal("Alice", (await _registry.Avro<GeneratedUser>().ReadAsync(bytes)).Name);
     }
 
@@ -84,9 +89,13 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
         Assert.Equal("Alice".Length + 2, data.WrittenCount);
 
         var context = new SerializationContext(
-            isKey ? MessageComponentType.Key : MessageComponentType.Value, "users", new Headers { new Header(header.Key, header.Value) });
+            isKey ? MessageComponentType.Key : MessageComponentType.Value,
+            "users",
+            new Headers { new Header(header.Key, header.Value) });
         Assert.Equal(
-            "Alice", (await new AvroDeserializer<GenericRecord>(_confluent).DeserializeAsync(data.WrittenMemory, isNull: false, context))["Name"]);
+            "Alice",
+            (await new AvroDeserializer<GenericRecord>(_confluent)
+                .DeserializeAsync(data.WrittenMemory, isNull: false, context))["Name"]);
         Assert.Equal("Alice", (await _registry.Avro<Versions.V1>().ReadAsync(data.WrittenMemory, part)).Name);
     }
 
@@ -95,7 +104,9 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
     {
         var user = new JsonUser { Name = "Alice", Tags = ["a"] };
         var bytes = await _registry.Json<JsonUser>().WriteAsync(user);
-        Assert.Equal("Alice", (await new JsonDeserializer<JsonUser>(_confluent).DeserializeAsync(bytes, isNull: false, Value)).Name);
+        Assert.Equal(
+            "Alice",
+            (await new JsonDeserializer<JsonUser>(_confluent).DeserializeAsync(bytes, isNull: false, Value)).Name);
         var theirs = await new JsonSerializer<JsonUser>(_confluent)
             .SerializeAsync(user, new SerializationContext(MessageComponentType.Value, "others", []));
         Assert.Equal("a", Assert.Single((await _registry.Json<JsonUser>().ReadAsync(theirs)).Tags));

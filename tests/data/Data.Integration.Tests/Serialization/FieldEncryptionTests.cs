@@ -48,7 +48,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     {
         var rule = CreateRule(parameter: ("encrypt.dek.algorithm", algorithm));
         await RegisterAsync("avro", PersonSchema, rule);
-        await RegisterAsync("json", """{"properties":{"Mail":{"type":["null","string"],"confluent:tags":["PII"]}}}""", rule, "JSON");
+        await RegisterAsync(
+            "json", """{"properties":{"Mail":{"type":["null","string"],"confluent:tags":["PII"]}}}""", rule, "JSON");
         await RegisterAsync(
             "protobuf",
             """
@@ -75,7 +76,9 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         }
     }
 
-    /// <summary>The stored keys and the data are what Confluent's .NET serializer wrote for <see cref="Alice"/>.</summary>
+    /// <summary>
+    /// The stored keys and the data are what Confluent's .NET serializer wrote for <see cref="Alice"/>.
+    /// </summary>
     [Theory]
     [InlineData(
         "ENCRYPT", "AES256_GCM", "0",
@@ -93,15 +96,20 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         "ENCRYPT_PAYLOAD", "AES256_GCM", "0",
         "9Hsz2GsgRzxMTua/GKNgGeQyACTDprxDsG/iDPar/H+kMaJrFTo1A+IyqXihyEct/XkvTVZNeLb7Ps89ZgI=",
         "RX5tPwvzrrppE3EyhHdpAq8Usz59mm/vq3EiulQwrey1Voj5MDptb2dUT/FpnMPP")]
-    public async Task Records_of_Confluents_serializer_are_read(string type, string algorithm, string expiryDays, string key, string data)
+    public async Task Records_of_Confluents_serializer_are_read(
+        string type, string algorithm, string expiryDays, string key, string data)
     {
         var rule = CreateRule(type, parameter: ("encrypt.dek.algorithm", algorithm));
         rule["params"]!["encrypt.dek.expiry.days"] = expiryDays;
         await RegisterAsync("users", PersonSchema, rule, list: type == "ENCRYPT" ? "domainRules" : "encodingRules");
-        await _server.PostAsync("/dek-registry/v1/keks", new JsonObject { ["name"] = "people", ["kmsType"] = "local-kms", ["kmsKeyId"] = "mykey" });
-        await _server.PostAsync($"{Deks}/users-value", new JsonObject { ["algorithm"] = algorithm, ["encryptedKeyMaterial"] = key });
+        await _server.PostAsync(
+            "/dek-registry/v1/keks",
+            new JsonObject { ["name"] = "people", ["kmsType"] = "local-kms", ["kmsKeyId"] = "mykey" });
+        await _server.PostAsync(
+            $"{Deks}/users-value", new JsonObject { ["algorithm"] = algorithm, ["encryptedKeyMaterial"] = key });
 
-        Assert.Equal(Alice, await _registry.Avro<Person>().ReadAsync([0, 0, 0, 0, 1, .. Convert.FromBase64String(data)]));
+        Assert.Equal(
+            Alice, await _registry.Avro<Person>().ReadAsync([0, 0, 0, 0, 1, .. Convert.FromBase64String(data)]));
     }
 
     [Fact]
@@ -113,7 +121,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
 
         var deadline = Wait.Token();
         using var other = Connect(Secret);
-        await using var consumer = client.CreateConsumer<int, Person>(["sealed"], group: null, values: other.Avro<Person>());
+        await using var consumer = client.CreateConsumer<int, Person>(
+            ["sealed"], group: null, values: other.Avro<Person>());
         Assert.Equal(Alice, (await consumer.NextAsync(deadline)).Value);
         AssertNoPlaintext(await _registry.Avro<Person>(Latest).WriteAsync(Alice, "sealed"));
     }
@@ -121,7 +130,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [Fact]
     public async Task A_person_whose_key_is_deleted_is_forgotten_by_running_readers_and_others_are_not()
     {
-        await RegisterAsync("users", PersonSchema, CreateRule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Id")));
+        await RegisterAsync(
+            "users", PersonSchema, CreateRule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Id")));
         var serde = _registry.Avro<Person>(Latest);
         var bob = new Person(2, "bob@example.org");
         var ofAlice = await serde.WriteAsync(Alice);
@@ -172,10 +182,14 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
             Assert.NotEqual(Alice.Mail, (await serde.ReadAsync(bytes)).Mail);
         }
 
-        // So the REST proxy, SQL, Connect and the command line run rules. The name of a failed rule comes from a header.
+        // So the REST proxy, SQL, Connect and the command line run rules. The name of a failed rule comes from a
+        // header.
         var rules = DataRules.Of(await _registry.GetVersionAsync("users-value"), RuleMode.Write)!;
-        Assert.Contains("no encryption keys", Assert.Throws<RuleException>(() => rules.Run(new byte[] { 2, 2, 2, 97 }, passed: "hide")).Message);
-        await Assert.ThrowsAsync<InvalidSchemaException>(() => _registry.Avro<Person>(Latest with { RunRules = false }).WriteAsync(Alice));
+        Assert.Contains(
+            "no encryption keys",
+            Assert.Throws<RuleException>(() => rules.Run(new byte[] { 2, 2, 2, 97 }, passed: "hide")).Message);
+        await Assert.ThrowsAsync<InvalidSchemaException>(
+            () => _registry.Avro<Person>(Latest with { RunRules = false }).WriteAsync(Alice));
     }
 
     [Theory]
@@ -202,21 +216,27 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [InlineData("""{"items":[{}],"additionalItems":MAIL}""", """[1,{"Mail":"a@example.org"}]""")]
     [InlineData("""{"type":"array","unevaluatedItems":MAIL}""", """[{"Mail":"a@example.org"}]""")]
     [InlineData("""{"type":"array","contains":MAIL}""", """[{"Mail":"a@example.org"}]""")]
-    [InlineData("""{"properties":{"Mail":{"oneOf":[{"$ref":"#/$defs/it","confluent:tags":["PII"]}]}},"$defs":{"it":{"type":"string"}}}""")]
-    [InlineData("""{"items":{"$ref":"#/$defs/it","confluent:tags":["PII"]},"$defs":{"it":{"type":"string"}}}""", """["a@example.org"]""")]
+    [InlineData(
+        """{"properties":{"Mail":{"oneOf":[{"$ref":"#/$defs/it","confluent:tags":["PII"]}]}},"$defs":{"it":{"type":"string"}}}""")]
+    [InlineData(
+        """{"items":{"$ref":"#/$defs/it","confluent:tags":["PII"]},"$defs":{"it":{"type":"string"}}}""",
+        """["a@example.org"]""")]
     [InlineData("""{"items":TAGGED}""", """["a@example.org"]""")]
     [InlineData("TAGGED", "\"a@example.org\"")]
     public async Task A_tag_anywhere_in_a_json_schema_keeps_its_value_from_being_written_in_clear(
         string schema, string data = """{"Id":1,"Mail":"a@example.org"}""")
     {
         await RegisterAsync("users", WithTags(schema), CreateRule(), "JSON");
-        await AssertRejectedAsync("cannot be encrypted", () => _registry.Json<JsonElement>(Latest).WriteAsync(JsonElement.Parse(data)));
+        await AssertRejectedAsync(
+            "cannot be encrypted", () => _registry.Json<JsonElement>(Latest).WriteAsync(JsonElement.Parse(data)));
     }
 
     [Theory]
     [InlineData("""{"anyOf":[MAIL,{"properties":{"Id":{},"Mail":TAGGED}}]}""")]
-    [InlineData("""{"oneOf":[{"properties":{"Id":{"const":2},"Mail":{}}},{"properties":{"Id":{"const":1},"Mail":TAGGED}}]}""")]
-    [InlineData("""{"oneOf":[{"properties":{"Id":{"const":1}}},{"properties":{"Id":{"const":2,"confluent:tags":["PII"]}}}],"allOf":[MAIL]}""")]
+    [InlineData(
+        """{"oneOf":[{"properties":{"Id":{"const":2},"Mail":{}}},{"properties":{"Id":{"const":1},"Mail":TAGGED}}]}""")]
+    [InlineData(
+        """{"oneOf":[{"properties":{"Id":{"const":1}}},{"properties":{"Id":{"const":2,"confluent:tags":["PII"]}}}],"allOf":[MAIL]}""")]
     [InlineData("""{"properties":{"Mail":TAGGED},"dependentSchemas":{"Id":MAIL}}""")]
     public async Task A_value_that_several_parts_of_a_json_schema_describe_is_encrypted(string schema)
     {
@@ -242,24 +262,31 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     public async Task A_tagged_value_is_found_at_any_depth()
     {
         const int levels = 130;
-        const string schema = """{"type":["null","object"],"properties":{"Mail":TAGGED,"Next":{"allOf":[{"anyOf":[{"$ref":"#"}]}]}}}""";
+        const string schema =
+            """{"type":["null","object"],"properties":{"Mail":TAGGED,"Next":{"allOf":[{"anyOf":[{"$ref":"#"}]}]}}}""";
         await RegisterAsync("users", WithTags(schema), CreateRule(), "JSON");
         var rules = DataRules.Of(await _registry.GetVersionAsync("users-value"), RuleMode.Write)!;
-        var data = string.Concat(Enumerable.Repeat("""{"Next":""", levels)) + """{"Mail":"a"}""" + new string('}', levels);
-        Assert.Contains("no encryption keys", Assert.Throws<RuleException>(() => rules.Run(Encoding.UTF8.GetBytes(data))).Message);
+        var data = string.Concat(Enumerable.Repeat("""{"Next":""", levels)) + """{"Mail":"a"}"""
+            + new string('}', levels);
+        Assert.Contains(
+            "no encryption keys", Assert.Throws<RuleException>(() => rules.Run(Encoding.UTF8.GetBytes(data))).Message);
     }
 
     [Fact]
     public async Task A_producer_cannot_lose_a_tag_that_stands_in_a_referenced_schema()
     {
         await _server.RegisterAsync("person", PersonSchema);
-        var first = RegistryInTest.Body("""{"type":"record","name":"Visit","fields":[{"name":"Guest","type":"Person"}]}""");
+        var first = RegistryInTest.Body(
+            """{"type":"record","name":"Visit","fields":[{"name":"Guest","type":"Person"}]}""");
         first["references"] = JsonNode.Parse("""[{"name":"Person","subject":"person","version":1}]""");
         first["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(CreateRule()) };
         await _server.PostAsync("/subjects/users-value/versions", first);
 
         AssertNoPlaintext(await _registry.Avro<Visit>(Latest).WriteAsync(new(Alice)));
-        Assert.Equal(42210, (await Assert.ThrowsAsync<RegistryException>(() => _registry.Avro<Visit>().WriteAsync(new(Alice)))).ErrorCode);
+        Assert.Equal(
+            42210,
+            (await Assert.ThrowsAsync<RegistryException>(() => _registry.Avro<Visit>().WriteAsync(new(Alice))))
+                .ErrorCode);
     }
 
     [Fact]
@@ -270,7 +297,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         await RegisterAsync("users", PersonSchema, CreateRule());
 
         var serde = _registry.Avro<Person>(new() { AutoRegister = false, Schema = new(SchemaFormat.Avro, untagged) });
-        Assert.Contains("in clear", (await Assert.ThrowsAsync<InvalidSchemaException>(() => serde.WriteAsync(Alice))).Message);
+        Assert.Contains(
+            "in clear", (await Assert.ThrowsAsync<InvalidSchemaException>(() => serde.WriteAsync(Alice))).Message);
     }
 
     [Fact]
@@ -299,14 +327,20 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     {
         var body = RegistryInTest.Body(RegistryInTest.Record("Note", "Text:string", "Mail:string"));
         body["metadata"] = JsonNode.Parse("""{"tags":{"**Text":["PII"]}}""");
-        body["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(CreateRule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail"))) };
+        body["ruleSet"] = new JsonObject
+        {
+            ["domainRules"] = new JsonArray(CreateRule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail"))),
+        };
         await _server.PostAsync("/subjects/users-value/versions", body);
         await using var next = await RegistryInTest.StartAsync(milena.Broker, _server.Topic);
         using var other = new SchemaRegistryClient(next.Url, new() { KeyServices = [new LocalKeyService(Secret)] });
         Note[] notes = [new("1", "a/b"), new("2", "a%2Fb"), new("3", "a b+c?"), new("4", ":.x:ä@"), new("5", "a/../b")];
 
         var written = await Task.WhenAll(
-            from note in notes from client in new[] { _registry, other } select client.Avro<Note>(Latest).WriteAsync(note));
+            from note in notes
+            from client in new[] { _registry, other }
+            select client.Avro<Note>(Latest)
+                .WriteAsync(note));
 
         using var reader = Connect(Secret);
         Assert.Equal(notes.SelectMany(note => new[] { note, note }),
@@ -324,7 +358,9 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         var serde = _registry.Protobuf<Purchase>(Latest);
         AssertNoPlaintext(await serde.WriteAsync(new() { Customer = Alice.Mail }));
         var purchase = new Purchase { Customer = Alice.Mail, Total = new() { Cents = 5 } };
-        Assert.Contains("field 4 of 'shop.Purchase'", (await Assert.ThrowsAsync<FormatException>(() => serde.WriteAsync(purchase))).Message);
+        Assert.Contains(
+            "field 4 of 'shop.Purchase'",
+            (await Assert.ThrowsAsync<FormatException>(() => serde.WriteAsync(purchase))).Message);
     }
 
     [Fact]
@@ -337,15 +373,20 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         await RegisterAsync("users", PersonSchema, CreateRule());
 
         using var restarted = Connect(Secret);
-        Assert.Equal(42210, (await Assert.ThrowsAsync<RegistryException>(() => restarted.Avro<Person>().WriteAsync(Alice))).ErrorCode);
-        await Assert.ThrowsAsync<InvalidSchemaException>(() => restarted.Avro<Person>(new() { AutoRegister = false }).WriteAsync(Alice));
+        Assert.Equal(
+            42210,
+            (await Assert.ThrowsAsync<RegistryException>(() => restarted.Avro<Person>().WriteAsync(Alice))).ErrorCode);
+        await Assert.ThrowsAsync<InvalidSchemaException>(
+            () => restarted.Avro<Person>(new() { AutoRegister = false }).WriteAsync(Alice));
         // A new version would inherit the rule, but not the tag.
-        var untagged = await Assert.ThrowsAsync<RegistryException>(() => restarted.Avro<RatedPerson>().WriteAsync(new(1, "a")));
+        var untagged =
+            await Assert.ThrowsAsync<RegistryException>(() => restarted.Avro<RatedPerson>().WriteAsync(new(1, "a")));
         Assert.Contains("no field with the tag 'PII'", untagged.Message);
         Assert.Equal(Alice, await restarted.Avro<Person>(Latest).ReadAsync(clear));
 
         _clock.Advance(TimeSpan.FromMinutes(1));
-        AssertNoPlaintext(await Wait.UntilAsync(() => follower.WriteAsync(Alice), bytes => !bytes.SequenceEqual(clear)));
+        AssertNoPlaintext(
+            await Wait.UntilAsync(() => follower.WriteAsync(Alice), bytes => !bytes.SequenceEqual(clear)));
     }
 
     [Fact]
@@ -358,7 +399,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         first["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(CreateRule()) };
         await _server.PostAsync(path, first);
 
-        (await _server.PostAsync(path, RegistryInTest.Body(RegistryInTest.Record("User", "MAIL:string")))).AssertError(42210);
+        (await _server.PostAsync(path, RegistryInTest.Body(RegistryInTest.Record("User", "MAIL:string"))))
+            .AssertError(42210);
         await _server.RegisterAsync("users-value", RegistryInTest.Record("User", "Mail:string", "Age:int"));
     }
 
@@ -372,8 +414,10 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         Assert.Equal(Alice, await reader.Avro<Person>().ReadAsync(bytes));
 
         const string kek = "/dek-registry/v1/keks/people";
-        (await next.PostAsync(Deks, new JsonObject { ["subject"] = "users-value", ["encryptedKeyMaterial"] = "AAAA" })).AssertError(40971);
-        (await next.PostAsync(Deks, new JsonObject { ["subject"] = "other", ["encryptedKeyMaterial"] = "?" })).AssertError(42271);
+        (await next.PostAsync(Deks, new JsonObject { ["subject"] = "users-value", ["encryptedKeyMaterial"] = "AAAA" }))
+            .AssertError(40971);
+        (await next.PostAsync(Deks, new JsonObject { ["subject"] = "other", ["encryptedKeyMaterial"] = "?" }))
+            .AssertError(42271);
         (await next.DeleteAsync(kek)).AssertError(42272);
         (await next.DeleteAsync($"{Deks}/users-value?permanent=true")).AssertError(40471);
         await next.DeleteAsync($"{Deks}/users-value");
@@ -393,7 +437,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         var data = AesSiv.Encrypt(key, associated, Convert.FromHexString("112233445566778899aabbccddee"));
         Assert.Equal("85632d07c6e8f37f950acd320a2ecc9340c02b9690c4dc04daef7f6afe5c", Convert.ToHexStringLower(data));
         data[^1] ^= 1;
-        Assert.ThrowsAny<System.Security.Cryptography.CryptographicException>(() => AesSiv.Decrypt(key, associated, data));
+        Assert.ThrowsAny<System.Security.Cryptography.CryptographicException>(
+            () => AesSiv.Decrypt(key, associated, data));
     }
 
     private static string WithTags(string schema) => schema
@@ -406,25 +451,44 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     private static async Task AssertRejectedAsync(string reason, Func<Task> call) =>
         Assert.Contains(reason, (await Assert.ThrowsAsync<RuleException>(call)).Message, StringComparison.Ordinal);
 
-    private static JsonObject CreateRule(string type = "ENCRYPT", string onFailure = "ERROR", (string Name, string Value)? parameter = null)
+    private static JsonObject CreateRule(
+        string type = "ENCRYPT", string onFailure = "ERROR", (string Name, string Value)? parameter = null)
     {
-        var parameters = new JsonObject { ["encrypt.kek.name"] = "people", ["encrypt.kms.type"] = "local-kms", ["encrypt.kms.key.id"] = "mykey" };
+        var parameters = new JsonObject
+        {
+            ["encrypt.kek.name"] = "people",
+            ["encrypt.kms.type"] = "local-kms",
+            ["encrypt.kms.key.id"] = "mykey",
+        };
         if (parameter is { } extra)
         {
             parameters[extra.Name] = extra.Value;
         }
 
-        return new() { ["name"] = "hide", ["type"] = type, ["tags"] = new JsonArray("PII"), ["params"] = parameters, ["onFailure"] = onFailure };
+        return new()
+        {
+            ["name"] = "hide",
+            ["type"] = type,
+            ["tags"] = new JsonArray("PII"),
+            ["params"] = parameters,
+            ["onFailure"] = onFailure,
+        };
     }
 
     private SchemaRegistryClient Connect(string? secret) =>
         new(_server.Url, new() { KeyServices = secret is null ? [] : [new LocalKeyService(secret)], Time = _clock });
 
-    private async Task RegisterAsync(string topic, string schema, JsonObject rule, string type = "AVRO", string list = "domainRules")
+    private async Task RegisterAsync(
+        string topic, string schema, JsonObject rule, string type = "AVRO", string list = "domainRules")
     {
         var response = await _server.PostAsync(
             $"/subjects/{topic}-value/versions",
-            new JsonObject { ["schema"] = schema, ["schemaType"] = type, ["ruleSet"] = new JsonObject { [list] = new JsonArray(rule.DeepClone()) } });
+            new JsonObject
+            {
+                ["schema"] = schema,
+                ["schemaType"] = type,
+                ["ruleSet"] = new JsonObject { [list] = new JsonArray(rule.DeepClone()) },
+            });
         Assert.True(response.Status == 200, response.Text);
     }
 
@@ -439,7 +503,10 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     [AvroName("Person")]
     public sealed record RatedPerson(long Id, string? Mail, int Stars = 3);
 
-    /// <summary>Keys and cached responses age by it. Timeouts and retries of requests follow the machine's clock, as the registry does.</summary>
+    /// <summary>
+    /// Keys and cached responses age by it. Timeouts and retries of requests follow the machine's clock, as the
+    /// registry does.
+    /// </summary>
     private sealed class Clock() : FakeTimeProvider(DateTimeOffset.UtcNow)
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>

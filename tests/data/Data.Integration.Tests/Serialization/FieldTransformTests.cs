@@ -5,7 +5,9 @@ using Milena.Schemas.Rules;
 
 namespace Milena.Data.Integration.Tests.Serialization;
 
-/// <summary>A rule changes the fields that it means, wherever they stand, and all others are written as they were.</summary>
+/// <summary>
+/// A rule changes the fields that it means, wherever they stand, and all others are written as they were.
+/// </summary>
 public sealed class FieldTransformTests
 {
     private const string Capitals = """{"domainRules": [{"name": "capitals", "type": "CEL_FIELD", "expr": "name == 'name'; value.upperAscii()"}]}""";
@@ -45,15 +47,21 @@ public sealed class FieldTransformTests
         """syntax = "proto2"; message R { required string name = 1; required int32 count = 2; optional bool is_open = 3; optional bool is_new = 4; }""",
         """{"name":"a","count":0,"is_open":false}""")]
     [InlineData(
-        SchemaFormat.Protobuf, Times, """{"name":"a","since":"2026-01-01T00:00:00.123456789Z","length":"1.001s","others":{"x":{"name":"a"}}}""")]
+        SchemaFormat.Protobuf,
+        Times,
+        """{"name":"a","since":"2026-01-01T00:00:00.123456789Z","length":"1.001s","others":{"x":{"name":"a"}}}""")]
     public void Only_the_fields_that_are_meant_change(SchemaFormat format, string schema, string data)
     {
         var parsed = ParsedSchema.Parse(format, schema, isRegistered: true);
         using var rules = JsonDocument.Parse(Capitals);
-        var registered = new RegisteredSchema(1, null, null, null, parsed) { Rules = SchemaRules.Of(null, rules.RootElement) };
+        var registered = new RegisteredSchema(1, null, null, null, parsed)
+        {
+            Rules = SchemaRules.Of(null, rules.RootElement),
+        };
 
         Assert.Equal(
-            Write(data.Replace("\"a\"", "\"A\"", StringComparison.Ordinal)), DataRules.Of(registered, RuleMode.Write)!.Run(Write(data)).ToArray());
+            Write(data.Replace("\"a\"", "\"A\"", StringComparison.Ordinal)),
+            DataRules.Of(registered, RuleMode.Write)!.Run(Write(data)).ToArray());
 
         byte[] Write(string text)
         {
@@ -76,17 +84,20 @@ public sealed class FieldTransformTests
             import "google/protobuf/timestamp.proto";
             message R { string name = 1; R one = 2; repeated R list = 3; map<string, R> named = 4; google.protobuf.Timestamp since = 5; }
             """;
-        var newer = ParsedSchema.Parse(SchemaFormat.Protobuf, older.Replace("= 5;", "= 5; int32 more = 6;", StringComparison.Ordinal));
+        var newer = ParsedSchema.Parse(
+            SchemaFormat.Protobuf, older.Replace("= 5;", "= 5; int32 more = 6;", StringComparison.Ordinal));
 
         Assert.Equal(Write(data.Replace("\"a\"", "\"A\"", StringComparison.Ordinal)), Run(Capitals));
-        var error = Assert.Throws<RuleException>(() => Run("""{"domainRules": [{"name": "same", "type": "JSONATA", "expr": "$"}]}"""));
+        var error = Assert.Throws<RuleException>(
+            () => Run("""{"domainRules": [{"name": "same", "type": "JSONATA", "expr": "$"}]}"""));
         Assert.Contains("The field 6 of 'R' is not in the schema", error.Message, StringComparison.Ordinal);
 
         byte[] Run(string set)
         {
             using var rules = JsonDocument.Parse(set);
             var schema = new RegisteredSchema(1, null, null, null, ParsedSchema.Parse(SchemaFormat.Protobuf, older));
-            return DataRules.Of(schema with { Rules = SchemaRules.Of(null, rules.RootElement) }, RuleMode.Write)!.Run(Write(data)).ToArray();
+            return DataRules.Of(schema with { Rules = SchemaRules.Of(null, rules.RootElement) }, RuleMode.Write)!.Run(
+                Write(data)).ToArray();
         }
 
         byte[] Write(string text)
@@ -100,7 +111,8 @@ public sealed class FieldTransformTests
 
     /// <summary>The newest version has a rule for reading, and none that leads to it.</summary>
     [Theory]
-    [InlineData(SchemaFormat.Json, """{"type":"object"}""", """{"type":"object","required":["size"]}""", """{"name":"a"}""")]
+    [InlineData(
+        SchemaFormat.Json, """{"type":"object"}""", """{"type":"object","required":["size"]}""", """{"name":"a"}""")]
     [InlineData(
         SchemaFormat.Protobuf,
         """syntax = "proto2"; message R { optional string name = 1; }""",

@@ -19,7 +19,13 @@ public class GeneratedUser : ISpecificRecord
 
     public virtual void Put(int fieldPos, object fieldValue)
     {
-        if (fieldPos == 0) Name = (string)fieldValue;
-        else Age = (int)fieldValue;
+        if (fieldPos == 0)
+        {
+            Name = (string)fieldValue;
+        }
+        else
+        {
+            Age = (int)fieldValue;
+        }
     }
 }

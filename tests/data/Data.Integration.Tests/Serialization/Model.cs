@@ -113,7 +113,11 @@ public static class Versions
     /// <summary>Other order, a new field, a renamed one, a wider number.</summary>
     [AvroName("shop.User")]
     public sealed record V2(
-        long Age, string? Email, [AvroAlias("Name")] string FullName, [property: DefaultValue(3)] int Stars, string Country = "IT");
+        long Age,
+        string? Email,
+        [AvroAlias("Name")] string FullName,
+        [property: DefaultValue(3)] int Stars,
+        string Country = "IT");
 
     [AvroName("shop.User")]
     public sealed record Incompatible(string Name, int Age, bool IsNew);

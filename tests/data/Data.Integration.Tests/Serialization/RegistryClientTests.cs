@@ -23,11 +23,15 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
         var schema = new SchemaDefinition(SchemaFormat.Avro, """{"type":"record","name":"R","fields":[]}""");
         var registered = await registry.RegisterAsync(subject, schema);
         Assert.Equal((subject, "R"), (registered.Subject, registered.Schema.Name));
-        Assert.Equal((registered.Id, 1), ((await registry.FindAsync(subject, schema)).Id, (await registry.FindAsync(subject, schema)).Version));
+        Assert.Equal(
+            (registered.Id, 1),
+            ((await registry.FindAsync(subject, schema)).Id, (await registry.FindAsync(subject, schema)).Version));
         Assert.Equal(registered.Id, (await registry.GetVersionAsync(subject)).Id);
-        Assert.Equal(registered.Schema.CanonicalText, (await registry.GetAsync(registered.Id, subject)).Schema.CanonicalText);
+        Assert.Equal(
+            registered.Schema.CanonicalText, (await registry.GetAsync(registered.Id, subject)).Schema.CanonicalText);
         Assert.Equal([subject], (await server.GetAsync("/subjects")).Texts);
-        var unknown = await Assert.ThrowsAsync<RegistryException>(async () => await registry.GetVersionAsync("nothing"));
+        var unknown =
+            await Assert.ThrowsAsync<RegistryException>(async () => await registry.GetVersionAsync("nothing"));
         Assert.Equal(40401, unknown.ErrorCode);
     }
 
@@ -36,16 +40,24 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     {
         await using var server = await RegistryInTest.StartAsync(milena.Broker);
         using var registry = new SchemaRegistryClient(server.Url);
-        await registry.RegisterAsync("a", new SchemaDefinition(SchemaFormat.Avro, """{"type":"record","name":"A","fields":[]}"""));
+        await registry.RegisterAsync(
+            "a", new SchemaDefinition(SchemaFormat.Avro, """{"type":"record","name":"A","fields":[]}"""));
         await registry.RegisterAsync(
             "b",
             new SchemaDefinition(
-                SchemaFormat.Avro, """{"type":"record","name":"B","fields":[{"name":"a","type":"A"}]}""", new SchemaReference("A", "a", 1)));
+                SchemaFormat.Avro,
+                """{"type":"record","name":"B","fields":[{"name":"a","type":"A"}]}""",
+                new SchemaReference("A", "a", 1)));
         var registered = await registry.RegisterAsync("c", new SchemaDefinition(
-            SchemaFormat.Avro, """{"type":"record","name":"C","fields":[{"name":"a","type":"A"},{"name":"b","type":"B"}]}""",
-            new SchemaReference("A", "a", 1), new SchemaReference("B", "b", 1)));
+            SchemaFormat.Avro,
+            """{"type":"record","name":"C","fields":[{"name":"a","type":"A"},{"name":"b","type":"B"}]}""",
+            new SchemaReference("A", "a", 1),
+            new SchemaReference("B", "b", 1)));
         using var other = new SchemaRegistryClient(server.Url);
-        Assert.Contains("\"name\":\"A\"", (await other.GetAsync(registered.Id)).Schema.TextAs("resolved"), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"name\":\"A\"",
+            (await other.GetAsync(registered.Id)).Schema.TextAs("resolved"),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -58,7 +70,8 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
             asked.Enqueue(request.RequestUri!.AbsolutePath);
             return response.Task;
         });
-        using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
+        using var registry =
+            new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
         using var giveUp = new CancellationTokenSource();
         var cancelled = registry.GetAsync(7, cancellation: giveUp.Token).AsTask();
         var waiting = Enumerable.Range(0, 20).Select(_ => Task.Run(async () => await registry.GetAsync(7))).ToList();
@@ -75,9 +88,11 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     {
         var time = new FakeTimeProvider();
         var id = 0;
-        using var handler = new Handler(_ => Task.FromResult(Json($$"""{"subject":"s","version":1,"id":{{++id}},"schema":"\"int\""}""")));
+        using var handler = new Handler(
+            _ => Task.FromResult(Json($$"""{"subject":"s","version":1,"id":{{++id}},"schema":"\"int\""}""")));
         using var registry = new SchemaRegistryClient(
-            "http://registry", new SchemaRegistryOptions { Handler = handler, Time = time, LatestMaxAge = TimeSpan.FromMinutes(1) });
+            "http://registry",
+            new SchemaRegistryOptions { Handler = handler, Time = time, LatestMaxAge = TimeSpan.FromMinutes(1) });
         Assert.Equal((1, 1), ((await registry.GetVersionAsync("s")).Id, (await registry.GetVersionAsync("s")).Id));
         time.Advance(TimeSpan.FromMinutes(2));
         Assert.Equal(2, (await registry.GetVersionAsync("s")).Id);
@@ -93,11 +108,13 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
             return request.RequestUri.Host switch
             {
                 "down" => throw new HttpRequestException("refused"),
-                "starting" => Task.FromResult(Json("""{"error_code":50003,"message":"no leader"}""", HttpStatusCode.InternalServerError)),
+                "starting" => Task.FromResult(
+                    Json("""{"error_code":50003,"message":"no leader"}""", HttpStatusCode.InternalServerError)),
                 _ => Task.FromResult(Json(Response)),
             };
         });
-        using var registry = new SchemaRegistryClient("http://down, http://starting,http://well", new SchemaRegistryOptions { Handler = handler });
+        using var registry = new SchemaRegistryClient(
+            "http://down, http://starting,http://well", new SchemaRegistryOptions { Handler = handler });
         Assert.Equal((1, 2), ((await registry.GetAsync(1)).Id, (await registry.GetAsync(2)).Id));
         Assert.Equal(["down", "starting", "well", "well"], asked);
     }
@@ -105,18 +122,22 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task Errors_name_the_cause_and_a_later_call_works()
     {
-        Func<CancellationToken, Task<HttpResponseMessage>> response = _ => Task.FromResult(Json("<html>Welcome</html>"));
+        Func<CancellationToken, Task<HttpResponseMessage>> response =
+            _ => Task.FromResult(Json("<html>Welcome</html>"));
         using var handler = new Handler((_, cancellation) => response(cancellation));
         using var registry = new SchemaRegistryClient(
-            "http://registry/api/", new SchemaRegistryOptions { Handler = handler, Retries = 1, RetryBackoff = TimeSpan.Zero });
-        await AssertFailsAsync("GET http://registry/api/schemas/ids/1 got a response that no schema registry gives: <html>Welcome</html>");
+            "http://registry/api/",
+            new SchemaRegistryOptions { Handler = handler, Retries = 1, RetryBackoff = TimeSpan.Zero });
+        await AssertFailsAsync(
+            "GET http://registry/api/schemas/ids/1 got a response that no schema registry gives: <html>Welcome</html>");
         response = _ => Task.FromResult(Json("{}"));
         await AssertFailsAsync("without a schema");
         response = _ => Task.FromResult(Json("""{"schema":"{\"type\":\"strong\"}"}"""));
         await AssertFailsAsync("strong", 42201);
         response = _ => Task.FromResult(Json("Bad Gateway", HttpStatusCode.BadGateway));
         await AssertFailsAsync("status 502");
-        response = async cancellation => await Task.Delay(Timeout.Infinite, cancellation).ContinueWith(_ => Json(Response), cancellation);
+        response = async cancellation =>
+            await Task.Delay(Timeout.Infinite, cancellation).ContinueWith(_ => Json(Response), cancellation);
         // Only this client has a short timeout, so that the other calls do not time out on a slow machine.
         using var shortTimeout = new SchemaRegistryClient(
             "http://registry/api/",
@@ -148,7 +169,8 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
         using var handler = new Handler(request =>
         {
             sent.Enqueue(request.Headers.Authorization);
-            return Task.FromResult(Json("""{"error_code":40101,"message":"Unauthorized"}""", HttpStatusCode.Unauthorized));
+            return Task.FromResult(
+                Json("""{"error_code":40101,"message":"Unauthorized"}""", HttpStatusCode.Unauthorized));
         });
         foreach (var (url, options) in new (string, SchemaRegistryOptions)[]
         {
@@ -163,7 +185,8 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
             Assert.Equal("Unauthorized (error 40101, GET http://registry/schemas/ids/1)", error.Message);
         }
 
-        var basic = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes("alice:sec:ret")));
+        var basic =
+            new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes("alice:sec:ret")));
         Assert.Equal([basic, basic, new("Bearer", "secret"), new("Bearer", "secret")], sent);
     }
 
@@ -171,19 +194,22 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     [InlineData("")]
     [InlineData("localhost:8081")]
     [InlineData("http://a,ftp://b")]
-    public void Unusable_urls_are_refused(string urls) => Assert.Throws<FormatException>(() => new SchemaRegistryClient(urls));
+    public void Unusable_urls_are_refused(string urls) =>
+        Assert.Throws<FormatException>(() => new SchemaRegistryClient(urls));
 
     private static HttpResponseMessage Json(string text, HttpStatusCode status = HttpStatusCode.OK) =>
         new(status) { Content = new StringContent(text) };
 
-    private sealed class Handler(Func<HttpRequestMessage, CancellationToken, Task<HttpResponseMessage>> response) : HttpMessageHandler
+    private sealed class Handler(Func<HttpRequestMessage, CancellationToken, Task<HttpResponseMessage>> response)
+        : HttpMessageHandler
     {
         public Handler(Func<HttpRequestMessage, Task<HttpResponseMessage>> response)
             : this((request, _) => response(request))
         {
         }
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken) =>
             response(request, cancellationToken);
     }
 }

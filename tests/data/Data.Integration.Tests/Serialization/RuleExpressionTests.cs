@@ -8,7 +8,8 @@ namespace Milena.Data.Integration.Tests.Serialization;
 [Trait("Set", "Full")]
 public sealed class RuleExpressionTests
 {
-    private const string Message = """{"name":"Zoë 🌍","age":30,"score":1.5,"note":null,"tags":["a","b"],"address":{"city":"Rome"}}""";
+    private const string Message =
+        """{"name":"Zoë 🌍","age":30,"score":1.5,"note":null,"tags":["a","b"],"address":{"city":"Rome"}}""";
 
     [Theory]
     [InlineData("message.age >= 18 && message.name.startsWith('Z')", "true")]
@@ -16,15 +17,20 @@ public sealed class RuleExpressionTests
     [InlineData("message.email == 'a' || message.age == 30.0", "true")]
     [InlineData("message.tags.exists(tag, tag == 'b') && 'c' in message.tags", "false")]
     [InlineData("message.tags.map(tag, tag + message.address.city)", """["aRome","bRome"]""")]
-    [InlineData("{'city': message.address['city'], 'n': size(message.name), 'next': message.age % 7 - -1}", """{"city":"Rome","n":5,"next":3}""")]
+    [InlineData(
+        "{'city': message.address['city'], 'n': size(message.name), 'next': message.age % 7 - -1}",
+        """{"city":"Rome","n":5,"next":3}""")]
     [InlineData("message.name.substring(0, 3).upperAscii().replace('O', '0')", "\"Z0ë\"")]
     [InlineData(@"'123-45'.matches(r'\d{3}-\d{2}') && !'x123-45'.matches('^[0-9-]+$')", "true")]
     [InlineData("'my card is 4111111111111111.'.matches('[0-9]{16}')", "true")]
-    [InlineData(@"['٤١'.matches(r'\d'), 'a\n'.matches('a$'), '号41'.matches(r'\b41\b'), '🌍'.matches('^.$')]", "[false,false,true,true]")]
+    [InlineData(
+        @"['٤١'.matches(r'\d'), 'a\n'.matches('a$'), '号41'.matches(r'\b41\b'), '🌍'.matches('^.$')]",
+        "[false,false,true,true]")]
     [InlineData("'a1'.matches('^[[:alpha:]](?P<digit>[[:digit:]])$')", "true")]
     [InlineData("'a'.matches('a)(')", "has a ) without a (")]
     [InlineData("{'e-mail': 1}.`e-mail` == 1 && !has(message.`first name`)", "true")]
-    [InlineData("[9223372036854775807 < 9223372036854775808.0, 9223372036854775806 < 9223372036854775807]", "[false,true]")]
+    [InlineData(
+        "[9223372036854775807 < 9223372036854775808.0, 9223372036854775806 < 9223372036854775807]", "[false,true]")]
     [InlineData(@"'\uFF21' < '🌍'", "true")]
     [InlineData("duration('2000000h') + duration('2000000h')", "too large")]
     [InlineData("duration('3000000h')", "at most 292 years")]
@@ -32,7 +38,8 @@ public sealed class RuleExpressionTests
     [InlineData(
         "'%s: %d%% %.2f %e %X %s'.format([message.name, 7, 0.125, 1500, 255, {'b': [null], 'a': 1.5}])",
         "\"Zoë 🌍: 7% 0.12 1.500000e+03 FF {a: 1.5, b: [null]}\"")]
-    [InlineData(@"[message.name.reverse(), 'ab'.replace('', '-'), strings.quote('a\n')]", """["🌍 ëoZ","-a-b-","\"a\\n\""]""")]
+    [InlineData(
+        @"[message.name.reverse(), 'ab'.replace('', '-'), strings.quote('a\n')]", """["🌍 ëoZ","-a-b-","\"a\\n\""]""")]
     [InlineData("timestamp('2026-01-01T00:00:00Z') + duration('36h') < now ? 'past' : 'future'", "\"past\"")]
     [InlineData("'a@example.org'.isEmail() && '::1'.isIpv6() && !'a b'.isHostname()", "true")]
     [InlineData("string(duration('1m') + duration('0.57s'))", "\"60.57s\"")]
@@ -56,31 +63,46 @@ public sealed class RuleExpressionTests
 
     /// <summary>Each function with a text that it takes, and those that only look like one.</summary>
     [Theory]
-    [InlineData("isEmail", "o'neil+a@mail.example.org", "joe smith@example.org", "joe@example", "a@b..c", "joe@example.org ", "@example.org")]
+    [InlineData(
+        "isEmail", "o'neil+a@mail.example.org", "joe smith@example.org", "joe@example", "a@b..c", "joe@example.org ",
+        "@example.org")]
     [InlineData("isHostname", "a-1.example.org", "a_b.example.org", "-a.org", "10.0.0.300")]
     [InlineData("isIpv4", "10.0.0.1", "1.2.3", "0x7f.1", "::1", "010.0.0.1")]
     [InlineData("isIpv6", "2001:db8::1", "[::1]", "10.0.0.1", "::1%eth0")]
     [InlineData("isUri", "https://example.org/a%20b?c=1#d", "/x", "https://example.org/a b", "example.org")]
     [InlineData("isUriRef", "../x?y=1", "/x y", "%zz")]
-    [InlineData("isUuid", "00112233-4455-6677-8899-aabbccddeeff", "{00112233-4455-6677-8899-aabbccddeeff}", "00112233445566778899aabbccddeeff")]
+    [InlineData(
+        "isUuid",
+        "00112233-4455-6677-8899-aabbccddeeff",
+        "{00112233-4455-6677-8899-aabbccddeeff}",
+        "00112233445566778899aabbccddeeff")]
     public void Formats_in_Cel(string function, string taken, params string[] rejected)
     {
         RuleBudget.Begin();
         Assert.True(Is(taken));
         Assert.All(rejected, text => Assert.False(Is(text), text));
 
-        bool Is(string text) => CelParser.Parse($"text.{function}()").Evaluate(new CelScope("text", text, null)) is true;
+        bool Is(string text) =>
+            CelParser.Parse($"text.{function}()").Evaluate(new CelScope("text", text, null)) is true;
     }
 
     [Theory]
-    [InlineData("$merge([$sift($, function($v, $k) {$k in ['age', 'note']}), {'title': $.'name'}])", """{"age":30,"note":null,"title":"Zoë 🌍"}""")]
+    [InlineData(
+        "$merge([$sift($, function($v, $k) {$k in ['age', 'note']}), {'title': $.'name'}])",
+        """{"age":30,"note":null,"title":"Zoë 🌍"}""")]
     [InlineData("$ ~> |$|{'age': age + 1}, ['name', 'note', 'tags', 'address']|", """{"age":31,"score":1.5}""")]
-    [InlineData("{'first': tags[0], 'last': tags[-1], 'both': $join(tags, '-'), 'none': missing.field}", """{"first":"a","last":"b","both":"a-b"}""")]
+    [InlineData(
+        "{'first': tags[0], 'last': tags[-1], 'both': $join(tags, '-'), 'none': missing.field}",
+        """{"first":"a","last":"b","both":"a-b"}""")]
     [InlineData("$count($distinct([1..300000]))", "300000")]
     [InlineData("{'a': $not(missing), 'b': $not(note), 'c': $contains(name, missing)}", """{"b":true}""")]
     [InlineData("$assert(missing > 1, 'too small')", "too small")]
-    [InlineData("[0.000002, 0.0000002, 3e20, -3.5e21, 0.1 + 0.2, 1234.5]", "[0.000002,2e-7,300000000000000000000,-3.5e+21,0.3,1234.5]")]
-    [InlineData("$string({'a': [1, {}], 'b': '\\u0001\"'}, true)", "{\n  \"a\": [\n    1,\n    {}\n  ],\n  \"b\": \"\\u0001\\\"\"\n}")]
+    [InlineData(
+        "[0.000002, 0.0000002, 3e20, -3.5e21, 0.1 + 0.2, 1234.5]",
+        "[0.000002,2e-7,300000000000000000000,-3.5e+21,0.3,1234.5]")]
+    [InlineData(
+        "$string({'a': [1, {}], 'b': '\\u0001\"'}, true)",
+        "{\n  \"a\": [\n    1,\n    {}\n  ],\n  \"b\": \"\\u0001\\\"\"\n}")]
     [InlineData("age.function($a, $b)<n-n:n>{$a - $b}(1)", "29")]
     [InlineData("function($all)<a<n>>{$count($all)}(tags)", "A function does not take ([\"a\",\"b\"])")]
     [InlineData("$substring(name, '1')", "'$substring' does not take")]
@@ -93,10 +115,15 @@ public sealed class RuleExpressionTests
         "[$number('0xfF'), $formatBase(-35, 36), $round(1.25e-20, 21), $round(2.675, 2), $toMillis('1971')]",
         """[255,"-z",1.2e-20,2.68,31536000000]""")]
     [InlineData("$toMillis('03/04/2025')", "'$toMillis' does not take")]
-    [InlineData(@"[$contains('٤', /\d/), $contains('a\n', /a$/), $contains('é1', /\b1/), $contains('A', /a/i)]", "[false,false,true,true]")]
-    [InlineData("$replace('abcdefghij', /(a)(b)(c)(d)(e)(f)(g)(h)(i)(j)/, '$10$11') & $replace('x', /.*/, 'y')", "ja1y")]
+    [InlineData(
+        @"[$contains('٤', /\d/), $contains('a\n', /a$/), $contains('é1', /\b1/), $contains('A', /a/i)]",
+        "[false,false,true,true]")]
+    [InlineData(
+        "$replace('abcdefghij', /(a)(b)(c)(d)(e)(f)(g)(h)(i)(j)/, '$10$11') & $replace('x', /.*/, 'y')", "ja1y")]
     [InlineData("/[0-9]/('a1b2').next().start", "3")]
-    [InlineData("$split('a-b', function($s) {{'match': '-', 'start': 1, 'end': 2, 'next': function() {missing}}})", """["a","b"]""")]
+    [InlineData(
+        "$split('a-b', function($s) {{'match': '-', 'start': 1, 'end': 2, 'next': function() {missing}}})",
+        """["a","b"]""")]
     [InlineData("($sum := function($n, $all) { $n = 0 ? $all : $sum($n - 1, $all + $n) }; $sum(5000, 0))", "12502500")]
     [InlineData("{'rows': [[1, 2], [3]]}.rows[1]", "[3]")]
     [InlineData("address.1", "cannot be a step")]
@@ -133,7 +160,8 @@ public sealed class RuleExpressionTests
     public void Cel_that_asks_for_too_much(string before, string inner, string behind)
     {
         BeginSmallBudget();
-        var expression = CelParser.Parse($"{string.Concat(Enumerable.Repeat(before, 60))}{inner}{string.Concat(Enumerable.Repeat(behind, 60))}");
+        var expression = CelParser.Parse(
+            $"{string.Concat(Enumerable.Repeat(before, 60))}{inner}{string.Concat(Enumerable.Repeat(behind, 60))}");
         Assert.Throws<FormatException>(() => JsonataText.Of(expression.Evaluate(null)));
     }
 
@@ -146,7 +174,8 @@ public sealed class RuleExpressionTests
     public void Jsonata_that_asks_for_too_much(string expression)
     {
         BeginSmallBudget();
-        var problem = Assert.ThrowsAny<Exception>(() => JsonataEvaluator.Evaluate(JsonataParser.Parse(expression), Read()));
+        var problem = Assert.ThrowsAny<Exception>(
+            () => JsonataEvaluator.Evaluate(JsonataParser.Parse(expression), Read()));
         Assert.Contains("too much data", problem.Message, StringComparison.Ordinal);
     }
 
@@ -171,10 +200,13 @@ public sealed class RuleExpressionTests
     {
         RuleBudget.Begin();
         var scope = new CelScope("message", new ValueMap("Order") { ["note"] = null, ["id"] = 0L }, null);
-        Assert.True(CelParser.Parse("has(message.id) && !has(message.note) && message.note == null").Evaluate(scope) is true);
+        Assert.True(
+            CelParser.Parse("has(message.id) && !has(message.note) && message.note == null").Evaluate(scope) is true);
     }
 
-    /// <summary>Work that is not charged would have no end with any budget, and the whole budget takes seconds to use up.</summary>
+    /// <summary>
+    /// Work that is not charged would have no end with any budget, and the whole budget takes seconds to use up.
+    /// </summary>
     private static void BeginSmallBudget()
     {
         RuleBudget.Begin();

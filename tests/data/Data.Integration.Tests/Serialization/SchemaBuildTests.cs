@@ -10,7 +10,9 @@ using Post.Generated;
 
 namespace Milena.Data.Integration.Tests.Serialization;
 
-/// <summary>The types of the folder <c>Schemas</c>, which this project's build has generated, and the check of changes.</summary>
+/// <summary>
+/// The types of the folder <c>Schemas</c>, which this project's build has generated, and the check of changes.
+/// </summary>
 public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
     private const string Id = """{"name": "id", "type": "int"}""";
@@ -40,13 +42,24 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
     [Fact]
     public async Task A_generated_record_is_written_with_the_schema_of_its_file()
     {
-        var inner = new Parcel { ParcelId = Guid.NewGuid(), To = new Place { City = "Rome" }, Due = null, State = State.InTransit_ };
+        var inner = new Parcel
+        {
+            ParcelId = Guid.NewGuid(),
+            To = new Place { City = "Rome" },
+            Due = null,
+            State = State.InTransit_,
+        };
         var parcel = inner with { Parcel_ = inner, Price = 12.50m, Sent = DateTimeOffset.UnixEpoch.AddMilliseconds(5) };
         var bytes = await _registry.Avro<Parcel>().WriteAsync(parcel, "parcels");
 
-        var file = ParsedSchema.Parse(SchemaFormat.Avro, ReadProjectSchema("Parcel.avsc"), [new("post.generated.Place", ReadProjectSchema("common/Place.avsc"), [])]);
+        var file = ParsedSchema.Parse(
+            SchemaFormat.Avro,
+            ReadProjectSchema("Parcel.avsc"),
+            [new("post.generated.Place", ReadProjectSchema("common/Place.avsc"), [])]);
         Assert.Equal(file.TextAs("resolved"), (await _registry.GetVersionAsync("parcels-value")).Schema.CanonicalText);
-        Assert.Equal(JsonSerializer.Serialize(parcel), JsonSerializer.Serialize(await _registry.Avro<Parcel>().ReadAsync(bytes, "parcels")));
+        Assert.Equal(
+            JsonSerializer.Serialize(parcel),
+            JsonSerializer.Serialize(await _registry.Avro<Parcel>().ReadAsync(bytes, "parcels")));
     }
 
     [Fact]
@@ -72,19 +85,59 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         Write("common/weight.proto", ReadProjectSchema("common/weight.proto"));
         Assert.Empty(await CheckAsync(_server.Url));
 
-        Write("common/weight.proto", ReadProjectSchema("common/weight.proto").Replace("int32", "string", StringComparison.Ordinal));
-        Assert.StartsWith("letter.proto(8): error MILENA002: Field 'Letter.weight", (await CheckAsync(_server.Url))[0], StringComparison.Ordinal);
+        Write(
+            "common/weight.proto",
+            ReadProjectSchema("common/weight.proto").Replace("int32", "string", StringComparison.Ordinal));
+        Assert.StartsWith(
+            "letter.proto(8): error MILENA002: Field 'Letter.weight",
+            (await CheckAsync(_server.Url))[0],
+            StringComparison.Ordinal);
     }
 
     public static TheoryData<string, string, string, string, int, string> Breaks => new()
     {
-        { "a.avsc", "BACKWARD", Record(Id), Record(Id, Note), 3, "'note': this schema cannot read data of release 1.*Give the field a" },
-        { "a.avsc", "FORWARD", Record(Id, Note), Record(Id), 1, "'note': release 1 cannot read data of this schema.*Keep the field" },
-        { "a.avsc", "full", Record(Note, Id), Record("""{"name": "id", "type": "long"}""", Note), 2, "'id': release 1.*Keep the type" },
+        {
+            "a.avsc",
+            "BACKWARD",
+            Record(Id),
+            Record(Id, Note),
+            3,
+            "'note': this schema cannot read data of release 1.*Give the field a"
+        },
+        {
+            "a.avsc",
+            "FORWARD",
+            Record(Id, Note),
+            Record(Id),
+            1,
+            "'note': release 1 cannot read data of this schema.*Keep the field"
+        },
+        {
+            "a.avsc",
+            "full",
+            Record(Note, Id),
+            Record("""{"name": "id", "type": "long"}""", Note),
+            2,
+            "'id': release 1.*Keep the type"
+        },
         { "a.avsc", "BACKWARD", Optional(Id), Optional(Id, Note), 4, "'part.note'.*Give the field a" },
         { "a.avsc", "BACKWARD", Record(Next), Record(Next, Note), 3, "'note'.*Give the field a" },
-        { "a.proto", "BACKWARD", Message("int32 total = 2;"), Message("string total = 2;"), 3, "'A.total'.*another number" },
-        { "a.json", "BACKWARD", Object("""{"maxLength": 4}"""), Object("""{"maxLength": 3}"""), 2, "'a'.*Allow every value" },
+        {
+            "a.proto",
+            "BACKWARD",
+            Message("int32 total = 2;"),
+            Message("string total = 2;"),
+            3,
+            "'A.total'.*another number"
+        },
+        {
+            "a.json",
+            "BACKWARD",
+            Object("""{"maxLength": 4}"""),
+            Object("""{"maxLength": 3}"""),
+            2,
+            "'a'.*Allow every value"
+        },
         { "a.json", "BACKWARD", """{"type": "object"}""", Object("""{"type": "string"}"""), 2, "'a'.*Leave it out" },
     };
 
@@ -106,7 +159,12 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
     [Fact]
     public async Task Only_a_transitive_level_looks_behind_the_newest_release()
     {
-        foreach (var text in new[] { Record(Id), Record(Id), Record(Id, """{"name": "note", "type": "string", "default": ""}""") })
+        foreach (var text in new[]
+        {
+            Record(Id),
+            Record(Id),
+            Record(Id, """{"name": "note", "type": "string", "default": ""}"""),
+        })
         {
             Write("a.avsc", text);
             Assert.True(await Build(TextWriter.Null).ReleaseAsync());
@@ -124,13 +182,18 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task A_file_that_is_compared_with_nothing_is_a_warning()
     {
         Write("a.avsc", Record(Id), subject: "new-value");
-        Assert.StartsWith("a.avsc(1): warning MILENA006: There is no earlier", Assert.Single(await CheckAsync()), StringComparison.Ordinal);
-        Assert.Contains("has no subject 'new-value'", Assert.Single(await CheckAsync(_server.Url)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "a.avsc(1): warning MILENA006: There is no earlier",
+            Assert.Single(await CheckAsync()),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "has no subject 'new-value'", Assert.Single(await CheckAsync(_server.Url)), StringComparison.Ordinal);
 
         Assert.True(await Build(TextWriter.Null).ReleaseAsync());
         _items.Clear();
         Write("renamed.avsc", Record(Id, Note));
-        Assert.StartsWith("Released/1/a.avsc(1): warning MILENA007", Assert.Single(await CheckAsync()), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Released/1/a.avsc(1): warning MILENA007", Assert.Single(await CheckAsync()), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -144,12 +207,16 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         Assert.Empty(await CheckAsync(_server.Url));
 
         Write("a.avsc", Record(Note, Id), subject: "a-value");
-        Assert.Contains("cannot read data of version 3 of 'a-value'", Assert.Single(await CheckAsync(_server.Url)), StringComparison.Ordinal);
+        Assert.Contains(
+            "cannot read data of version 3 of 'a-value'",
+            Assert.Single(await CheckAsync(_server.Url)),
+            StringComparison.Ordinal);
         await _server.PutAsync("/config/a-value", new JsonObject { ["compatibility"] = "FORWARD" });
         Assert.Empty(await CheckAsync(_server.Url));
         Assert.Equal([1, 3], (await _server.GetAsync("/subjects/a-value/versions")).Numbers);
 
-        Assert.Contains("error MILENA004", Assert.Single(await CheckAsync($"{_server.Url}/no/registry")), StringComparison.Ordinal);
+        Assert.Contains(
+            "error MILENA004", Assert.Single(await CheckAsync($"{_server.Url}/no/registry")), StringComparison.Ordinal);
     }
 
     public static TheoryData<string, string, string, string> Mistakes => new()
@@ -157,7 +224,12 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         { "a.avsc", Record(Id, """{"name": "b", "type": "Missing"}"""), "NONE", "a.avsc(3): error MILENA001" },
         { "a.avsc", Record(Id, "{"), "NONE", "a.avsc(3): error MILENA001" },
         { "a.proto", Message("int32 total 2;"), "NONE", "a.proto(3): error MILENA001" },
-        { "a.avsc", Record(Id, """{"name": "b", "type": ["int", "string"]}"""), "NONE", "a.avsc(3): error MILENA003: Field 'b'" },
+        {
+            "a.avsc",
+            Record(Id, """{"name": "b", "type": ["int", "string"]}"""),
+            "NONE",
+            "a.avsc(3): error MILENA003: Field 'b'"
+        },
         { "a.avsc", Record(Id), "SIDEWAYS", "a.avsc(1): error MILENA005" },
     };
 
@@ -184,13 +256,16 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         $$"""{"type": "record", "name": "A", "fields": [{{"\n" + string.Join(",\n", fields)}}]}""";
 
     private static string Optional(params string[] fields) =>
-        Record($$"""{"name": "part", "type": ["null", {{Record(fields).Replace("\"A\"", "\"B\"", StringComparison.Ordinal)}}]}""");
+        Record(
+            $$"""{"name": "part", "type": ["null", {{Record(fields).Replace("\"A\"", "\"B\"", StringComparison.Ordinal)}}]}""");
 
     private static string Message(string field) => $"syntax = \"proto3\";\nmessage A {{\n  {field}\n}}";
 
-    private static string Object(string property) => $"{{\"type\": \"object\", \"properties\":\n{{\"a\": {property}}}}}";
+    private static string Object(string property) =>
+        $"{{\"type\": \"object\", \"properties\":\n{{\"a\": {property}}}}}";
 
-    private static string ReadProjectSchema(string name) => File.ReadAllText(Checkout.InProject("Data.Integration.Tests", "Serialization", "Schemas", name));
+    private static string ReadProjectSchema(string name) =>
+        File.ReadAllText(Checkout.InProject("Data.Integration.Tests", "Serialization", "Schemas", name));
 
     private void Write(string name, string text, string level = "BACKWARD", string subject = "")
     {
@@ -200,7 +275,8 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         _items[name] = new SchemaItem(path, subject, level);
     }
 
-    private SchemaBuild Build(TextWriter output, string? registry = null) => new(_folder, [.. _items.Values], output) { RegistryUrls = registry };
+    private SchemaBuild Build(TextWriter output, string? registry = null) =>
+        new(_folder, [.. _items.Values], output) { RegistryUrls = registry };
 
     /// <returns>The errors and warnings, with paths from the folder of schemas.</returns>
     private async Task<string[]> CheckAsync(string? registry = null)
@@ -208,7 +284,9 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         var output = new StringWriter();
         var hasPassed = await Build(output, registry).CheckAsync(Code);
         Assert.Equal(hasPassed, !output.ToString().Contains(": error ", StringComparison.Ordinal));
-        return output.ToString().Replace(_folder + Path.DirectorySeparatorChar, "", StringComparison.Ordinal).Replace('\\', '/')
+        return output.ToString()
+            .Replace(_folder + Path.DirectorySeparatorChar, "", StringComparison.Ordinal)
+            .Replace('\\', '/')
             .Split(Environment.NewLine, StringSplitOptions.RemoveEmptyEntries);
     }
 
@@ -219,5 +297,6 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
 
     public sealed record OtherPlace([AvroName("city")] string City);
 
-    public sealed record OtherParcel([AvroName("id")] Guid Id, [AvroName("to")] OtherPlace To, [AvroName("state")] OtherState State);
+    public sealed record OtherParcel(
+        [AvroName("id")] Guid Id, [AvroName("to")] OtherPlace To, [AvroName("state")] OtherState State);
 }

@@ -42,14 +42,21 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
             }
             """);
         // With the newest version, and with the same schema registered again, which then has its rules too.
-        foreach (var serde in new[] { _registry.Avro<Payment>(new() { UseLatestVersion = true }), _registry.Avro<Payment>() })
+        foreach (var serde in new[]
+        {
+            _registry.Avro<Payment>(new() { UseLatestVersion = true }),
+            _registry.Avro<Payment>(),
+        })
         {
             await Client.SendAsync("payments", 1, new Payment(5, "Alice"), serde);
-            var rejected = await Assert.ThrowsAsync<RuleException>(async () => await Client.SendAsync("payments", 2, new Payment(-5, "Bob"), serde));
-            Assert.Equal("Rule failed: positive. Expr failed: 'message.Amount > 0 && message.Payer != null'", rejected.Message);
+            var rejected = await Assert.ThrowsAsync<RuleException>(
+                async () => await Client.SendAsync("payments", 2, new Payment(-5, "Bob"), serde));
+            Assert.Equal(
+                "Rule failed: positive. Expr failed: 'message.Amount > 0 && message.Payer != null'", rejected.Message);
         }
 
-        await using var consumer = Client.CreateConsumer<int, Payment>(["payments"], group: null, values: _registry.Avro<Payment>());
+        await using var consumer = Client.CreateConsumer<int, Payment>(
+            ["payments"], group: null, values: _registry.Avro<Payment>());
         Assert.Equal("Alice", (await consumer.NextAsync(_deadline)).Value!.Payer);
         var second = await consumer.NextAsync(_deadline);
         Assert.Equal((1, 1L), (second.Key, second.Offset));
@@ -67,7 +74,12 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
             """;
         await AddRulesAsync("people-avro", _registry.Avro<Payment>(), new(1, "Alice"), rules, tagged: "**.Payer");
         await AddRulesAsync("people-json", _registry.Json<Payment>(), new(1, "Alice"), rules, tagged: "$.Payer");
-        await AddRulesAsync("people-protobuf", _registry.Protobuf<Purchase>(), new() { Customer = "Alice" }, rules, tagged: "**.customer");
+        await AddRulesAsync(
+            "people-protobuf",
+            _registry.Protobuf<Purchase>(),
+            new() { Customer = "Alice" },
+            rules,
+            tagged: "**.customer");
 
         await CheckAsync(
             "people-avro",
@@ -110,7 +122,8 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
             }
             """);
         var serde = _registry.Avro<Payment>(new() { DeadLetters = Client });
-        var rejected = await Assert.ThrowsAsync<RuleException>(async () => await Client.SendAsync("orders", 1, new Payment(500, "Alice"), serde));
+        var rejected = await Assert.ThrowsAsync<RuleException>(
+            async () => await Client.SendAsync("orders", 1, new Payment(500, "Alice"), serde));
         Assert.Equal("Rule failed: small. Large orders need a signature.", rejected.Message);
         await rejected.DeadLetter!;
 
@@ -130,7 +143,8 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
         // Without a client, the record is refused all the same.
         Assert.Contains(
             "DeadLetters is not set",
-            (await Assert.ThrowsAsync<RuleException>(() => _registry.Avro<Payment>().WriteAsync(new(500), "orders"))).Message,
+            (await Assert.ThrowsAsync<RuleException>(() => _registry.Avro<Payment>().WriteAsync(new(500), "orders")))
+                .Message,
             StringComparison.Ordinal);
     }
 
@@ -147,9 +161,13 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
               {"name": "back", "kind": "TRANSFORM", "mode": "DOWNGRADE", "type": "JSONATA", "expr": "{'Name': FullName, 'Steps': Steps}"}
             ]}}
             """);
-        Assert.Equal(new NewMove("Alice", 3), await _registry.Avro<NewMove>(new() { UseLatestVersion = true }).ReadAsync(old, "moves"));
+        Assert.Equal(
+            new NewMove("Alice", 3),
+            await _registry.Avro<NewMove>(new() { UseLatestVersion = true }).ReadAsync(old, "moves"));
         var recent = await _registry.Avro<NewMove>().WriteAsync(new("Bob", 4), "moves");
-        Assert.Equal(new OldMove("Bob", 4), await _registry.Avro<OldMove>(new() { SchemaId = old[4] }).ReadAsync(recent, "moves"));
+        Assert.Equal(
+            new OldMove("Bob", 4),
+            await _registry.Avro<OldMove>(new() { SchemaId = old[4] }).ReadAsync(recent, "moves"));
     }
 
     [Fact]
@@ -181,7 +199,9 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
         // In a dead letter topic, a record is read without the rule that it has failed.
         await Assert.ThrowsAsync<RuleException>(() => newest.ReadAsync(small, "runs"));
         Assert.Equal(
-            new NewMove("Carol", 1), await newest.ReadAsync(small, new RecordPart("runs", isKey: false, [new("__rule.name", "enough"u8.ToArray())])));
+            new NewMove("Carol", 1),
+            await newest.ReadAsync(
+                small, new RecordPart("runs", isKey: false, [new("__rule.name", "enough"u8.ToArray())])));
     }
 
     [Fact]
@@ -198,7 +218,9 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
         var recent = await _registry.Avro<NewMove>().WriteAsync(new("Bob", 4), "walks");
         Assert.Equal(200, (await _server.DeleteAsync("/subjects/walks-value/versions/2")).Status);
 
-        Assert.Equal(new OldMove("Bob", 4), await _registry.Avro<OldMove>(new() { UseLatestVersion = true }).ReadAsync(recent, "walks"));
+        Assert.Equal(
+            new OldMove("Bob", 4),
+            await _registry.Avro<OldMove>(new() { UseLatestVersion = true }).ReadAsync(recent, "walks"));
     }
 
     [Fact]
@@ -212,7 +234,8 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
         Assert.Equal(200, response.Status);
 
         // A single 0 stands for the file's first message. In the type's own file it is the second.
-        var bytes = await _registry.Protobuf<Purchase>(new() { UseLatestVersion = true }).WriteAsync(new() { Customer = "Alice" }, "shopping");
+        var bytes = await _registry.Protobuf<Purchase>(new() { UseLatestVersion = true })
+            .WriteAsync(new() { Customer = "Alice" }, "shopping");
         Assert.Equal(0, bytes[5]);
     }
 
@@ -220,10 +243,19 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
     public async Task A_rule_of_an_unknown_type_refuses_records_unless_it_says_otherwise()
     {
         foreach (var (topic, kind, action)
-            in new[] { ("secret", "TRANSFORM", "ERROR"), ("open", "TRANSFORM", "NONE"), ("strange", "CHANGE", "ERROR") })
+            in new[]
+            {
+                ("secret", "TRANSFORM", "ERROR"),
+                ("open", "TRANSFORM", "NONE"),
+                ("strange", "CHANGE", "ERROR"),
+            })
         {
             await AddRulesAsync(
-                topic, _registry.Json<Payment>(), new(1), $$"""{"domainRules": [{"name": "hide", "kind": "{{kind}}", "mode": "WRITE", "type": "SCRAMBLE", "tags": ["PII"], "onFailure": "{{action}}"}]}""", tagged: "$.Payer");
+                topic,
+                _registry.Json<Payment>(),
+                new(1),
+                $$"""{"domainRules": [{"name": "hide", "kind": "{{kind}}", "mode": "WRITE", "type": "SCRAMBLE", "tags": ["PII"], "onFailure": "{{action}}"}]}""",
+                tagged: "$.Payer");
         }
 
         var serde = _registry.Json<Payment>(new() { UseLatestVersion = true });
@@ -250,7 +282,8 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
             }
             """);
         var schema = await _registry.GetVersionAsync("nodes-value", cancellation: _deadline);
-        var rejected = Assert.Throws<RuleException>(() => DataRules.Of(schema, RuleMode.Write)!.Run(new byte[] { 0, 2, (byte)'a' }));
+        var rejected = Assert.Throws<RuleException>(
+            () => DataRules.Of(schema, RuleMode.Write)!.Run(new byte[] { 0, 2, (byte)'a' }));
         Assert.Contains("cannot take the place of a field", rejected.Message, StringComparison.Ordinal);
     }
 

@@ -39,9 +39,15 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     [Fact]
     public async Task A_key_and_a_value_have_their_own_schemas()
     {
-        await Client.SendAsync("addresses", new Address("Main Road"), Everything.Sample, _registry.Avro<Everything>(), _registry.Avro<Address>());
+        await Client.SendAsync(
+            "addresses",
+            new Address("Main Road"),
+            Everything.Sample,
+            _registry.Avro<Everything>(),
+            _registry.Avro<Address>());
         await foreach (var record
-            in Client.ConsumeAsync("addresses", "readers", _registry.Avro<Everything>(), _registry.Avro<Address>(), _deadline))
+            in Client.ConsumeAsync(
+                "addresses", "readers", _registry.Avro<Everything>(), _registry.Avro<Address>(), _deadline))
         {
             Assert.Equal(("Main Road", Everything.Sample.Id), (record.Key!.Street, record.Value!.Id));
             break;
@@ -55,12 +61,17 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     {
         await Client.SendAsync("users", 1, new Versions.V1("Alice", 30), _registry.Avro<Versions.V1>());
         var rejected = await Assert.ThrowsAsync<RegistryException>(
-            async () => await Client.SendAsync("users", 2, new Versions.Incompatible("Bob", 40, true), _registry.Avro<Versions.Incompatible>()));
+            async () => await Client.SendAsync(
+                "users", 2, new Versions.Incompatible("Bob", 40, true), _registry.Avro<Versions.Incompatible>()));
         Assert.Equal(40901, rejected.ErrorCode);
         Assert.Contains("READER_FIELD_MISSING_DEFAULT_VALUE", rejected.Message, StringComparison.Ordinal);
-        Assert.Equal(1, (await Client.SendAsync("users", 3, new Versions.V2(50, null, "Carol", 5), _registry.Avro<Versions.V2>())).Offset);
+        Assert.Equal(
+            1,
+            (await Client.SendAsync("users", 3, new Versions.V2(50, null, "Carol", 5), _registry.Avro<Versions.V2>()))
+                .Offset);
 
-        await using var consumer = Client.CreateConsumer<int, Versions.V2>(["users"], group: null, values: _registry.Avro<Versions.V2>());
+        await using var consumer = Client.CreateConsumer<int, Versions.V2>(
+            ["users"], group: null, values: _registry.Avro<Versions.V2>());
         Assert.Equal("Alice", (await consumer.NextAsync(_deadline)).Value!.FullName);
         Assert.Equal("Carol", (await consumer.NextAsync(_deadline)).Value!.FullName);
     }
@@ -68,12 +79,15 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     [Fact]
     public async Task The_newest_version_may_be_written_with()
     {
-        await _server.RegisterAsync("latest-value", """{"type":"record","name":"Person","fields":[{"name":"age","type":"long"},{"name":"name","type":"string"},{"name":"city","type":"string","default":"Rome"}]}""");
+        await _server.RegisterAsync(
+            "latest-value",
+            """{"type":"record","name":"Person","fields":[{"name":"age","type":"long"},{"name":"name","type":"string"},{"name":"city","type":"string","default":"Rome"}]}""");
         var options = new SchemaSerdeOptions { UseLatestVersion = true };
         var bytes = await _registry.Avro<Versions.V1>(options).WriteAsync(new("Alice", 30), "latest");
         Assert.Equal("Rome", (await _registry.Avro<Person>().ReadAsync(bytes, "latest")).City);
         Assert.Single((await _server.GetAsync("/subjects/latest-value/versions")).Numbers);
-        var misfit = await Assert.ThrowsAsync<InvalidSchemaException>(() => _registry.Avro<Address>(options).WriteAsync(new("Road"), "latest"));
+        var misfit = await Assert.ThrowsAsync<InvalidSchemaException>(
+            () => _registry.Avro<Address>(options).WriteAsync(new("Road"), "latest"));
         Assert.Contains("'age'", misfit.Message, StringComparison.Ordinal);
     }
 
@@ -83,15 +97,21 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         const string first = """{"type":"record","name":"Address","fields":[{"name":"street","type":"string"}]}""";
         var id = await _server.RegisterAsync("renewed-value", first);
         using var gate = new Gate { IsOpen = true };
-        using var registry = new SchemaRegistryClient(_server.Url, new() { Handler = gate, Retries = 0, LatestMaxAge = TimeSpan.Zero });
+        using var registry =
+            new SchemaRegistryClient(_server.Url, new() { Handler = gate, Retries = 0, LatestMaxAge = TimeSpan.Zero });
         var serde = registry.Avro<Address>(new() { UseLatestVersion = true });
         Assert.Equal(id, (await serde.WriteAsync(new("Road"), "renewed"))[4]);
         gate.IsOpen = false;
-        for (var i = 0; i < 3; i++) Assert.Equal(id, (await serde.WriteAsync(new("Road"), "renewed"))[4]);
+        for (var i = 0; i < 3; i++)
+        {
+            Assert.Equal(id, (await serde.WriteAsync(new("Road"), "renewed"))[4]);
+        }
 
         gate.IsOpen = true;
         var next = await _server.RegisterAsync(
-            "renewed-value", first.Replace("]}", """,{"name":"city","type":["null","string"],"default":null}]}""", StringComparison.Ordinal));
+            "renewed-value",
+            first.Replace(
+                "]}", """,{"name":"city","type":["null","string"],"default":null}]}""", StringComparison.Ordinal));
         await Wait.UntilAsync(async () => (await serde.WriteAsync(new("Road"), "renewed"))[4] == next);
     }
 
@@ -99,10 +119,12 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task Without_registering_a_schema_has_to_be_there()
     {
         var serde = _registry.Avro<Address>(new() { AutoRegister = false, Subject = SubjectNames.Record });
-        Assert.Equal(40401, (await Assert.ThrowsAsync<RegistryException>(() => serde.WriteAsync(new("Road")))).ErrorCode);
+        Assert.Equal(
+            40401, (await Assert.ThrowsAsync<RegistryException>(() => serde.WriteAsync(new("Road")))).ErrorCode);
         await _registry.Avro<Address>(new() { Subject = SubjectNames.Record }).WriteAsync(new("Road"));
         Assert.Equal("Road", (await serde.ReadAsync(await serde.WriteAsync(new("Road")))).Street);
-        Assert.Equal(["Milena.Data.Integration.Tests.Serialization.Address"], (await _server.GetAsync("/subjects")).Texts);
+        Assert.Equal(
+            ["Milena.Data.Integration.Tests.Serialization.Address"], (await _server.GetAsync("/subjects")).Texts);
     }
 
     [Fact]
@@ -112,14 +134,17 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         await Client.SendAsync("strange", 1, unknown);
         await Client.SendAsync("strange", 2, bare);
         await Client.SendAsync("strange", 3, new Address("Road"), _registry.Avro<Address>());
-        await using var consumer = Client.CreateConsumer<int, Address>(["strange"], group: null, values: _registry.Avro<Address>());
+        await using var consumer = Client.CreateConsumer<int, Address>(
+            ["strange"], group: null, values: _registry.Avro<Address>());
         Assert.Contains(
             "40403",
-            (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline))).Message,
+            (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline)))
+                .Message,
             StringComparison.Ordinal);
         Assert.Contains(
             "id of a schema",
-            (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline))).Message,
+            (await Assert.ThrowsAsync<UnreadableRecordException>(async () => await consumer.NextAsync(_deadline)))
+                .Message,
             StringComparison.Ordinal);
         Assert.Equal("Road", (await consumer.NextAsync(_deadline)).Value!.Street);
     }
@@ -130,7 +155,8 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         await Client.SendAsync("waiting", 1, new Address("Road"), _registry.Avro<Address>());
         using var gate = new Gate();
         using var registry = new SchemaRegistryClient(_server.Url, new() { Handler = gate, Retries = 0 });
-        await using var consumer = Client.CreateConsumer<int, Address>(["waiting"], group: null, values: registry.Avro<Address>());
+        await using var consumer = Client.CreateConsumer<int, Address>(
+            ["waiting"], group: null, values: registry.Avro<Address>());
         Assert.Contains(
             "the cable",
             (await Assert.ThrowsAsync<RegistryException>(async () => await consumer.NextAsync(_deadline))).Message,
@@ -154,7 +180,11 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
             (record, _, _) =>
             {
                 read.Add(record.Value);
-                if (read.Count == 2) done.SetResult();
+                if (read.Count == 2)
+                {
+                    done.SetResult();
+                }
+
                 return Task.CompletedTask;
             },
             values: _registry.Avro<Address>());
@@ -173,12 +203,16 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         var read = new TaskCompletionSource<(Duration?, Address?)>();
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Services.Configure<MilenaRegistryOptions>(options => options.Urls = _server.Url)
-            .AddMilenaClient(milena.Broker.BootstrapServers).AddMilenaSchemaRegistry(builder.Configuration.GetSection("Registry"))
-            .AddMilenaConsumer<Duration, Address>(format, format, (record, _, _) => Task.FromResult(read.TrySetResult((record.Key, record.Value))));
-        builder.Configuration.AddInMemoryCollection([new("Registry:Format", format), new("Registry:Client:Retries", "1")]);
+            .AddMilenaClient(milena.Broker.BootstrapServers)
+            .AddMilenaSchemaRegistry(builder.Configuration.GetSection("Registry"))
+            .AddMilenaConsumer<Duration, Address>(
+                format, format, (record, _, _) => Task.FromResult(read.TrySetResult((record.Key, record.Value))));
+        builder.Configuration.AddInMemoryCollection(
+            [new("Registry:Format", format), new("Registry:Client:Retries", "1")]);
         using var host = builder.Build();
         await host.StartAsync(_deadline);
-        await host.Services.GetRequiredService<IMilenaProducer>().SendAsync(format, new Duration { Seconds = 3 }, new Address("Road"));
+        await host.Services.GetRequiredService<IMilenaProducer>()
+            .SendAsync(format, new Duration { Seconds = 3 }, new Address("Road"));
         Assert.Equal((new Duration { Seconds = 3 }, new Address("Road")), await read.Task.WaitAsync(_deadline));
         await host.StopAsync(_deadline);
         Assert.Equal(format, $"{(await _registry.GetVersionAsync($"{format}-value")).Schema.Format}");
@@ -188,13 +222,17 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     [Theory]
     [InlineData("Urls", "no url", "Registry:Urls")]
     [InlineData("Client:Retrys", "1", "Retrys")]
-    public async Task A_wrong_section_of_the_registry_is_refused_when_the_host_starts(string name, string value, string named)
+    public async Task A_wrong_section_of_the_registry_is_refused_when_the_host_starts(
+        string name, string value, string named)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection([new($"Registry:{name}", value)]);
         builder.Services.AddMilenaSchemaRegistry(builder.Configuration.GetSection("Registry"));
         using var host = builder.Build();
-        Assert.Contains(named, (await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync())).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            named,
+            (await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync())).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -202,7 +240,8 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     {
         await Client.SendAsync("json", 1, new First("Alice"), _registry.Json<First>());
         await Client.SendAsync("json", 1, new Second("Bob", "b@example.org"), _registry.Json<Second>());
-        await using var consumer = Client.CreateConsumer<int, Second>(["json"], group: null, values: _registry.Json<Second>());
+        await using var consumer = Client.CreateConsumer<int, Second>(
+            ["json"], group: null, values: _registry.Json<Second>());
         Assert.Equal(new Second("Alice"), (await consumer.NextAsync(_deadline)).Value);
         Assert.Equal("b@example.org", (await consumer.NextAsync(_deadline)).Value!.Email);
         Assert.Equal([1, 2], (await _server.GetAsync("/subjects/json-value/versions")).Numbers);
@@ -219,14 +258,20 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
             Lines = { new Purchase.Types.Line { Article = "apple", Count = 2 } }
         };
         await Client.SendAsync("purchases", 1, purchase, _registry.Protobuf<Purchase>());
-        await using var consumer = Client.CreateConsumer<int, Purchase>(["purchases"], group: null, values: _registry.Protobuf<Purchase>());
+        await using var consumer = Client.CreateConsumer<int, Purchase>(
+            ["purchases"], group: null, values: _registry.Protobuf<Purchase>());
         Assert.Equal(purchase, (await consumer.NextAsync(_deadline)).Value);
 
         var schema = (await _server.GetAsync("/subjects/purchases-value/versions/1")).Json;
-        Assert.Equal(("PROTOBUF", "money.proto"), ((string)schema["schemaType"]!, (string)schema["references"]![0]!["subject"]!));
-        // After the id: which message of the file it is, here the second one, and of the second one the first within it.
+        Assert.Equal(
+            ("PROTOBUF", "money.proto"),
+            ((string)schema["schemaType"]!, (string)schema["references"]![0]!["subject"]!));
+        // After the id: which message of the file it is, here the second one, and of the second one the first within
+        // it.
         int[] id = [0, 0, 0, 0, (int)schema["id"]!];
-        Assert.Equal([.. id.Select(number => (byte)number), 2, 2], (await _registry.Protobuf<Purchase>().WriteAsync(purchase, "purchases"))[..7]);
+        Assert.Equal(
+            [.. id.Select(number => (byte)number), 2, 2],
+            (await _registry.Protobuf<Purchase>().WriteAsync(purchase, "purchases"))[..7]);
         var line = purchase.Lines[0];
         var bytes = await _registry.Protobuf<Purchase.Types.Line>().WriteAsync(line, "purchases");
         Assert.Equal([4, 2, 0, .. line.ToByteArray()], bytes[5..]);
@@ -237,7 +282,8 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task A_schema_of_ones_own_takes_the_place_of_the_types()
     {
         var schema = new SchemaDefinition(
-            SchemaFormat.Avro, """{"type":"record","name":"Road","doc":"named by hand","fields":[{"name":"street","type":"string"}]}""");
+            SchemaFormat.Avro,
+            """{"type":"record","name":"Road","doc":"named by hand","fields":[{"name":"street","type":"string"}]}""");
         var bytes = await _registry.Avro<Address>(new() { Schema = schema, Subject = SubjectNames.TopicRecord })
             .WriteAsync(new("Main Road"), "roads");
         var registered = (await _server.GetAsync("/subjects/roads-Road/versions/1")).Json;
@@ -259,7 +305,8 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
 
         public bool IsOpen { get; set; }
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             if (!IsOpen)
             {

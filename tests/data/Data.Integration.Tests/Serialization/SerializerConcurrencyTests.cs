@@ -18,12 +18,14 @@ public sealed class SerializerConcurrencyTests
             var schema = isFirstId ? Schema("First", "Second") : Schema("Second", "First");
             return Task.FromResult(Respond(schema));
         });
-        using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
+        using var registry =
+            new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
         var serde = (IRecordSerde<Pair>)registry.Avro<Pair>();
         byte[] one = [0, 0, 0, 0, 1, 2, 4], other = [0, 0, 0, 0, 2, 2, 4];
         Assert.Equal(new Pair(2, 1), await serde.ReadAsync(other));
         Assert.Equal(new Pair(1, 2), await serde.ReadAsync(one));
-        var between = new Meanwhile(() => Assert.Equal(new Pair(2, 1), serde.Read(other, new RecordPart("pairs", isKey: false))));
+        var between =
+            new Meanwhile(() => Assert.Equal(new Pair(2, 1), serde.Read(other, new RecordPart("pairs", isKey: false))));
         Assert.Equal(new Pair(1, 2), serde.Read(one, new RecordPart("pairs", isKey: false, between)));
         Assert.True(between.IsOver);
     }
@@ -39,10 +41,13 @@ public sealed class SerializerConcurrencyTests
             await gate.Task.WaitAsync(cancellation);
             return Respond(Schema("First", "Second"));
         });
-        using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
+        using var registry =
+            new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
         var serde = registry.Avro<Pair>();
         using var giveUp = new CancellationTokenSource();
-        var cancelled = ((IRecordSerde<Pair>)serde).PrepareToWriteAsync(new(1, 2), new RecordPart("pairs", isKey: false), giveUp.Token).AsTask();
+        var cancelled = ((IRecordSerde<Pair>)serde)
+            .PrepareToWriteAsync(new(1, 2), new RecordPart("pairs", isKey: false), giveUp.Token)
+            .AsTask();
         var waiting = Enumerable.Range(0, 20).Select(_ => serde.WriteAsync(new(1, 2), "pairs")).ToList();
         await giveUp.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
@@ -64,7 +69,8 @@ public sealed class SerializerConcurrencyTests
 
             return Task.FromResult(Respond(Schema("First", "Second")));
         });
-        using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler, Retries = 0 });
+        using var registry =
+            new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler, Retries = 0 });
         var serde = registry.Avro<Pair>();
         await Assert.ThrowsAsync<RegistryException>(() => serde.WriteAsync(new(1, 2)));
         isDown = false;
@@ -77,7 +83,11 @@ public sealed class SerializerConcurrencyTests
         $$"""{"type":"record","name":"Pair","fields":[{{string.Join(',', fields.Select(name => $$"""{"name":"{{name}}","type":"long"}"""))}}]}""";
 
     private static HttpResponseMessage Respond(string schema) =>
-        new() { Content = new StringContent(new System.Text.Json.Nodes.JsonObject { ["id"] = 7, ["schema"] = schema }.ToJsonString()) };
+        new()
+        {
+            Content = new StringContent(
+                new System.Text.Json.Nodes.JsonObject { ["id"] = 7, ["schema"] = schema }.ToJsonString()),
+        };
 
     /// <summary>Empty headers that run an action when they are first read, to simulate another thread.</summary>
     private sealed class Meanwhile(Action act) : IReadOnlyList<KeyValuePair<string, byte[]?>>
@@ -100,14 +110,17 @@ public sealed class SerializerConcurrencyTests
 
         public KeyValuePair<string, byte[]?> this[int index] => throw new ArgumentOutOfRangeException(nameof(index));
 
-        public IEnumerator<KeyValuePair<string, byte[]?>> GetEnumerator() => Enumerable.Empty<KeyValuePair<string, byte[]?>>().GetEnumerator();
+        public IEnumerator<KeyValuePair<string, byte[]?>> GetEnumerator() =>
+            Enumerable.Empty<KeyValuePair<string, byte[]?>>().GetEnumerator();
 
         IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
     }
 
-    private sealed class Handler(Func<HttpRequestMessage, CancellationToken, Task<HttpResponseMessage>> response) : HttpMessageHandler
+    private sealed class Handler(Func<HttpRequestMessage, CancellationToken, Task<HttpResponseMessage>> response)
+        : HttpMessageHandler
     {
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken) =>
             response(request, cancellationToken);
     }
 }

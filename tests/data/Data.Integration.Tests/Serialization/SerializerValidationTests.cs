@@ -35,7 +35,8 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
     {
         var first = await RegisterAsync("users", RegistryInTest.Record("Count", "Cents:long"), release: "1 & 2");
         await RegisterAsync("users", RegistryInTest.Record("Count", "Cents:long"), release: "3");
-        var serde = _registry.Avro<Count>(new() { UseLatestWithMetadata = new Dictionary<string, string> { ["release"] = "1 & 2" } });
+        var serde = _registry.Avro<Count>(
+            new() { UseLatestWithMetadata = new Dictionary<string, string> { ["release"] = "1 & 2" } });
         var bytes = await serde.WriteAsync(new(1));
         Assert.Equal([0, 0, 0, 0, (byte)first, 2], bytes);
         Assert.Equal(new Count(1), await serde.ReadAsync(await _registry.Avro<Count>(Latest).WriteAsync(new(1))));
@@ -52,7 +53,8 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
         await _registry.Avro<Count>(Latest).WriteAsync(new(1), "narrow");
         await _registry.Avro<Count>(strict).WriteAsync(new(1), "wide");
         await _registry.Protobuf<Purchase>(strict).WriteAsync(new(), "purchases");
-        await Assert.ThrowsAsync<InvalidSchemaException>(() => _registry.Avro<Count>(strict).WriteAsync(new(1), "narrow"));
+        await Assert.ThrowsAsync<InvalidSchemaException>(
+            () => _registry.Avro<Count>(strict).WriteAsync(new(1), "narrow"));
     }
 
     [Fact]
@@ -61,7 +63,8 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
         await RegisterAsync("users", """{"properties":{"Cents":{"type":"integer","minimum":0}}}""", "JSON");
         var serde = _registry.Json<Count>(Latest with { ValidateJson = true });
         Assert.Equal(new Count(1), await serde.ReadAsync(await serde.WriteAsync(new(1))));
-        Assert.StartsWith("/Cents", (await Assert.ThrowsAsync<FormatException>(() => serde.WriteAsync(new(-1)))).Message);
+        Assert.StartsWith(
+            "/Cents", (await Assert.ThrowsAsync<FormatException>(() => serde.WriteAsync(new(-1)))).Message);
         var wrong = await _registry.Json<Count>(Latest).WriteAsync(new(-1));
         await Assert.ThrowsAsync<FormatException>(() => serde.ReadAsync(wrong));
     }
@@ -108,7 +111,8 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
         await AssertLostAsync("its member Rate", new Savings("alice"));
 
         async Task AssertLostAsync(string member, Account value) =>
-            Assert.Contains(member, (await Assert.ThrowsAsync<NotSupportedException>(() => serde.WriteAsync(value))).Message);
+            Assert.Contains(
+                member, (await Assert.ThrowsAsync<NotSupportedException>(() => serde.WriteAsync(value))).Message);
     }
 
     [Fact]
@@ -119,7 +123,8 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
         Assert.Equal("b", (await serde.ReadAsync(await serde.WriteAsync(route))).Stops[1].Name);
 
         route.Stops[1].Name = "c";
-        Assert.Contains("Route.Stops", (await Assert.ThrowsAsync<NotSupportedException>(() => serde.WriteAsync(route))).Message);
+        Assert.Contains(
+            "Route.Stops", (await Assert.ThrowsAsync<NotSupportedException>(() => serde.WriteAsync(route))).Message);
     }
 
     [Fact]
@@ -130,14 +135,19 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
         (await _server.GetAsync("/subjects/users-value/versions/latest")).AssertError(40401);
         (await _server.PostAsync("/subjects/users-value", RegistryInTest.Body("\"long\""))).AssertError(40401);
 
-        await using var searching = await RegistryInTest.StartAsync(milena.Broker, _server.Topic, new() { SearchesContexts = true });
+        await using var searching =
+            await RegistryInTest.StartAsync(milena.Broker, _server.Topic, new() { SearchesContexts = true });
         using var client = new SchemaRegistryClient(searching.Url);
-        Assert.Equal(":.west:users-value", (string?)(await searching.GetAsync("/subjects/users-value/versions/latest")).Json["subject"]);
+        Assert.Equal(
+            ":.west:users-value",
+            (string?)(await searching.GetAsync("/subjects/users-value/versions/latest")).Json["subject"]);
         Assert.Equal(200, (await searching.PostAsync("/subjects/users-value", RegistryInTest.Body("\"long\""))).Status);
         Assert.Equal("\"long\"", (await searching.GetAsync("/schemas/ids/1/schema?subject=users-value")).Text);
         Assert.Equal("\"int\"", (await searching.GetAsync("/schemas/ids/1/schema")).Text);
         (await searching.GetAsync("/subjects/:.east:users-value/versions/latest")).AssertError(40401);
-        Assert.Equal(40401, (await Assert.ThrowsAsync<RegistryException>(() => client.Avro<long>(Latest).WriteAsync(1))).ErrorCode);
+        Assert.Equal(
+            40401,
+            (await Assert.ThrowsAsync<RegistryException>(() => client.Avro<long>(Latest).WriteAsync(1))).ErrorCode);
     }
 
     [Fact]
@@ -157,10 +167,14 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
     {
         await _server.RegisterAsync("plain", "\"int\"");
         await _server.SendAsync(
-            HttpMethod.Post, "/subjects/ruled/versions", """{"schema":"\"long\"","ruleSet":{"domainRules":[{"name":"a","type":"CEL"}]}}""");
+            HttpMethod.Post,
+            "/subjects/ruled/versions",
+            """{"schema":"\"long\"","ruleSet":{"domainRules":[{"name":"a","type":"CEL"}]}}""");
         await _server.PutAsync("/config/nick", new JsonObject { ["alias"] = "plain" });
 
-        Assert.Equal("ruled", (string?)Assert.Single((await _server.GetAsync("/schemas?ruleType=CEL")).Json.AsArray())!["subject"]);
+        Assert.Equal(
+            "ruled",
+            (string?)Assert.Single((await _server.GetAsync("/schemas?ruleType=CEL")).Json.AsArray())!["subject"]);
         Assert.Equal("[]", (await _server.GetAsync("/schemas?subjectPrefix=ni")).Text);
         var found = Assert.Single((await _server.GetAsync("/schemas?subjectPrefix=ni&aliases=true")).Json.AsArray())!;
         Assert.Equal(("plain", """["nick"]"""), ((string?)found["subject"], found["aliases"]!.ToJsonString()));
@@ -170,7 +184,8 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
     {
         var metadata = new JsonObject { ["properties"] = new JsonObject { ["release"] = release } };
         var response = await _server.PostAsync(
-            $"/subjects/{topic}-value/versions", new JsonObject { ["schema"] = schema, ["schemaType"] = type, ["metadata"] = metadata });
+            $"/subjects/{topic}-value/versions",
+            new JsonObject { ["schema"] = schema, ["schemaType"] = type, ["metadata"] = metadata });
         Assert.True(response.Status == 200, response.Text);
         return (int)response.Json["id"]!;
     }

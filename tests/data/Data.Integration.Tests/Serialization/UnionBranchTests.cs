@@ -30,7 +30,10 @@ public sealed class UnionBranchTests
     public void A_text_is_a_string_rather_than_a_symbol()
     {
         var address = new Street("Main Road");
-        Assert.Equal(address, RoundTrip(address, Record("Name", """["null",{"type":"enum","name":"Known","symbols":["A","B"]},"string"]""")));
+        Assert.Equal(
+            address,
+            RoundTrip(
+                address, Record("Name", """["null",{"type":"enum","name":"Known","symbols":["A","B"]},"string"]""")));
     }
 
     public sealed record Measure(long Value);
@@ -42,7 +45,8 @@ public sealed class UnionBranchTests
     [AvroName("pets.Dog")]
     public sealed record Dog(string Name, string? Breed);
 
-    private static string Record(string field, string type) => $$"""{"type":"record","name":"R","fields":[{"name":"{{field}}","type":{{type}}}]}""";
+    private static string Record(string field, string type) =>
+        $$"""{"type":"record","name":"R","fields":[{"name":"{{field}}","type":{{type}}}]}""";
 
     private static T RoundTrip<T>(T value, string schema)
     {

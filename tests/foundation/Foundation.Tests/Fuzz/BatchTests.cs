@@ -3,7 +3,9 @@ using Milena.Support;
 
 namespace Milena.Foundation.Tests.Fuzz;
 
-/// <summary>The produce path's first readers, against batches that are random, damaged, and damaged under a right CRC.</summary>
+/// <summary>
+/// The produce path's first readers, against batches that are random, damaged, and damaged under a right CRC.
+/// </summary>
 public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
 {
     private const long NowMs = 1_700_000_000_000;
@@ -30,14 +32,17 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         var damaged = DamageBatch(RandomBatch(random), random);
         var batch = damaged;
         var rules = RandomRules(random);
-        var isPlain = RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None || header.Codec == CompressionCodec.None;
+        var isPlain = RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None
+            || header.Codec == CompressionCodec.None;
         var bound = Allocation.Buffer + AllocatedAtLeast + ((long)AllocatedPerByte * batch.Length)
             + (isPlain && rules.TargetCodec is null ? 0 : 3L * Compression.DecompressedBound(batch.Length));
         var result = default(BatchValidation);
         // Batches are stamped in place.
-        var allocated = Allocation.Of(() => batch = (byte[])damaged.Clone(), copy => result = BatchValidator.Validate(copy, rules), bound);
+        var allocated = Allocation.Of(
+            () => batch = (byte[])damaged.Clone(), copy => result = BatchValidator.Validate(copy, rules), bound);
         using var replacement = result.Replacement;
-        Assert.True(allocated <= bound, $"{allocated} bytes allocated for {batch.Length}: {Convert.ToHexString(batch)}");
+        Assert.True(
+            allocated <= bound, $"{allocated} bytes allocated for {batch.Length}: {Convert.ToHexString(batch)}");
         if (result.IsValid)
         {
             AssertReadable(replacement is null ? batch : replacement.Span.ToArray(), result.RecordCount);
@@ -56,27 +61,29 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         var error = ProducedRecords.FindBatch(records, out var length, out var message);
         Assert.InRange(length, 0, records.Length);
         Assert.True(
-            error == ErrorCode.None ? length > 0 && message.Length == 0 : length == 0 && message.Length > 0, $"{error}, {length} bytes, '{message}'");
+            error == ErrorCode.None ? length > 0 && message.Length == 0 : length == 0 && message.Length > 0,
+            $"{error}, {length} bytes, '{message}'");
     });
 
     [Fact]
-    public void Random_bytes_are_walked_as_records_without_an_exception_or_allocation() => RunCases("random records", random =>
-    {
-        var bytes = new byte[random.Next(200)];
-        random.NextBytes(bytes);
-        if (bytes.Length > 0 && random.Next(2) == 0)
+    public void Random_bytes_are_walked_as_records_without_an_exception_or_allocation() =>
+        RunCases("random records", random =>
         {
-            // A first length that fits lets the walk go on inside the record.
-            bytes[0] = (byte)(2 * Math.Min(63, bytes.Length - 1));
-        }
+            var bytes = new byte[random.Next(200)];
+            random.NextBytes(bytes);
+            if (bytes.Length > 0 && random.Next(2) == 0)
+            {
+                // A first length that fits lets the walk go on inside the record.
+                bytes[0] = (byte)(2 * Math.Min(63, bytes.Length - 1));
+            }
 
-        var position = 0;
-        var allocated = Allocation.Of(() => position = ReadAllRecords(bytes));
-        Assert.InRange(position, 0, bytes.Length);
-        Assert.Equal(0, allocated);
-        byte[] batch = [.. new byte[RecordBatchHeader.Size], .. bytes];
-        EndTransactionMarker.TryRead(batch, out _);
-    });
+            var position = 0;
+            var allocated = Allocation.Of(() => position = ReadAllRecords(bytes));
+            Assert.InRange(position, 0, bytes.Length);
+            Assert.Equal(0, allocated);
+            byte[] batch = [.. new byte[RecordBatchHeader.Size], .. bytes];
+            EndTransactionMarker.TryRead(batch, out _);
+        });
 
     private static int ReadAllRecords(ReadOnlySpan<byte> bytes)
     {
@@ -99,14 +106,20 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         return reader.Position;
     }
 
-    /// <summary>What was found valid is a batch that readers behind the log can read: its CRC, its header and every record.</summary>
+    /// <summary>
+    /// What was found valid is a batch that readers behind the log can read: its CRC, its header and every record.
+    /// </summary>
     private static void AssertReadable(byte[] batch, int records)
     {
         Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(batch, out var header));
         Assert.Equal(RecordBatchHeader.ComputeCrc(batch), header.Crc);
         Assert.Equal(records, header.RecordCount);
         Assert.True(Compression.TryDecompress(
-            header.Codec, batch.AsSpan(RecordBatchHeader.Size), Compression.DecompressedBound(batch.Length), out var plain, out var reason), reason);
+            header.Codec,
+            batch.AsSpan(RecordBatchHeader.Size),
+            Compression.DecompressedBound(batch.Length),
+            out var plain,
+            out var reason), reason);
         using (plain)
         {
             Assert.Equal(plain!.Length, ReadAllRecords(plain.Span));

@@ -8,12 +8,14 @@ namespace Milena.Foundation.Tests.Fuzz;
 /// <summary>A generated codec behind one shape, and the spec it was made from.</summary>
 internal abstract class Codec(MessageSpec spec)
 {
-    public static IReadOnlyDictionary<string, Codec> All { get; } = Specs.Messages.Values.ToDictionary(spec => spec.Name, Create);
+    public static IReadOnlyDictionary<string, Codec> All { get; } = Specs.Messages.Values.ToDictionary(
+        spec => spec.Name, Create);
 
     public MessageSpec Spec => spec;
 
     public IEnumerable<short> Versions =>
-        Enumerable.Range(spec.Versions.Lowest, spec.Versions.Highest - spec.Versions.Lowest + 1).Select(version => (short)version);
+        Enumerable.Range(spec.Versions.Lowest, spec.Versions.Highest - spec.Versions.Lowest + 1)
+            .Select(version => (short)version);
 
     public abstract bool TryRead(ReadOnlyMemory<byte> body, short version, out IMessage? message);
 
@@ -40,7 +42,9 @@ internal abstract class Codec(MessageSpec spec)
             : base(spec)
         {
             var method = typeof(T).GetMethod(
-                "TryRead", BindingFlags.Public | BindingFlags.Static, [typeof(ReadOnlyMemory<byte>), typeof(short), typeof(T).MakeByRefType()])!;
+                "TryRead",
+                BindingFlags.Public | BindingFlags.Static,
+                [typeof(ReadOnlyMemory<byte>), typeof(short), typeof(T).MakeByRefType()])!;
             _read = method.CreateDelegate<Reader>();
         }
 

@@ -3,12 +3,14 @@ using Milena.Support;
 
 namespace Milena.Foundation.Tests.Fuzz;
 
-/// <summary>Every decoder of every request, response and record in every version, against valid and hostile bytes.</summary>
+/// <summary>
+/// Every decoder of every request, response and record in every version, against valid and hostile bytes.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class CodecTests(Xunit.Abstractions.ITestOutputHelper output)
 {
-    // A message object and its lists cost something even when it says nothing; beyond that, each byte that came may cost as much as
-    // the densest messages do: structs of a few bytes that hold several empty lists.
+    // A message object and its lists cost something even when it says nothing; beyond that, each byte that came may
+    // cost as much as the densest messages do: structs of a few bytes that hold several empty lists.
     private const int AllocatedAtLeast = 2048;
     private const int AllocatedPerByte = 40;
     private const int DenseCases = 8;
@@ -17,17 +19,18 @@ public sealed class CodecTests(Xunit.Abstractions.ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void A_valid_message_is_read_and_written_as_it_was(string name) => EachVersion(name, "valid", (codec, version, random) =>
-    {
-        var sample = Sample.Of(codec.Spec, version, random);
-        var written = Codec.Write(Read(codec, version, sample.Bytes), version);
-        if (!sample.HasUnknownTags)
+    public void A_valid_message_is_read_and_written_as_it_was(string name) =>
+        EachVersion(name, "valid", (codec, version, random) =>
         {
-            AssertSameBytes(sample.Bytes, written);
-        }
+            var sample = Sample.Of(codec.Spec, version, random);
+            var written = Codec.Write(Read(codec, version, sample.Bytes), version);
+            if (!sample.HasUnknownTags)
+            {
+                AssertSameBytes(sample.Bytes, written);
+            }
 
-        AssertReadsAgain(codec, version, written);
-    });
+            AssertReadsAgain(codec, version, written);
+        });
 
     [Theory]
     [MemberData(nameof(Names))]

@@ -45,9 +45,15 @@ internal static class Damage
     }
 
     private static byte[] SetLength(byte[] bytes, LengthMark mark, Random random) =>
-        [.. bytes[..mark.Position], .. Encode(AbsurdLengths[random.Next(AbsurdLengths.Length)], mark.Form), .. bytes[(mark.Position + mark.Bytes)..]];
+        [
+            .. bytes[..mark.Position],
+            .. Encode(AbsurdLengths[random.Next(AbsurdLengths.Length)], mark.Form),
+            .. bytes[(mark.Position + mark.Bytes)..],
+        ];
 
-    /// <summary>A count of as many elements as bytes follow, and bytes that look like the smallest elements there are.</summary>
+    /// <summary>
+    /// A count of as many elements as bytes follow, and bytes that look like the smallest elements there are.
+    /// </summary>
     private static byte[] Flood(byte[] bytes, LengthMark mark, Random random)
     {
         var flood = Enumerable.Repeat(Fillers[random.Next(Fillers.Length)], FloodBytes);
@@ -57,7 +63,12 @@ internal static class Damage
     private static byte[] Splice(byte[] bytes, Random random)
     {
         var at = random.Next(bytes.Length + 1);
-        return [.. bytes[..at], .. GenerateBytes(random, random.Next(8)), .. bytes[Math.Min(bytes.Length, at + random.Next(8))..]];
+        return
+        [
+            .. bytes[..at],
+            .. GenerateBytes(random, random.Next(8)),
+            .. bytes[Math.Min(bytes.Length, at + random.Next(8))..],
+        ];
     }
 
     private static byte[] Encode(long length, LengthForm form)

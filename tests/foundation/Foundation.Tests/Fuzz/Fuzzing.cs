@@ -5,8 +5,9 @@ namespace Milena.Foundation.Tests.Fuzz;
 
 /// <summary>How much is tried, and from which seed.</summary>
 /// <remarks>
-/// <c>FUZZ_SEED</c> and <c>FUZZ_COUNT</c> (cases a codec and version) override what is below. With <c>PROFILE=nightly</c> a hundred times
-/// as much is tried, from a new seed each night. A failure names its seed and case, which alone repeat it.
+/// <c>FUZZ_SEED</c> and <c>FUZZ_COUNT</c> (cases a codec and version) override what is below. With
+/// <c>PROFILE=nightly</c> a hundred times as much is tried, from a new seed each night. A failure names its seed and
+/// case, which alone repeat it.
 /// </remarks>
 internal static class Fuzzing
 {
@@ -14,9 +15,11 @@ internal static class Fuzzing
     private const int UsualCount = 200;
     private const int NightlyFactor = 100;
 
-    public static int Seed { get; } = ReadIntVariable("FUZZ_SEED") ?? (TestProfile.IsNightly ? Random.Shared.Next() : UsualSeed);
+    public static int Seed { get; } = ReadIntVariable("FUZZ_SEED")
+        ?? (TestProfile.IsNightly ? Random.Shared.Next() : UsualSeed);
 
-    public static int Count { get; } = ReadIntVariable("FUZZ_COUNT") ?? (TestProfile.IsNightly ? NightlyFactor * UsualCount : UsualCount);
+    public static int Count { get; } = ReadIntVariable("FUZZ_COUNT")
+        ?? (TestProfile.IsNightly ? NightlyFactor * UsualCount : UsualCount);
 
     /// <summary>Gives each case its own seed, so that it can be repeated without the cases before it.</summary>
     public static void Try(string subject, int cases, Action<Random> attempt)
@@ -29,15 +32,20 @@ internal static class Fuzzing
             }
             catch (Exception failure)
             {
-                throw new InvalidOperationException($"{subject}, case {number} of FUZZ_SEED={Seed}: {failure.Message}", failure);
+                throw new InvalidOperationException(
+                    $"{subject}, case {number} of FUZZ_SEED={Seed}: {failure.Message}", failure);
             }
         }
     }
 
     // FNV-1a, since a string's own hash code differs from run to run.
     private static int SeedOf(string subject, int number) =>
-        subject.Aggregate(unchecked((int)2166136261) ^ Seed ^ (number * 7919), (hash, letter) => unchecked((hash ^ letter) * 16777619));
+        subject.Aggregate(
+            unchecked((int)2166136261) ^ Seed ^ (number * 7919),
+            (hash, letter) => unchecked((hash ^ letter) * 16777619));
 
     private static int? ReadIntVariable(string variable) =>
-        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
+        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
+            ? int.Parse(text, CultureInfo.InvariantCulture)
+            : null;
 }

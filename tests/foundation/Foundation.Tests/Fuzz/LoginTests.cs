@@ -24,7 +24,12 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
         new ScramMechanism(new ScramUsers(ScramHash.Sha256, new OneUser())),
         new OAuthBearerMechanism(new UnsecuredTokens(new TokenRules(), TimeProvider.System)),
         new OAuthBearerMechanism(new SignedTokens(
-            new JsonWebKeys(_ => Task.FromResult("""{"keys":[]}"""), e => throw e, TimeSpan.FromHours(1), TimeSpan.Zero, TimeProvider.System),
+            new JsonWebKeys(
+                _ => Task.FromResult("""{"keys":[]}"""),
+                e => throw e,
+                TimeSpan.FromHours(1),
+                TimeSpan.Zero,
+                TimeProvider.System),
             new TokenRules(), TimeProvider.System)),
     ];
 
@@ -46,10 +51,12 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
             var mechanism = Mechanisms[random.Next(Mechanisms.Length)];
             byte[][] messages = [RandomMessage(random), RandomMessage(random), RandomMessage(random)];
             ExchangeStep[] responses = [];
-            var allocated = Allocation.Of(() => responses = Respond(mechanism, messages), messages.Sum(GetAllocationLimit));
+            var allocated = Allocation.Of(
+                () => responses = Respond(mechanism, messages), messages.Sum(GetAllocationLimit));
             if (allocated > messages.Sum(GetAllocationLimit))
             {
-                Assert.Fail($"{allocated} bytes allocated for {string.Join(' ', messages.Select(Convert.ToHexString))}");
+                Assert.Fail(
+                    $"{allocated} bytes allocated for {string.Join(' ', messages.Select(Convert.ToHexString))}");
             }
 
             foreach (var (message, response) in messages.Zip(responses))
@@ -64,7 +71,8 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
                 {
                     // Nothing but the whole password, or a token that anybody may write, lets a client in.
                     Assert.True(
-                        accepted.ValidUntil is not null || Encoding.UTF8.GetString(message).EndsWith("alice\0secret", StringComparison.Ordinal));
+                        accepted.ValidUntil is not null
+                            || Encoding.UTF8.GetString(message).EndsWith("alice\0secret", StringComparison.Ordinal));
                 }
             }
         });
@@ -73,7 +81,8 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
     [Fact]
     public void Keys_of_an_issuer_that_are_damaged_are_refused_or_left_out()
     {
-        var keys = Encoding.UTF8.GetBytes("""{"keys":[{"kty":"EC","crv":"P-256","x":"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU","y":"x0FA7KcWkbH8dHAMvOWfKzCDyVHP_zxvGGqU8z1yZgM","kid":"1"}]}""");
+        var keys = Encoding.UTF8.GetBytes(
+            """{"keys":[{"kty":"EC","crv":"P-256","x":"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU","y":"x0FA7KcWkbH8dHAMvOWfKzCDyVHP_zxvGGqU8z1yZgM","kid":"1"}]}""");
         Fuzzing.Try("keys", 20 * Fuzzing.Count, random =>
         {
             try
@@ -91,10 +100,15 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
     private static ExchangeStep[] Respond(IMechanism mechanism, byte[][] messages)
     {
         var exchange = mechanism.Begin(new ClientOrigin("CLIENTS", "127.0.0.1"));
-        return [.. messages.Select(message => exchange.NextAsync(message, CancellationToken.None).AsTask().GetAwaiter().GetResult())];
+        return
+        [
+            .. messages.Select(
+                message => exchange.NextAsync(message, CancellationToken.None).AsTask().GetAwaiter().GetResult()),
+        ];
     }
 
-    private static long GetAllocationLimit(byte[] message) => AllocatedAtLeast + ((long)AllocatedPerByte * message.Length);
+    private static long GetAllocationLimit(byte[] message) =>
+        AllocatedAtLeast + ((long)AllocatedPerByte * message.Length);
 
     private static byte[] RandomMessage(Random random)
     {

@@ -16,8 +16,11 @@ public sealed class MetadataRecordTests(Xunit.Abstractions.ITestOutputHelper out
         var (frame, _) = Frame(random);
         if (MetadataRecords.TryDecode(frame, out var record))
         {
-            Assert.True(MetadataRecords.TryDecode(MetadataRecords.Encode(record), out var again), "refused its own record");
-            Assert.Equal(Convert.ToHexString(MetadataRecords.Encode(record)), Convert.ToHexString(MetadataRecords.Encode(again)));
+            Assert.True(
+                MetadataRecords.TryDecode(MetadataRecords.Encode(record), out var again), "refused its own record");
+            Assert.Equal(
+                Convert.ToHexString(MetadataRecords.Encode(record)),
+                Convert.ToHexString(MetadataRecords.Encode(again)));
         }
     });
 
@@ -34,7 +37,8 @@ public sealed class MetadataRecordTests(Xunit.Abstractions.ITestOutputHelper out
     [InlineData(TopicRecord.ApiKey, TopicRecord.HighestVersion + 1)]
     public void A_type_or_version_that_is_unknown_is_not_taken_for_a_known_one(int type, int version)
     {
-        var record = Codec.Write(new TopicRecord { Name = "orders", TopicId = Guid.NewGuid() }, TopicRecord.HighestVersion);
+        var record = Codec.Write(
+            new TopicRecord { Name = "orders", TopicId = Guid.NewGuid() }, TopicRecord.HighestVersion);
         Assert.False(MetadataRecords.TryDecode(Frame((uint)type, (uint)version, record), out _));
     }
 

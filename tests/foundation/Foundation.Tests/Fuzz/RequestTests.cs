@@ -11,15 +11,19 @@ public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
     private const int CasesPerRun = 200;
 
     [Fact]
-    public void A_valid_request_is_split_into_its_header_and_body() => RunCases("valid request", (random, api, version) =>
-    {
-        var header = HeaderOf(api, version, random);
-        var body = Sample.Of(Codec.All[api.Name + "Request"].Spec, version, random);
-        Assert.True(RequestDecoder.TryRead(header.Concat(body.Bytes).ToArray(), api.Key, version, out var clientId, out var request), "refused");
-        RequestHeader.TryRead(header, ApiCatalog.RequestHeaderVersion(api.Key, version), out var expected);
-        Assert.Equal(expected!.ClientId, clientId);
-        Assert.Equal($"{api.Name}Request", request.GetType().Name);
-    });
+    public void A_valid_request_is_split_into_its_header_and_body() =>
+        RunCases("valid request", (random, api, version) =>
+        {
+            var header = HeaderOf(api, version, random);
+            var body = Sample.Of(Codec.All[api.Name + "Request"].Spec, version, random);
+            Assert.True(
+                RequestDecoder.TryRead(
+                    header.Concat(body.Bytes).ToArray(), api.Key, version, out var clientId, out var request),
+                "refused");
+            RequestHeader.TryRead(header, ApiCatalog.RequestHeaderVersion(api.Key, version), out var expected);
+            Assert.Equal(expected!.ClientId, clientId);
+            Assert.Equal($"{api.Name}Request", request.GetType().Name);
+        });
 
     [Fact]
     public void A_damaged_request_never_throws() => RunCases("damaged request", (random, api, version) =>
@@ -43,7 +47,9 @@ public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
         Assert.False(!isKnown && RequestDecoder.TryRead(frame, key, version, out _, out _), $"API key {key} was read");
         var beyond = (short)random.Next(api.MaxVersion + 1, short.MaxValue + 1);
         Assert.False(RequestDecoder.TryRead(frame, api.Key, beyond, out _, out _), $"{api.Name} v{beyond} was read");
-        Assert.False(RequestDecoder.TryRead(frame, api.Key, (short)(-1 - version), out _, out _), $"{api.Name} v{-1 - version} was read");
+        Assert.False(
+            RequestDecoder.TryRead(frame, api.Key, (short)(-1 - version), out _, out _),
+            $"{api.Name} v{-1 - version} was read");
     });
 
     private void RunCases(string subject, Action<Random, ApiInfo, short> attempt)
@@ -58,7 +64,8 @@ public sealed class RequestTests(Xunit.Abstractions.ITestOutputHelper output)
 
     private static byte[] HeaderOf(ApiInfo api, short version, Random random)
     {
-        var header = Sample.Of(Codec.All["RequestHeader"].Spec, ApiCatalog.RequestHeaderVersion(api.Key, version), random).Bytes;
+        var header =
+            Sample.Of(Codec.All["RequestHeader"].Spec, ApiCatalog.RequestHeaderVersion(api.Key, version), random).Bytes;
         BinaryPrimitives.WriteInt16BigEndian(header, api.Key);
         BinaryPrimitives.WriteInt16BigEndian(header.AsSpan(2), version);
         return header;

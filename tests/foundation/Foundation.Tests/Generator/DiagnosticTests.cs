@@ -18,7 +18,11 @@ public sealed class DiagnosticTests
         { "api 1 Ask 1-0 flexible 0+\n", 1, "expected 'api" },
         { "api 1 Ask 0-1 flexible none\nrequest\n", 1, "Ask must have one request and one response" },
         { "api 1 Ask 0-1 flexible none\nrequest\nrequest\n", 1, "Ask must have one request and one response" },
-        { "api 1 Ask 0-1 flexible none\nrequest\napi 2 Tell 0 flexible none\nrequest\nresponse\n", 1, "Ask must have one request and one response" },
+        {
+            "api 1 Ask 0-1 flexible none\nrequest\napi 2 Tell 0 flexible none\nrequest\nresponse\n",
+            1,
+            "Ask must have one request and one response"
+        },
         { "request\n", 1, "below it 'request' and 'response'" },
         { "record 1 Thing 0\n", 1, "'record KEY NAME VERSIONS flexible VERSIONS'" },
         { "data Thing 0+ flexible none\n", 1, "must have an end" },
@@ -56,12 +60,20 @@ public sealed class DiagnosticTests
         { Data + "  X []Item 0+\n    A int8 0+\n    A int16 0+\n", 4, "Item has a field A already" },
 
         // Structs
-        { Data + "  X []Item 0+\n    A int8 0+\n  Y []Item 0+\n    A int8 0+\n", 4, "the struct Item is already defined in line 2" },
+        {
+            Data + "  X []Item 0+\n    A int8 0+\n  Y []Item 0+\n    A int8 0+\n",
+            4,
+            "the struct Item is already defined in line 2"
+        },
         { Data + "  X []Item 0+\n  struct Item 0+\n", 3, "the struct Item has no fields" },
         { Data + "  X []item 0+\n    A int8 0+\n", 2, "item is no name of a struct" },
         { Data + "  X []Thing 0+\n    A int8 0+\n", 2, "the struct Thing bears the name of its message" },
         { Data + "  X []Item 0+\n  struct Item 0+\n    Below []Item 0+\n", 3, "the struct Item holds itself" },
-        { Data + "  X []Item 0+\n  struct Item 0+\n    Below []Other 0+\n  struct Other 0+\n    Back Item 0+\n", 3, "the struct Item holds itself" },
+        {
+            Data + "  X []Item 0+\n  struct Item 0+\n    Below []Other 0+\n  struct Other 0+\n    Back Item 0+\n",
+            3,
+            "the struct Item holds itself"
+        },
         { Data + "  X []Item 0+\n    A int8 1+\n", 2, "an element of X takes no bytes in version 0" },
 
         // Attributes
@@ -104,15 +116,19 @@ public sealed class DiagnosticTests
     [Fact]
     public void Several_mistakes_are_all_reported()
     {
-        var errors = GeneratorHarness.Diagnostics(new SpecText("Thing.spec", Data + "  A int7 0+\n  B int8 0+ = many\n  A int8 0+\n"));
-        Assert.Equal([2, 3, 4], errors.Select(error => error.Location.GetLineSpan().StartLinePosition.Line + 1).Order());
+        var errors = GeneratorHarness.Diagnostics(
+            new SpecText("Thing.spec", Data + "  A int7 0+\n  B int8 0+ = many\n  A int8 0+\n"));
+        Assert.Equal(
+            [2, 3, 4], errors.Select(error => error.Location.GetLineSpan().StartLinePosition.Line + 1).Order());
     }
 
     [Fact]
     public void A_message_of_two_files_is_an_error_in_the_second_alone()
     {
-        var error = Assert.Single(GeneratorHarness.Diagnostics(new SpecText("a.spec", Data), new SpecText("b.spec", "# a note\n" + Data)));
-        Assert.Equal(("b.spec", 1), (error.Location.GetLineSpan().Path, error.Location.GetLineSpan().StartLinePosition.Line));
+        var error = Assert.Single(
+            GeneratorHarness.Diagnostics(new SpecText("a.spec", Data), new SpecText("b.spec", "# a note\n" + Data)));
+        Assert.Equal(
+            ("b.spec", 1), (error.Location.GetLineSpan().Path, error.Location.GetLineSpan().StartLinePosition.Line));
         Assert.Contains("Thing is already defined in a.spec", error.GetMessage(), StringComparison.Ordinal);
     }
 
@@ -121,9 +137,11 @@ public sealed class DiagnosticTests
     {
         const string Sections = "request\nresponse\n";
         var error = Assert.Single(GeneratorHarness.Diagnostics(
-            new SpecText("a.spec", "api 1 Ask 0 flexible none\n" + Sections), new SpecText("b.spec", "api 1 Tell 0 flexible none\n" + Sections)));
+            new SpecText("a.spec", "api 1 Ask 0 flexible none\n" + Sections),
+            new SpecText("b.spec", "api 1 Tell 0 flexible none\n" + Sections)));
         Assert.Equal("b.spec", error.Location.GetLineSpan().Path);
-        Assert.Contains("API key 1 of TellRequest is already that of AskRequest", error.GetMessage(), StringComparison.Ordinal);
+        Assert.Contains(
+            "API key 1 of TellRequest is already that of AskRequest", error.GetMessage(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -137,7 +155,8 @@ public sealed class DiagnosticTests
     public void A_mistake_in_one_file_leaves_the_others_their_codecs()
     {
         var result =
-            GeneratorHarness.Driver(new SpecText("a.spec", "nonsense"), new SpecText("b.spec", Data)).RunGenerators(GeneratorHarness.Compilation())
+            GeneratorHarness.Driver(new SpecText("a.spec", "nonsense"), new SpecText("b.spec", Data))
+                .RunGenerators(GeneratorHarness.Compilation())
             .GetRunResult();
         Assert.Single(result.Diagnostics);
         Assert.EndsWith("Thing.g.cs", Assert.Single(result.GeneratedTrees).FilePath, StringComparison.Ordinal);

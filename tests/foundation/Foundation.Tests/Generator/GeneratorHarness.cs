@@ -20,13 +20,15 @@ internal static class GeneratorHarness
     public static GeneratorDriver Driver(params IEnumerable<SpecText> specs) => CSharpGeneratorDriver.Create(
         [new SpecGenerator().AsSourceGenerator()],
         specs,
-        driverOptions: new GeneratorDriverOptions(IncrementalGeneratorOutputKind.None, trackIncrementalGeneratorSteps: true));
+        driverOptions: new GeneratorDriverOptions(
+            IncrementalGeneratorOutputKind.None, trackIncrementalGeneratorSteps: true));
 
     public static CSharpCompilation Compilation(string source = "") => CSharpCompilation.Create(
         "Generated" + Guid.NewGuid().ToString("N"),
         [CSharpSyntaxTree.ParseText(source)],
         References,
-        new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
+        new CSharpCompilationOptions(
+            OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
 
     public static IReadOnlyList<Diagnostic> Diagnostics(params IEnumerable<SpecText> specs) =>
         Driver(specs).RunGenerators(Compilation()).GetRunResult().Diagnostics;
@@ -56,7 +58,8 @@ internal static class GeneratorHarness
                 }
             }
             """;
-        Driver(new SpecText("probe.spec", spec)).RunGeneratorsAndUpdateCompilation(Compilation(source), out var compilation, out var diagnostics);
+        Driver(new SpecText("probe.spec", spec))
+            .RunGeneratorsAndUpdateCompilation(Compilation(source), out var compilation, out var diagnostics);
         Assert.Empty(diagnostics);
         using var image = new MemoryStream();
         var emitted = compilation.Emit(image);
@@ -80,5 +83,6 @@ internal sealed class SpecText(string path, string? text) : AdditionalText
 {
     public override string Path => path;
 
-    public override SourceText? GetText(CancellationToken cancellationToken = default) => text is null ? null : SourceText.From(text);
+    public override SourceText? GetText(CancellationToken cancellationToken = default) =>
+        text is null ? null : SourceText.From(text);
 }

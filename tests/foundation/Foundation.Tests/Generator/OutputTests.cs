@@ -25,7 +25,8 @@ public sealed class OutputTests
 
     [Fact]
     public void Tagged_fields_are_written_where_they_differ_from_their_default_and_read_back() => Assert.Equal(
-        "FFFFFFFF" + "00" + "0000000000000000" + "02" + "0002" + "01" + "0002" + "0262"[..2] + "62" + "01" + "0501" + "09" + " b 9",
+        "FFFFFFFF" + "00" + "0000000000000000" + "02" + "0002" + "01" + "0002" + "0262"[..2] + "62" + "01" + "0501"
+            + "09" + " b 9",
         GeneratorHarness.Run(Spec, """
             var hex = Hex(new Thing { Name = null, Items = [new() { Id = 2, Note = "b" }], Extra = 9 }, 3);
             Thing.TryRead(Convert.FromHexString(hex), 3, out var read);
@@ -58,7 +59,8 @@ public sealed class OutputTests
         return $"{Thing.TryRead(new byte[8], 0, out _)} {Thing.TryRead(new byte[9], 0, out _)}";
         """));
 
-    // 20,001 elements of two bytes each in 40,000 bytes: refused by the least that they need, not by running out on the way.
+    // 20,001 elements of two bytes each in 40,000 bytes: refused by the least that they need, not by running out on the
+    // way.
     [Fact]
     public void An_array_that_its_bytes_cannot_hold_is_refused_before_it_is_allocated() => Assert.Equal("False True", GeneratorHarness.Run(Spec, """
         var bytes = new byte[8 + 40_000];
@@ -72,10 +74,14 @@ public sealed class OutputTests
     [Fact]
     public void Comments_become_docstrings_that_are_well_formed()
     {
-        var result = GeneratorHarness.Driver(new SpecText("thing.spec", Spec)).RunGenerators(GeneratorHarness.Compilation()).GetRunResult();
+        var result = GeneratorHarness.Driver(new SpecText("thing.spec", Spec))
+            .RunGenerators(GeneratorHarness.Compilation())
+            .GetRunResult();
         var text = Assert.Single(result.GeneratedTrees).ToString();
         Assert.Contains(
-            "/// <summary>a number, &amp; &lt;more></summary>\n    public int Number { get; set; } = -1;", text, StringComparison.Ordinal);
+            "/// <summary>a number, &amp; &lt;more></summary>\n    public int Number { get; set; } = -1;",
+            text,
+            StringComparison.Ordinal);
     }
 
     [Fact]

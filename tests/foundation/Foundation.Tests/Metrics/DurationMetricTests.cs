@@ -12,7 +12,9 @@ public sealed class DurationMetricTests
     {
         var random = new Random(7);
         var durations = new Durations(_time);
-        var all = Enumerable.Range(0, 10_000).Select(_ => TimeSpan.FromMicroseconds(Math.Exp(random.NextDouble() * 18))).ToList();
+        var all = Enumerable.Range(0, 10_000)
+            .Select(_ => TimeSpan.FromMicroseconds(Math.Exp(random.NextDouble() * 18)))
+            .ToList();
         all.ForEach(durations.Add);
         all.Sort();
         var reading = durations.Read();
@@ -20,10 +22,12 @@ public sealed class DurationMetricTests
         {
             var found = reading.Quantile(quantile);
             var right = all[Math.Max(0, (int)Math.Ceiling(quantile * all.Count) - 1)];
-            Assert.InRange(found.TotalMicroseconds, Math.Floor(right.TotalMicroseconds), (right.TotalMicroseconds * 1.25) + 1);
+            Assert.InRange(
+                found.TotalMicroseconds, Math.Floor(right.TotalMicroseconds), (right.TotalMicroseconds * 1.25) + 1);
         }
 
-        Assert.Equal((all.Count, TimeSpan.FromTicks(all.Sum(duration => duration.Ticks))), ((int)reading.Count, reading.Sum));
+        Assert.Equal(
+            (all.Count, TimeSpan.FromTicks(all.Sum(duration => duration.Ticks))), ((int)reading.Count, reading.Sum));
     }
 
     [Fact]

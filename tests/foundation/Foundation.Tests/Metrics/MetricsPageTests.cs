@@ -9,7 +9,9 @@ public sealed class MetricsPageTests
     public void Names_of_users_stay_text()
     {
         var text = new MetricsText();
-        text.Gauge("lag", "Two\nlines \\ here.").Add(1.5, ("group", "a\"b\\c\nd{}"), ("topic", "é")).Add(double.PositiveInfinity);
+        text.Gauge("lag", "Two\nlines \\ here.")
+            .Add(1.5, ("group", "a\"b\\c\nd{}"), ("topic", "é"))
+            .Add(double.PositiveInfinity);
         text.Counter("sum", "All.").Add(12345678901234);
         text.Summary("time", "Long.").Add(3, ("quantile", "0.5")).AddTo("_sum", 7).AddTo("_count", 2);
         Assert.Equal(

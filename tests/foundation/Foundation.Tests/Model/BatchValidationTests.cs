@@ -39,7 +39,8 @@ public sealed class BatchValidationTests
     public void Log_append_time_is_stamped(CompressionCodec codec)
     {
         var batch = Batch(codec);
-        var result = BatchValidator.Validate(batch, Rules() with { TimestampType = TimestampType.LogAppendTime, NowMs = Now + 5000 });
+        var result = BatchValidator.Validate(
+            batch, Rules() with { TimestampType = TimestampType.LogAppendTime, NowMs = Now + 5000 });
         Assert.True(result.IsValid);
         Assert.Equal((Now + 5000, 3), (result.MaxTimestamp, result.OffsetDeltaOfMaxTimestamp));
         RecordBatchHeader.TryRead(batch, out var header);
@@ -58,7 +59,11 @@ public sealed class BatchValidationTests
             var result = BatchValidator.Validate(batch, Rules() with { TargetCodec = target });
             Assert.True(result.IsValid, result.Message);
             Assert.Equal(target == codec, result.Replacement is null);
-            if (result.Replacement is not { } replacement) continue;
+            if (result.Replacement is not { } replacement)
+            {
+                continue;
+            }
+
             var again = BatchValidator.Validate(replacement.Span, Rules());
             Assert.True(again.IsValid, again.Message);
             RecordBatchHeader.TryRead(replacement.Span, out var header);
@@ -107,7 +112,9 @@ public sealed class BatchValidationTests
     {
         var batch = Batch(CompressionCodec.None);
         Assert.True(BatchValidator.Validate(batch, Rules() with { MaxMessageBytes = batch.Length }).IsValid);
-        Assert.Equal(ErrorCode.MessageTooLarge, BatchValidator.Validate(batch, Rules() with { MaxMessageBytes = batch.Length - 1 }).Error);
+        Assert.Equal(
+            ErrorCode.MessageTooLarge,
+            BatchValidator.Validate(batch, Rules() with { MaxMessageBytes = batch.Length - 1 }).Error);
     }
 
     [Theory]
@@ -124,7 +131,8 @@ public sealed class BatchValidationTests
     public void A_batch_that_unpacks_beyond_the_bound_is_too_large_and_not_corrupt(CompressionCodec codec) =>
         Assert.Equal(
             ErrorCode.MessageTooLarge,
-            BatchValidator.Validate(CreateRepetitiveBatch(codec, mebibytes: 2), Rules() with { MaxDecompressedBytes = 2 << 20 }).Error);
+            BatchValidator.Validate(
+                CreateRepetitiveBatch(codec, mebibytes: 2), Rules() with { MaxDecompressedBytes = 2 << 20 }).Error);
 
     [Theory]
     [InlineData(RecordBatchHeader.RecordCountAt, 3)]
@@ -135,7 +143,9 @@ public sealed class BatchValidationTests
     [InlineData(RecordBatchHeader.LastOffsetDeltaAt, int.MaxValue)]
     [InlineData(RecordBatchHeader.LastOffsetDeltaAt, int.MinValue)]
     public void Counts_that_disagree_are_invalid_records(int at, int value) =>
-        Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(at), value)));
+        Assert.Equal(
+            ErrorCode.InvalidRecord,
+            ValidateAfterChange(batch => BinaryPrimitives.WriteInt32BigEndian(batch.AsSpan(at), value)));
 
     [Theory]
     [InlineData(5)]
@@ -150,22 +160,29 @@ public sealed class BatchValidationTests
     [Fact]
     public void Clients_may_not_send_control_batches_nor_base_offsets_nor_half_a_producer()
     {
-        Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 0x20));
+        Assert.Equal(
+            ErrorCode.InvalidRecord, ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 0x20));
         Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => RecordBatchHeader.SetBaseOffset(batch, 1)));
-        Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => batch.AsSpan(RecordBatchHeader.ProducerIdAt, 8).Clear()));
-        Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 0x07));
+        Assert.Equal(
+            ErrorCode.InvalidRecord,
+            ValidateAfterChange(batch => batch.AsSpan(RecordBatchHeader.ProducerIdAt, 8).Clear()));
+        Assert.Equal(
+            ErrorCode.InvalidRecord, ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 0x07));
     }
 
     [Fact]
     public void An_undecodable_payload_is_corrupt() =>
-        Assert.Equal(ErrorCode.CorruptMessage, ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= (byte)CompressionCodec.Gzip));
+        Assert.Equal(
+            ErrorCode.CorruptMessage,
+            ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= (byte)CompressionCodec.Gzip));
 
     [Fact]
     public void A_gap_in_the_offset_deltas_is_invalid()
     {
         var batch = Batch(CompressionCodec.None);
         var first = batch[RecordBatchHeader.Size] >> 1;
-        // length, attributes, timestamp delta (0), offset delta: the second record's stands after two one-byte varints of its body
+        // length, attributes, timestamp delta (0), offset delta: the second record's stands after two one-byte varints
+        // of its body
         var second = RecordBatchHeader.Size + 1 + first;
         batch[second + 3] = 4;
         RecordBatchHeader.SetCrc(batch);
@@ -183,7 +200,8 @@ public sealed class BatchValidationTests
 
     [Theory]
     [MemberData(nameof(Codecs))]
-    public void A_batch_with_records_that_fail_the_topics_own_check_stays_as_it_was_and_may_be_validated_again(CompressionCodec codec)
+    public void A_batch_with_records_that_fail_the_topics_own_check_stays_as_it_was_and_may_be_validated_again(
+        CompressionCodec codec)
     {
         var batch = Batch(codec);
         var before = batch.ToArray();
@@ -198,7 +216,8 @@ public sealed class BatchValidationTests
     [Fact]
     public void Timestamps_too_far_from_now_are_named_one_by_one()
     {
-        var result = BatchValidator.Validate(Batch(CompressionCodec.None), Rules() with { TimestampAfterMaxMs = 9, TimestampBeforeMaxMs = 4 });
+        var result = BatchValidator.Validate(
+            Batch(CompressionCodec.None), Rules() with { TimestampAfterMaxMs = 9, TimestampBeforeMaxMs = 4 });
         Assert.Equal(ErrorCode.InvalidTimestamp, result.Error);
         Assert.Equal([1, 2, 3], result.RecordErrors!.Select(error => error.BatchIndex));
         var wider = Rules() with { TimestampAfterMaxMs = 20, TimestampBeforeMaxMs = 5 };
@@ -227,8 +246,14 @@ public sealed class BatchValidationTests
             }
             RecordBatchHeader.SetCrc(batch);
             var result = BatchValidator.Validate(batch, Rules() with { MaxDecompressedBytes = 1 << 20 });
-            if (result.IsValid) accepted++;
-            else Assert.NotEmpty(result.Message!);
+            if (result.IsValid)
+            {
+                accepted++;
+            }
+            else
+            {
+                Assert.NotEmpty(result.Message!);
+            }
         }
         Assert.InRange(accepted, 1, 19_999);
     }

@@ -22,7 +22,9 @@ public sealed class CompressionBoundTests
             {
                 using var packed = new PooledBytes(16);
                 Compression.Compress(codec, level, plain, packed);
-                Assert.True(Compression.TryDecompress(codec, packed.Span, Math.Max(size, 1), out var output, out var reason), reason);
+                Assert.True(
+                    Compression.TryDecompress(codec, packed.Span, Math.Max(size, 1), out var output, out var reason),
+                    reason);
                 using var unpacked = output!;
                 Assert.Equal(plain, unpacked.Span.ToArray());
             }
@@ -83,7 +85,9 @@ public sealed class CompressionBoundTests
     public void Lz4_frames_with_linked_blocks_and_checksums_are_accepted()
     {
         var random = new Random(3);
-        var plain = Enumerable.Range(0, 400_000).Select(i => (byte)(i % 251 ^ (random.Next(100) == 0 ? 1 : 0))).ToArray();
+        var plain = Enumerable.Range(0, 400_000)
+            .Select(i => (byte)(i % 251 ^ (random.Next(100) == 0 ? 1 : 0)))
+            .ToArray();
         var settings = new K4os.Compression.LZ4.Streams.LZ4EncoderSettings
         {
             ChainBlocks = true,
@@ -91,16 +95,26 @@ public sealed class CompressionBoundTests
             ContentChecksum = true,
         };
         using var target = new MemoryStream();
-        using (var encoder = K4os.Compression.LZ4.Streams.LZ4Stream.Encode(target, settings, leaveOpen: true)) encoder.Write(plain);
-        Assert.True(Compression.TryDecompress(CompressionCodec.Lz4, target.ToArray(), plain.Length, out var output, out var reason), reason);
+        using (var encoder = K4os.Compression.LZ4.Streams.LZ4Stream.Encode(
+            target, settings, leaveOpen: true)) encoder.Write(plain);
+        Assert.True(
+            Compression.TryDecompress(
+                CompressionCodec.Lz4, target.ToArray(), plain.Length, out var output, out var reason),
+            reason);
         using var unpacked = output!;
         Assert.Equal(plain, unpacked.Span.ToArray());
     }
 
     private static void Decode(CompressionCodec codec, ReadOnlySpan<byte> bytes)
     {
-        if (Compression.TryDecompress(codec, bytes, 1 << 20, out var output, out var reason)) output!.Dispose();
-        else Assert.NotEmpty(reason);
+        if (Compression.TryDecompress(codec, bytes, 1 << 20, out var output, out var reason))
+        {
+            output!.Dispose();
+        }
+        else
+        {
+            Assert.NotEmpty(reason);
+        }
     }
 
     private static int[] Levels(CompressionCodec codec) => codec switch

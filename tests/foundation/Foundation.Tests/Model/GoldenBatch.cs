@@ -4,7 +4,9 @@ using Milena.Model;
 
 namespace Milena.Foundation.Tests.Model;
 
-/// <summary>One line of Reference/batches.jsonl: a batch that the reference's library wrote, and what is in it.</summary>
+/// <summary>
+/// One line of Reference/batches.jsonl: a batch that the reference's library wrote, and what is in it.
+/// </summary>
 public sealed record GoldenBatch(
     string Name,
     long BaseOffset,
@@ -37,9 +39,12 @@ public sealed record GoldenBatch(
     public override string ToString() => Name;
 }
 
-public sealed record GoldenRecord(long Offset, long Timestamp, byte[]? Key, byte[]? Value, IReadOnlyList<string?[]> Headers)
+public sealed record GoldenRecord(
+    long Offset, long Timestamp, byte[]? Key, byte[]? Value, IReadOnlyList<string?[]> Headers)
 {
     /// <summary>In the file a header is a pair: key, and value as base64 or null.</summary>
     public List<KeyValuePair<string, byte[]?>> ReadHeaders() =>
-        Headers.Select(pair => KeyValuePair.Create(pair[0]!, pair[1] is { } value ? Convert.FromBase64String(value) : null)).ToList();
+        Headers.Select(
+            pair => KeyValuePair.Create(
+                pair[0]!, pair[1] is { } value ? Convert.FromBase64String(value) : null)).ToList();
 }

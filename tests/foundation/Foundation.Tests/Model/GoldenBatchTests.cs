@@ -68,7 +68,11 @@ public sealed class GoldenBatchTests
         }
         var built = builder.Build();
         // Compressors of different makers choose different bytes for the same records.
-        if (header.Codec == CompressionCodec.None) Assert.Equal(golden.Hex, Convert.ToHexStringLower(built));
+        if (header.Codec == CompressionCodec.None)
+        {
+            Assert.Equal(golden.Hex, Convert.ToHexStringLower(built));
+        }
+
         AssertSameRecords(golden, built);
     }
 
@@ -81,25 +85,38 @@ public sealed class GoldenBatchTests
         // Only a broker may say LogAppendTime, and it does so after this check.
         if (golden.TimestampType == "LogAppendTime")
         {
-            var appendTime = new BatchRules { NowMs = golden.MaxTimestamp, TimestampType = TimestampType.LogAppendTime, FromCoordinator = true };
+            var appendTime = new BatchRules
+            {
+                NowMs = golden.MaxTimestamp,
+                TimestampType = TimestampType.LogAppendTime,
+                FromCoordinator = true,
+            };
             Assert.Equal(ErrorCode.InvalidTimestamp, BatchValidator.Validate(bytes, appendTime).Error);
             return;
         }
-        var result = BatchValidator.Validate(bytes, new BatchRules { NowMs = golden.MaxTimestamp, FromCoordinator = true });
+        var result = BatchValidator.Validate(
+            bytes, new BatchRules { NowMs = golden.MaxTimestamp, FromCoordinator = true });
         Assert.Equal((ErrorCode.None, null), (result.Error, result.Message));
         Assert.Equal((golden.MaxTimestamp, golden.Records.Count), (result.MaxTimestamp, result.RecordCount));
         Assert.Equal(golden.Hex, Convert.ToHexStringLower(bytes));
     }
 
-    // With LogAppendTime the stored deltas are still the senders' own; what readers see is the batch's maximum timestamp.
+    // With LogAppendTime the stored deltas are still the senders' own; what readers see is the batch's maximum
+    // timestamp.
     private static List<long> ReadStoredTimestamps(byte[] batch)
     {
         RecordBatchHeader.TryRead(batch, out var header);
-        Assert.True(Compression.TryDecompress(header.Codec, batch.AsSpan(RecordBatchHeader.Size), 1 << 20, out var plain, out _));
+        Assert.True(
+            Compression.TryDecompress(
+                header.Codec, batch.AsSpan(RecordBatchHeader.Size), 1 << 20, out var plain, out _));
         using var records = plain!;
         var reader = new RecordReader(records.Span);
         var timestamps = new List<long>();
-        while (reader.TryRead(out var record)) timestamps.Add(header.BaseTimestamp + record.TimestampDelta);
+        while (reader.TryRead(out var record))
+        {
+            timestamps.Add(header.BaseTimestamp + record.TimestampDelta);
+        }
+
         return timestamps;
     }
 
@@ -107,7 +124,9 @@ public sealed class GoldenBatchTests
     {
         RecordBatchHeader.TryRead(batch, out var header);
         Assert.True(
-            Compression.TryDecompress(header.Codec, batch.AsSpan(RecordBatchHeader.Size), 1 << 20, out var plain, out var reason), reason);
+            Compression.TryDecompress(
+                header.Codec, batch.AsSpan(RecordBatchHeader.Size), 1 << 20, out var plain, out var reason),
+            reason);
         using var records = plain!;
         var reader = new RecordReader(records.Span);
         foreach (var expected in golden.Records)

@@ -57,7 +57,8 @@ public sealed class IdentifierTests
     }
 
     [Fact]
-    public void Dots_and_underscores_collide() => Assert.Equal(TopicNames.CollisionKey("a.b_c"), TopicNames.CollisionKey("a_b.c"));
+    public void Dots_and_underscores_collide() =>
+        Assert.Equal(TopicNames.CollisionKey("a.b_c"), TopicNames.CollisionKey("a_b.c"));
 
     [Theory]
     [InlineData("orders-0", "orders", 0)]
@@ -93,7 +94,8 @@ public sealed class IdentifierTests
             var expected = ComputeCrcBitwise(bytes.AsSpan(0, length));
             Assert.Equal(expected, Crc32C.Compute(bytes.AsSpan(0, length)));
             var cut = random.Next(length + 1);
-            Assert.Equal(expected, Crc32C.Append(Crc32C.Compute(bytes.AsSpan(0, cut)), bytes.AsSpan(cut, length - cut)));
+            Assert.Equal(
+                expected, Crc32C.Append(Crc32C.Compute(bytes.AsSpan(0, cut)), bytes.AsSpan(cut, length - cut)));
         }
     }
 
@@ -115,7 +117,11 @@ public sealed class IdentifierTests
         var position = 0;
         Assert.True(Varint.TryReadInt64(bytes, ref position, out var read));
         Assert.Equal((value, written), (read, position));
-        if (value is < int.MinValue or > int.MaxValue) return;
+        if (value is < int.MinValue or > int.MaxValue)
+        {
+            return;
+        }
+
         Assert.Equal(written, Varint.WriteInt32(bytes, (int)value));
         position = 0;
         Assert.True(Varint.TryReadInt32(bytes, ref position, out var read32));
@@ -149,7 +155,10 @@ public sealed class IdentifierTests
         foreach (var value in bytes)
         {
             crc ^= value;
-            for (var bit = 0; bit < 8; bit++) crc = (crc & 1) != 0 ? (crc >> 1) ^ 0x82F63B78 : crc >> 1;
+            for (var bit = 0; bit < 8; bit++)
+            {
+                crc = (crc & 1) != 0 ? (crc >> 1) ^ 0x82F63B78 : crc >> 1;
+            }
         }
         return ~crc;
     }

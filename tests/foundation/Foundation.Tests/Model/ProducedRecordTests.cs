@@ -12,7 +12,8 @@ public sealed class ProducedRecordTests
     {
         for (var tail = 0; tail < Batch.Length; tail++)
         {
-            Assert.Equal(ErrorCode.None, ProducedRecords.FindBatch([.. Batch, .. Batch[..tail]], out var length, out _));
+            Assert.Equal(
+                ErrorCode.None, ProducedRecords.FindBatch([.. Batch, .. Batch[..tail]], out var length, out _));
             Assert.Equal(Batch.Length, length);
         }
     }
@@ -20,7 +21,11 @@ public sealed class ProducedRecordTests
     [Fact]
     public void No_whole_batch_and_two_batches_are_invalid()
     {
-        for (var cut = 0; cut < Batch.Length; cut++) Assert.Equal(ErrorCode.InvalidRecord, Find(Batch[..cut]));
+        for (var cut = 0; cut < Batch.Length; cut++)
+        {
+            Assert.Equal(ErrorCode.InvalidRecord, Find(Batch[..cut]));
+        }
+
         Assert.Equal(ErrorCode.InvalidRecord, Find([.. Batch, .. Batch]));
     }
 

@@ -10,8 +10,11 @@ public sealed class RestoredBatchTests
     public void Only_a_batch_that_keeps_its_offsets_may_have_gaps()
     {
         var validation = BatchValidator.Validate(CreateBatchWithGaps(), Restoring);
-        Assert.Equal((ErrorCode.None, 2, 5), (validation.Error, validation.RecordCount, validation.OffsetDeltaOfMaxTimestamp));
-        Assert.Equal(ErrorCode.InvalidRecord, BatchValidator.Validate(CreateBatchWithGaps(), Restoring with { KeepsOffsets = false }).Error);
+        Assert.Equal(
+            (ErrorCode.None, 2, 5), (validation.Error, validation.RecordCount, validation.OffsetDeltaOfMaxTimestamp));
+        Assert.Equal(
+            ErrorCode.InvalidRecord,
+            BatchValidator.Validate(CreateBatchWithGaps(), Restoring with { KeepsOffsets = false }).Error);
     }
 
     [Theory]
@@ -22,11 +25,13 @@ public sealed class RestoredBatchTests
     [InlineData(5, -1, 0)]
     [InlineData(5, 2, RecordBatchHeader.TransactionalBit)]
     [InlineData(5, 2, RecordBatchHeader.ControlBit)]
-    public void A_header_that_does_not_fit_the_records_or_belongs_to_a_transaction_is_rejected(int lastOffsetDelta, int records, int attributes)
+    public void A_header_that_does_not_fit_the_records_or_belongs_to_a_transaction_is_rejected(
+        int lastOffsetDelta, int records, int attributes)
     {
         var batch = CreateBatchWithGaps();
         Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(batch, out var header));
-        (header with { LastOffsetDelta = lastOffsetDelta, RecordCount = records, Attributes = (short)attributes }).Write(batch);
+        (header with { LastOffsetDelta = lastOffsetDelta, RecordCount = records, Attributes = (short)attributes })
+            .Write(batch);
         RecordBatchHeader.SetCrc(batch);
         Assert.False(BatchValidator.Validate(batch, Restoring).IsValid);
     }

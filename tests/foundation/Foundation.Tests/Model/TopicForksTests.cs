@@ -9,7 +9,8 @@ public sealed class TopicForksTests
     {
         List<long> ends = [.. Enumerable.Range(0, 2000).Select(partition => 5_000_000_000L + partition)];
 
-        var forks = TopicForks.Parse(TopicForks.None.Add(DateTimeOffset.UnixEpoch, ends).Add(DateTimeOffset.UnixEpoch, ends).ToString()).All;
+        var forks = TopicForks.Parse(
+            TopicForks.None.Add(DateTimeOffset.UnixEpoch, ends).Add(DateTimeOffset.UnixEpoch, ends).ToString()).All;
 
         Assert.Equal(ends, forks[1].StartOffsets);
         Assert.Equal((ends[800], 0), (forks[0].StartOf(800), forks[0].StartOf(1999)));

@@ -20,7 +20,8 @@ public sealed class DialectTests
     [InlineData("a++a", "aa", "aa", null, null)]
     [InlineData("a)(b", "ab", null, null, null)]
     [InlineData("[b-a]", "a", null, null, null)]
-    public void A_regular_expression_means_what_its_dialect_says(string pattern, string text, string? java, string? re2, string? javaScript)
+    public void A_regular_expression_means_what_its_dialect_says(
+        string pattern, string text, string? java, string? re2, string? javaScript)
     {
         foreach (var (dialect, expected) in Enum.GetValues<RegexDialect>().Zip([java, re2, javaScript]))
         {
@@ -30,7 +31,8 @@ public sealed class DialectTests
             }
             else
             {
-                Assert.Equal((dialect, expected), (dialect, Parse(pattern, dialect).Replace(text, match => $"<{match.Value}>")));
+                Assert.Equal(
+                    (dialect, expected), (dialect, Parse(pattern, dialect).Replace(text, match => $"<{match.Value}>")));
             }
         }
     }
@@ -41,20 +43,26 @@ public sealed class DialectTests
     public void Half_of_a_surrogate_pair_is_a_character(RegexDialect dialect) =>
         Assert.True(Parse("a.b", dialect).IsMatch("a\uD83Db"));
 
-    /// <summary>Patterns come from users and records, so callers must be able to rely on the type of the exception.</summary>
+    /// <summary>
+    /// Patterns come from users and records, so callers must be able to rely on the type of the exception.
+    /// </summary>
     [Fact]
     public void Random_patterns_are_read_or_refused_as_invalid()
     {
         var random = new Random(1);
         string[] pieces =
-            [.. @"\\\[[]](){}?*+^$|.-&:<>#,!=01aQEpPkxuicb ".Select(character => $"{character}"), "😀", "\uD83D", "&&", "(?", "[:", ":]"];
+            [
+                .. @"\\\[[]](){}?*+^$|.-&:<>#,!=01aQEpPkxuicb ".Select(character => $"{character}"), "😀", "\uD83D",
+                "&&", "(?", "[:", ":]",
+            ];
         for (var i = 0; i < 5000; i++)
         {
             var pattern = string.Concat(random.GetItems(pieces, random.Next(1, 7)));
             var dialect = i % 20 < 3 ? (RegexDialect)(i % 20) : RegexDialect.Java;
             RegularExpression? regex = null;
             var problem = Record.Exception(() => (regex = Parse(pattern, dialect)).IsMatch("😀\r\n"));
-            Assert.True(problem is null || (problem is FormatException && regex is null), $"{dialect} {pattern}: {problem}");
+            Assert.True(
+                problem is null || (problem is FormatException && regex is null), $"{dialect} {pattern}: {problem}");
         }
     }
 
@@ -63,7 +71,9 @@ public sealed class DialectTests
     {
         var regex = Parse("(?<first>a)(b)", RegexDialect.Java);
         Assert.Equal("ba$a2", regex.Replace("ab", match => regex.Expand(@"$2${first}\$$12", match)));
-        Assert.All(["$3", "${second}", "$", @"\"], replacement => Assert.Throws<FormatException>(() => regex.Expand(replacement, Match.Empty)));
+        Assert.All(
+            ["$3", "${second}", "$", @"\"],
+            replacement => Assert.Throws<FormatException>(() => regex.Expand(replacement, Match.Empty)));
     }
 
     [Theory]
@@ -75,7 +85,8 @@ public sealed class DialectTests
     [InlineData("ZZ", "+0530", "+0530", "+05:30")]
     [InlineData("x", "+0530", null, "2025")]
     [InlineData("[d]", "28", "[28]", "[28]")]
-    public void A_date_pattern_means_what_its_dialect_says(string pattern, string? formatter, string? simple, string? joda)
+    public void A_date_pattern_means_what_its_dialect_says(
+        string pattern, string? formatter, string? simple, string? joda)
     {
         var sunday = new DateTimeOffset(2025, 12, 28, 10, 0, 0, 45, TimeSpan.FromHours(5.5));
         foreach (var (dialect, expected) in Enum.GetValues<DateDialect>().Zip([formatter, simple, joda]))
@@ -92,5 +103,6 @@ public sealed class DialectTests
     }
 
     /// <summary>A stall of the machine would exceed the default limit for a match.</summary>
-    private static RegularExpression Parse(string pattern, RegexDialect dialect) => new(pattern, dialect, timeout: Wait.Timeout);
+    private static RegularExpression Parse(string pattern, RegexDialect dialect) =>
+        new(pattern, dialect, timeout: Wait.Timeout);
 }

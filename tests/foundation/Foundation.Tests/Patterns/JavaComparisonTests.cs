@@ -12,14 +12,17 @@ public sealed class JavaComparisonTests
 {
     private static readonly string[] Atoms =
     [
-        "a", "b", "1", "é", "😀", "-", " ", ".", @"\.", @"\d", @"\D", @"\w", @"\W", @"\s", @"\S", @"\n", @"\r", @"\x61", @"\x{1F600}",
-        @"\pL", @"\P{Lu}", @"\Qa.\E", @"\Q😀\E", "[ab]", "[^a]", "[a-c1]", @"[^\d\s]", @"[\W1]", @"[\w-]", "[]a]", "[😀-🙏]",
+        "a", "b", "1", "é", "😀", "-", " ", ".", @"\.", @"\d", @"\D", @"\w", @"\W", @"\s", @"\S", @"\n", @"\r",
+        @"\x61", @"\x{1F600}",
+        @"\pL", @"\P{Lu}", @"\Qa.\E", @"\Q😀\E", "[ab]", "[^a]", "[a-c1]", @"[^\d\s]", @"[\W1]", @"[\w-]", "[]a]",
+        "[😀-🙏]",
         "[^😀a]", @"[\x{80}-\x{10FFFF}]", "(a|b)", "(?:a.)", "(?i:A)", "(?s:.)",
     ];
 
     private static readonly string[] JavaAtoms =
     [
-        @"\p{Alpha}", @"[\P{Digit}]", @"\h", @"\v", "[a-z&&[^b]]", "[a[1-9]]", "[^a[b]]", @"\uD83D\uDE00", @"\0141", @"(?<n>.)\k<n>", "(?x: a #b\n)",
+        @"\p{Alpha}", @"[\P{Digit}]", @"\h", @"\v", "[a-z&&[^b]]", "[a[1-9]]", "[^a[b]]", @"\uD83D\uDE00", @"\0141",
+        @"(?<n>.)\k<n>", "(?x: a #b\n)",
         "(?d:.)", "(?:a(?=b))", "(?:a++.)",
     ];
 
@@ -27,7 +30,10 @@ public sealed class JavaComparisonTests
         ["[[:alpha:]]", "[[:^digit:]]", "[a[]", "[a&&b]", @"\p{Greek}", @"\p{^L}", @"\141", @"\v", "a{,", "(?U:a+)"];
 
     private static readonly string[] Letters =
-        ["a", "a", "b", "A", "1", "٣", "é", "λ", "😀", "🙂", "🧀", " ", "\u00A0", "\n", "\r", "\v", "\u2028", ".", "-", "]"];
+        [
+            "a", "a", "b", "A", "1", "٣", "é", "λ", "😀", "🙂", "🧀", " ", "\u00A0", "\n", "\r", "\v", "\u2028", ".",
+            "-", "]",
+        ];
 
     [SkippableTheory]
     [InlineData(RegexDialect.Java, 1, 1000)]
@@ -37,12 +43,14 @@ public sealed class JavaComparisonTests
         var random = new Random(seed);
         var isJava = dialect == RegexDialect.Java;
         string[] atoms = [.. Atoms, .. isJava ? JavaAtoms : Re2Atoms];
-        string[] places = ["", "", "", "", "", "^", "$", "(?m:^)", "(?m:$)", .. isJava ? (string[])[@"\Z"] : [@"\b", @"\B"]];
+        string[] places =
+            ["", "", "", "", "", "^", "$", "(?m:^)", "(?m:$)", .. isJava ? (string[])[@"\Z"] : [@"\b", @"\B"]];
         var cases = new List<(string, string, string)>();
         for (var i = 0; i < count; i++)
         {
             // The first atom is never optional: after an empty match, Java goes on in the middle of a surrogate pair.
-            var pattern = Pick(places) + Pick(atoms) + Pick("", "+", "{2}") + Pick("", Pick(atoms) + Pick("", "*", "?", "+?")) + Pick(places);
+            var pattern = Pick(places) + Pick(atoms) + Pick("", "+", "{2}")
+                + Pick("", Pick(atoms) + Pick("", "*", "?", "+?")) + Pick(places);
             var regex = CreateOrNull(() => new RegularExpression(pattern, dialect, timeout: Wait.Timeout));
             for (var j = 0; j < 20; j++)
             {
@@ -71,7 +79,9 @@ public sealed class JavaComparisonTests
         }
     }
 
-    /// <summary>Leaves out names of zones, the letters that this project lacks, and the differences that its page lists.</summary>
+    /// <summary>
+    /// Leaves out names of zones, the letters that this project lacks, and the differences that its page lists.
+    /// </summary>
     [SkippableTheory]
     [InlineData(DateDialect.DateTimeFormatter, "GuyDMLdQqYwWEecahKkHmsSAnNOXxZbj")]
     [InlineData(DateDialect.SimpleDateFormat, "yYMLwWDdFEuaHkKhmsSZXbxQ")]
@@ -79,11 +89,15 @@ public sealed class JavaComparisonTests
     {
         string[] times =
         [
-            "2026-03-07T21:05:09.123+00:00", "2025-12-28T00:00:00.004+05:30", "2027-01-01T12:59:59.050-08:00", "2024-02-29T11:00:01.000-03:30",
+            "2026-03-07T21:05:09.123+00:00",
+            "2025-12-28T00:00:00.004+05:30",
+            "2027-01-01T12:59:59.050-08:00",
+            "2024-02-29T11:00:01.000-03:30",
         ];
         string[] patterns =
         [
-            .. letters.SelectMany(letter => Enumerable.Range(1, 6).Select(count => new string(letter, count))).Except(["cc", "OO", "OOO"]),
+            .. letters.SelectMany(letter => Enumerable.Range(1, 6).Select(count => new string(letter, count)))
+                .Except(["cc", "OO", "OOO"]),
             "''", "''''", "'''y'", "'o''clock' H", "'open", "y[-M[-d]]", "y]", "y#", "G", "yyyyMMdd'T'HHmmss",
         ];
         await AssertSameAsJavaAsync(dialect.ToString(), [.. patterns.SelectMany(pattern => times.Select(time =>
@@ -104,7 +118,8 @@ public sealed class JavaComparisonTests
         }
     }
 
-    private static async Task AssertSameAsJavaAsync(string dialect, List<(string Pattern, string Text, string Result)> cases)
+    private static async Task AssertSameAsJavaAsync(
+        string dialect, List<(string Pattern, string Text, string Result)> cases)
     {
         var libraries = Environment.GetEnvironmentVariable("KAFKA_LIBS");
         Skip.If(string.IsNullOrEmpty(libraries), "KAFKA_LIBS names no folder of Kafka's jars");
@@ -117,14 +132,18 @@ public sealed class JavaComparisonTests
             StandardInputEncoding = new UTF8Encoding(false),
             StandardOutputEncoding = Encoding.UTF8,
         })!;
-        await java.StandardInput.WriteAsync(string.Concat(cases.Select(entry => $"{dialect}\u0001{entry.Pattern}\u0001{entry.Text}\u0002")));
+        await java.StandardInput.WriteAsync(
+            string.Concat(cases.Select(entry => $"{dialect}\u0001{entry.Pattern}\u0001{entry.Text}\u0002")));
         java.StandardInput.Close();
         var responses = (await java.StandardOutput.ReadToEndAsync()).Split('\u0002')[..^1];
 
         Assert.Equal(cases.Count, responses.Length);
-        var different = cases.Zip(responses).Where(pair => pair.First.Result != pair.Second).DistinctBy(pair => pair.First.Pattern)
+        var different = cases.Zip(responses)
+            .Where(pair => pair.First.Result != pair.Second)
+            .DistinctBy(pair => pair.First.Pattern)
             .Select(pair => $"{pair.First}, and in Java {pair.Second}".Replace("\r", @"\r",
                 StringComparison.Ordinal).ReplaceLineEndings(@"\n")).ToList();
-        Assert.True(different.Count == 0, $"{different.Count} patterns differ:\n{string.Join('\n', different.Take(40))}");
+        Assert.True(
+            different.Count == 0, $"{different.Count} patterns differ:\n{string.Join('\n', different.Take(40))}");
     }
 }

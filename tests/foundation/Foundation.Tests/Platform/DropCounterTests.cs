@@ -29,7 +29,9 @@ public sealed class DropCounterTests
     {
         var counter = new DropCounter(_time);
         long[] counts = [0, 1, 1, 1, 100, 1];
-        Assert.Equal([false, true, true, false, true, false], counts.Select(count => counter.AddDropped(new DropCause("bad"), count)));
+        Assert.Equal(
+            [false, true, true, false, true, false],
+            counts.Select(count => counter.AddDropped(new DropCause("bad"), count)));
     }
 
     [Fact]

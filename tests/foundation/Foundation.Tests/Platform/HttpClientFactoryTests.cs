@@ -55,7 +55,8 @@ public sealed class HttpClientFactoryTests
     [Fact]
     public async Task A_request_without_a_response_times_out()
     {
-        await using var server = await MockHttpServer.StartAsync(context => Task.Delay(Timeout.Infinite, context.RequestAborted));
+        await using var server =
+            await MockHttpServer.StartAsync(context => Task.Delay(Timeout.Infinite, context.RequestAborted));
         using var client = HttpClientFactory.CreateClient(Direct, Limits with { Timeout = ShortTimeout });
 
         var error = await Assert.ThrowsAsync<TaskCanceledException>(() => client.GetAsync(server.Address));
@@ -181,7 +182,8 @@ public sealed class HttpClientFactoryTests
 
     private static RequestDelegate RespondWith(string text) => context => context.Response.WriteAsync(text);
 
-    private static async Task<string> GetTextAsync(Uri server, HttpHandlerOptions options, HttpClientOptions? limits = null)
+    private static async Task<string> GetTextAsync(
+        Uri server, HttpHandlerOptions options, HttpClientOptions? limits = null)
     {
         limits ??= Limits;
         using var client = HttpClientFactory.CreateClient(options, limits with { BaseAddress = server });

@@ -10,7 +10,8 @@ public sealed class ListeningSocketsTests
     private static readonly IPAddress[] Loopbacks =
     [
         .. new[] { IPAddress.Loopback, IPAddress.IPv6Loopback }.Intersect(
-            NetworkInterface.GetAllNetworkInterfaces().SelectMany(device => device.GetIPProperties().UnicastAddresses, (_, info) => info.Address)),
+            NetworkInterface.GetAllNetworkInterfaces()
+                .SelectMany(device => device.GetIPProperties().UnicastAddresses, (_, info) => info.Address)),
     ];
 
     [Fact]
@@ -33,7 +34,8 @@ public sealed class ListeningSocketsTests
         foreach (var address in Loopbacks)
         {
             using var other = ListeningSockets.Bind(new IPEndPoint(address, 0));
-            var error = Assert.Throws<SocketException>(() => ListeningSockets.Bind(new BothLoopbacksEndPoint(other.EndPoint.Port)));
+            var error = Assert.Throws<SocketException>(
+                () => ListeningSockets.Bind(new BothLoopbacksEndPoint(other.EndPoint.Port)));
             Assert.Equal(SocketError.AddressAlreadyInUse, error.SocketErrorCode);
         }
     }

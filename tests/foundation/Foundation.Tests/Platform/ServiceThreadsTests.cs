@@ -9,7 +9,8 @@ namespace Milena.Foundation.Tests.Platform;
 
 public sealed class ServiceThreadsTests
 {
-    private static bool IsOnServiceThread => Thread.CurrentThread is { Name: ServiceThreadPool.ThreadName, IsThreadPoolThread: false };
+    private static bool IsOnServiceThread =>
+        Thread.CurrentThread is { Name: ServiceThreadPool.ThreadName, IsThreadPoolThread: false };
 
     [Fact]
     public async Task Work_keeps_its_threads_and_its_context_across_awaits()
@@ -58,7 +59,10 @@ public sealed class ServiceThreadsTests
     public async Task A_loop_restarts_on_its_scheduler()
     {
         var runs = new List<bool>();
-        await SupervisedLoop.Restarts((_, _) => { }).On(ServiceThreads.Scheduler).Start(FailOnce, CancellationToken.None).InTime();
+        await SupervisedLoop.Restarts((_, _) => { })
+            .On(ServiceThreads.Scheduler)
+            .Start(FailOnce, CancellationToken.None)
+            .InTime();
 
         Assert.Equal([true, true], runs);
 
@@ -80,11 +84,14 @@ public sealed class ServiceThreadsTests
         var broker = new RecordingDispatcher();
         using var listener = new InProcessListener("TEST", "localhost", 9092, broker, Task.Run, NullLogger.Instance);
         listener.Open();
-        await using var connection = await new InProcessTransport(listener).ConnectAsync("localhost", 9092, "test", Wait.Timeout, default);
+        await using var connection =
+            await new InProcessTransport(listener).ConnectAsync("localhost", 9092, "test", Wait.Timeout, default);
         var numbers = Enumerable.Range(0, 100).ToList();
 
         await ServiceThreads.Run(() => Task.WhenAll(
-            numbers.Select(number => connection.TellAsync(ApiKey.Heartbeat, new HeartbeatRequest { GenerationId = number }, default)))).InTime();
+            numbers.Select(
+                number => connection.TellAsync(
+                    ApiKey.Heartbeat, new HeartbeatRequest { GenerationId = number }, default)))).InTime();
 
         Assert.Equal(numbers.Select(number => (number, true)), broker.Calls);
     }

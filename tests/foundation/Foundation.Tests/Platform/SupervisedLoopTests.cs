@@ -15,7 +15,8 @@ public sealed class SupervisedLoopTests
 
     public static TheoryData<string> Ways() => ["pool", "caller", "thread"];
 
-    private SupervisedLoop Restarts => SupervisedLoop.Restarts((error, _) => _logged.Add(error)).WithBackoff(Second, 5 * Second, _time);
+    private SupervisedLoop Restarts =>
+        SupervisedLoop.Restarts((error, _) => _logged.Add(error)).WithBackoff(Second, 5 * Second, _time);
 
     [Theory]
     [MemberData(nameof(Ways))]
@@ -68,7 +69,8 @@ public sealed class SupervisedLoopTests
     {
         using var stopping = new CancellationTokenSource();
         var failed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var loop = SupervisedLoop.Restarts((_, _) => failed.SetResult()).WithBackoff(TimeSpan.FromDays(1), TimeSpan.FromDays(1));
+        var loop = SupervisedLoop.Restarts((_, _) => failed.SetResult())
+            .WithBackoff(TimeSpan.FromDays(1), TimeSpan.FromDays(1));
         var running = RunAsync(way, loop, () => FailIf(true), stopping.Token);
         await failed.Task.InTime();
         await stopping.CancelAsync();
@@ -81,7 +83,10 @@ public sealed class SupervisedLoopTests
     [MemberData(nameof(Ways))]
     public async Task A_loop_outlives_its_log(string way)
     {
-        await RunAsync(way, SupervisedLoop.Restarts((_, _) => throw new IOException()).WithBackoff(Second, Second, _time), () => FailIf(_runs < 3));
+        await RunAsync(
+            way,
+            SupervisedLoop.Restarts((_, _) => throw new IOException()).WithBackoff(Second, Second, _time),
+            () => FailIf(_runs < 3));
 
         Assert.Equal(3, _runs);
     }

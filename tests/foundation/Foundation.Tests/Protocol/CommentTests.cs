@@ -10,7 +10,8 @@ public sealed class CommentTests
     [Theory]
     [MemberData(nameof(Files))]
     public void Every_field_says_what_it_means(string file) => Assert.All(
-        Specs.Read(file).SelectMany(Lines), field => Assert.True(field.Comment.Length > 0, $"{file}({field.Line}): {field.Name} has no comment"));
+        Specs.Read(file).SelectMany(Lines),
+        field => Assert.True(field.Comment.Length > 0, $"{file}({field.Line}): {field.Name} has no comment"));
 
     [Theory]
     [MemberData(nameof(Files))]
@@ -18,9 +19,11 @@ public sealed class CommentTests
         Specs.Read(file).SelectMany(Lines).Where(field => !field.Nullable.IsNone),
         field =>
             Assert.True(
-                field.Comment.Contains("null", StringComparison.Ordinal), $"{file}({field.Line}): {field.Name} does not say what null means"));
+                field.Comment.Contains("null", StringComparison.Ordinal),
+                $"{file}({field.Line}): {field.Name} does not say what null means"));
 
-    private static IEnumerable<FieldSpec> Lines(MessageSpec message) => message.Fields.Concat(message.CommonStructs).SelectMany(Lines);
+    private static IEnumerable<FieldSpec> Lines(MessageSpec message) =>
+        message.Fields.Concat(message.CommonStructs).SelectMany(Lines);
 
     private static IEnumerable<FieldSpec> Lines(FieldSpec field) => field.Fields.SelectMany(Lines).Prepend(field);
 }

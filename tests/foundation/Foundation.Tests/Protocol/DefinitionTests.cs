@@ -14,7 +14,8 @@ public sealed class DefinitionTests
 
     public static TheoryData<string> Names =>
     [
-        .. Definitions.Keys.Union(Specs.Messages.Values.Where(spec => spec.ApiKey < ApiCatalog.FirstOwnKey).Select(spec => spec.Name))
+        .. Definitions.Keys.Union(
+            Specs.Messages.Values.Where(spec => spec.ApiKey < ApiCatalog.FirstOwnKey).Select(spec => spec.Name))
             .Order(StringComparer.Ordinal),
     ];
 
@@ -38,8 +39,10 @@ public sealed class DefinitionTests
 
     private static Dictionary<string, JsonElement> ReadDefinitions()
     {
-        var text = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Protocol", "Reference", "definitions.json"));
-        return JsonDocument.Parse(text).RootElement.EnumerateArray().ToDictionary(definition => definition.GetProperty("name").GetString()!);
+        var text = File.ReadAllBytes(
+            Path.Combine(AppContext.BaseDirectory, "Protocol", "Reference", "definitions.json"));
+        return JsonDocument.Parse(text).RootElement.EnumerateArray()
+            .ToDictionary(definition => definition.GetProperty("name").GetString()!);
     }
 
     private static string Describe(JsonElement definition)
@@ -56,14 +59,16 @@ public sealed class DefinitionTests
         return string.Join('\n', [
             $"{kind} {key} {Text(definition, "validVersions")} flexible {Text(definition, "flexibleVersions")}",
             .. Fields(definition).SelectMany(field => Describe(field, "")),
-            .. common.SelectMany(element => Fields(element).SelectMany(field => Describe(field, Text(element, "name") + "."))),
+            .. common.SelectMany(
+                element => Fields(element).SelectMany(field => Describe(field, Text(element, "name") + "."))),
         ]);
     }
 
     private static string Describe(MessageSpec spec) => string.Join('\n', [
         $"{spec.Kind} {spec.ApiKey} {spec.Versions} flexible {spec.Flexible}",
         .. spec.Fields.Where(field => field.Tag < FirstOwnTag).SelectMany(field => Describe(field, "")),
-        .. spec.CommonStructs.SelectMany(fieldSpec => fieldSpec.Fields.SelectMany(field => Describe(field, fieldSpec.Name + "."))),
+        .. spec.CommonStructs.SelectMany(
+            fieldSpec => fieldSpec.Fields.SelectMany(field => Describe(field, fieldSpec.Name + "."))),
     ]);
 
     private static IEnumerable<string> Describe(JsonElement field, string path)
@@ -94,9 +99,14 @@ public sealed class DefinitionTests
         var elementType = field.Type == "error" ? "int16" : field.Type;
         var type = field.IsArray ? "[]" + elementType : elementType;
         var facts = new Facts(
-            type, $"{field.Versions}", $"{field.Nullable}", field.Tag, $"{field.Tagged}", NormalizeDefault(type, field.Default), field.Ignorable,
+            type, $"{field.Versions}", $"{field.Nullable}", field.Tag, $"{field.Tagged}",
+            NormalizeDefault(type, field.Default), field.Ignorable,
             field.NeverCompact);
-        return [$"{path}{field.Name} {facts}", .. field.Fields.SelectMany(below => Describe(below, $"{path}{field.Name}."))];
+        return
+        [
+            $"{path}{field.Name} {facts}",
+            .. field.Fields.SelectMany(below => Describe(below, $"{path}{field.Name}.")),
+        ];
     }
 
     /// <summary>A default in one form, since nothing, 0 and 0x0 are the same number.</summary>
@@ -119,5 +129,12 @@ public sealed class DefinitionTests
     private static string Capitalized(string name) => char.ToUpperInvariant(name[0]) + name[1..];
 
     private sealed record Facts(
-        string Type, string Versions, string Nullable, int Tag, string TaggedVersions, string Default, bool Ignorable, bool NeverCompact);
+        string Type,
+        string Versions,
+        string Nullable,
+        int Tag,
+        string TaggedVersions,
+        string Default,
+        bool Ignorable,
+        bool NeverCompact);
 }

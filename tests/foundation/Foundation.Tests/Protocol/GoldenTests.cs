@@ -60,7 +60,8 @@ public sealed class GoldenTests
             for (var length = 0; length < bytes.Length; length++)
             {
                 Assert.False(
-                    Read(type, bytes.AsMemory(0, length), version, out _), $"{type.Name} v{version} was read from {length} of {bytes.Length} bytes");
+                    Read(type, bytes.AsMemory(0, length), version, out _),
+                    $"{type.Name} v{version} was read from {length} of {bytes.Length} bytes");
             }
         }
     }
@@ -68,7 +69,9 @@ public sealed class GoldenTests
     [Fact]
     public void The_cases_cover_every_api_that_has_a_codec()
     {
-        var covered = Directory.GetFiles(Path.Combine(Reference, "messages")).Select(Path.GetFileNameWithoutExtension).ToHashSet();
+        var covered = Directory.GetFiles(Path.Combine(Reference, "messages"))
+            .Select(Path.GetFileNameWithoutExtension)
+            .ToHashSet();
         Assert.True(ApiCatalog.All.Count >= 70);
         Assert.All(OfKafka, api => Assert.Contains(api.Name + "Request", covered));
         Assert.All(OfKafka, api => Assert.Contains(api.Name + "Response", covered));
@@ -82,9 +85,12 @@ public sealed class GoldenTests
             .Where(api => api.GetProperty("min").ValueKind == JsonValueKind.Number)
             .Select(
                 api =>
-                    (api.GetProperty("key").GetInt16(), api.GetProperty("name").GetString(), api.GetProperty("min").GetInt16(),
+                    (api.GetProperty("key").GetInt16(), api.GetProperty("name").GetString(),
+                        api.GetProperty("min").GetInt16(),
                         api.GetProperty("max").GetInt16()));
-        Assert.Equal(expected.OrderBy(api => api.Item1), OfKafka.Select(api => (api.Key, (string?)api.Name, api.MinVersion, api.MaxVersion)));
+        Assert.Equal(
+            expected.OrderBy(api => api.Item1),
+            OfKafka.Select(api => (api.Key, (string?)api.Name, api.MinVersion, api.MaxVersion)));
     }
 
     [Fact]
@@ -92,8 +98,12 @@ public sealed class GoldenTests
     {
         using var reference = JsonDocument.Parse(File.ReadAllText(Path.Combine(Reference, "errors.json")));
         var expected = reference.RootElement.GetProperty("errors").EnumerateArray()
-            .Select(error => (error.GetProperty("code").GetInt16(), error.GetProperty("name").GetString()!.Replace("_", "").ToUpperInvariant()));
-        Assert.Equal(expected.Order(), Enum.GetValues<ErrorCode>().Select(code => ((short)code, code.ToString().ToUpperInvariant())).Order());
+            .Select(
+                error => (error.GetProperty("code").GetInt16(),
+                    error.GetProperty("name").GetString()!.Replace("_", "").ToUpperInvariant()));
+        Assert.Equal(
+            expected.Order(),
+            Enum.GetValues<ErrorCode>().Select(code => ((short)code, code.ToString().ToUpperInvariant())).Order());
     }
 
     private static Type TypeOf(string file)
@@ -144,7 +154,11 @@ public sealed class GoldenTests
                 break;
             case Guid id:
                 Assert.Equal(
-                    expected.GetString(), Convert.ToBase64String(id.ToByteArray(bigEndian: true)).TrimEnd('=').Replace('+', '-').Replace('/', '_'));
+                    expected.GetString(),
+                    Convert.ToBase64String(id.ToByteArray(bigEndian: true))
+                        .TrimEnd('=')
+                        .Replace('+', '-')
+                        .Replace('/', '_'));
                 break;
             case bool flag:
                 Assert.Equal(expected.GetBoolean(), flag);
@@ -161,7 +175,8 @@ public sealed class GoldenTests
 
                 break;
             case sbyte or short or ushort or int or uint or long or ErrorCode:
-                Assert.Equal(expected.GetInt64(), Convert.ToInt64(actual, System.Globalization.CultureInfo.InvariantCulture));
+                Assert.Equal(
+                    expected.GetInt64(), Convert.ToInt64(actual, System.Globalization.CultureInfo.InvariantCulture));
                 break;
             default:
                 AssertEqual(expected, actual, path);

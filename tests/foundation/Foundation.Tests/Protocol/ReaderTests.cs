@@ -15,7 +15,10 @@ public sealed class ReaderTests
     public void An_array_has_a_million_elements_at_most(int elements, bool isRead)
     {
         // DeleteGroups version 2: a compact array of compact strings, the empty one of which takes a byte.
-        var body = WriteBody((ref ProtocolWriter writer) => writer.WriteUnsignedVarint((uint)elements + 1), trailing: elements + 1, filler: 1);
+        var body = WriteBody(
+            (ref ProtocolWriter writer) => writer.WriteUnsignedVarint((uint)elements + 1),
+            trailing: elements + 1,
+            filler: 1);
         body[^1] = 0;
         var allocated = Allocation.Of(() => Assert.Equal(isRead, DeleteGroupsRequest.TryRead(body, 2, out _)));
         Assert.True(isRead || allocated < SmallAllocation, $"{allocated} bytes were allocated for a refused array");
@@ -37,7 +40,8 @@ public sealed class ReaderTests
             }
         });
         var allocated = Allocation.Of(() => Assert.Equal(isRead, DeleteGroupsRequest.TryRead(body, 2, out _)));
-        Assert.True(allocated < SmallAllocation, $"{allocated} bytes were allocated for tagged fields that are skipped");
+        Assert.True(
+            allocated < SmallAllocation, $"{allocated} bytes were allocated for tagged fields that are skipped");
     }
 
     [Theory]
@@ -90,7 +94,10 @@ public sealed class ReaderTests
         byte[] body = [0, 0, 0, 1, (byte)(length >> 8), (byte)length, .. bytes];
         Assert.Equal(accepted, DeleteGroupsRequest.TryRead(body, 1, out var read));
         Assert.Equal(
-            accepted, read is not null && WriteBody((ref ProtocolWriter writer) => read!.Write(ref writer, 1)).Length == body.Length + (2 * length));
+            accepted,
+            read is not null
+                && WriteBody((ref ProtocolWriter writer) => read!.Write(ref writer, 1)).Length
+                    == body.Length + (2 * length));
     }
 
     [Theory]

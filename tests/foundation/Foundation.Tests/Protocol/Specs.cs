@@ -9,11 +9,13 @@ internal static class Specs
 
     public static IReadOnlyList<string> Files { get; } =
         [
-            .. Directory.GetFiles(Folder, "*.spec", SearchOption.AllDirectories).Select(file => Path.GetRelativePath(Folder, file))
+            .. Directory.GetFiles(Folder, "*.spec", SearchOption.AllDirectories)
+                .Select(file => Path.GetRelativePath(Folder, file))
                 .Order(StringComparer.Ordinal)
         ];
 
-    public static IReadOnlyDictionary<string, MessageSpec> Messages { get; } = Files.SelectMany(Read).ToDictionary(message => message.Name);
+    public static IReadOnlyDictionary<string, MessageSpec> Messages { get; } = Files.SelectMany(Read)
+        .ToDictionary(message => message.Name);
 
     public static IReadOnlyList<MessageSpec> Read(string file)
     {
@@ -26,5 +28,6 @@ internal static class Specs
         return messages;
     }
 
-    public static string StructName(FieldSpec definition) => definition.Type == "struct" ? definition.Name : definition.Type;
+    public static string StructName(FieldSpec definition) =>
+        definition.Type == "struct" ? definition.Name : definition.Type;
 }

@@ -18,11 +18,15 @@ public class AclScaleTests(ITestOutputHelper output)
     public void Ten_thousand_of_them_are_asked_for_topics_in_turn(string what, int users)
     {
         var rules = Enumerable.Range(0, Rules).ToDictionary(_ => Guid.NewGuid(), number => new AccessRule(
-            ResourceType.Topic, $"team-{number}.", RulePattern.Prefixed, $"User:user-{number % users}", AccessRule.Any, Operation.Read,
+            ResourceType.Topic, $"team-{number}.", RulePattern.Prefixed, $"User:user-{number % users}", AccessRule.Any,
+            Operation.Read,
             RulePermission.Allow));
         var authorizer = new RuleAuthorizer(() => rules, ["User:admin"], allowWithoutRule: false);
         var requests = Enumerable.Range(0, Rules)
-            .Select(number => (User: Principal.User($"user-{number % users}"), Topic: Resource.Topic($"team-{number}.orders"))).ToArray();
+            .Select(
+                number =>
+                    (User: Principal.User($"user-{number % users}"), Topic: Resource.Topic($"team-{number}.orders")))
+            .ToArray();
         var began = Stopwatch.GetTimestamp();
         Assert.True(authorizer.IsAllowed(requests[0].User, "10.0.0.1", Operation.Read, requests[0].Topic));
         output.WriteLine($"{what}: compiled in {Stopwatch.GetElapsedTime(began).TotalMilliseconds:F1} ms");
@@ -53,11 +57,15 @@ public class AclScaleTests(ITestOutputHelper output)
         for (var login = 0; login < logins; login++)
         {
             var exchange = new ScramMechanism(users).Begin();
-            var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc")).Bytes.Text().Split(',')[0];
-            Assert.IsType<ExchangeStep.Rejected>(await exchange.Say($"c=biws,{nonce},p=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="));
+            var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc"))
+                .Bytes.Text()
+                .Split(',')[0];
+            Assert.IsType<ExchangeStep.Rejected>(
+                await exchange.Say($"c=biws,{nonce},p=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="));
         }
 
-        output.WriteLine($"{Stopwatch.GetElapsedTime(began).TotalMicroseconds / logins:F0} µs a login by SCRAM-SHA-256");
+        output.WriteLine(
+            $"{Stopwatch.GetElapsedTime(began).TotalMicroseconds / logins:F0} µs a login by SCRAM-SHA-256");
     }
 
     private sealed class NoUsers : IScramCredentials

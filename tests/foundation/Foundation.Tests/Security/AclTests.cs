@@ -34,8 +34,10 @@ public class AclTests
     [InlineData("allow User:alice Create Literal orders-eu", Operation.Describe, false)]
     [InlineData("allow User:alice AlterConfigs Literal orders-eu", Operation.DescribeConfigs, true)]
     [InlineData("allow User:alice AlterConfigs Literal orders-eu", Operation.Describe, false)]
-    [InlineData("allow User:alice Describe Literal orders-eu;deny User:alice Read Literal orders-eu", Operation.Describe, true)]
-    public void What_a_rule_allows_implies_knowing_the_resource_and_what_it_denies_implies_nothing(string rules, Operation operation, bool allowed) =>
+    [InlineData(
+        "allow User:alice Describe Literal orders-eu;deny User:alice Read Literal orders-eu", Operation.Describe, true)]
+    public void What_a_rule_allows_implies_knowing_the_resource_and_what_it_denies_implies_nothing(
+        string rules, Operation operation, bool allowed) =>
         Assert.Equal(allowed, Authorizer(rules).IsAllowed(Alice, Host, operation, Orders));
 
     [Fact]
@@ -44,7 +46,8 @@ public class AclTests
         var authorizer = Authorizer([ParseRule("allow User:alice Read Literal *") with { Host = "10.0.0.2" }]);
         Assert.Equal(
             (false, true),
-            (authorizer.IsAllowed(Alice, Host, Operation.Read, Orders), authorizer.IsAllowed(Alice, "10.0.0.2", Operation.Read, Orders)));
+            (authorizer.IsAllowed(Alice, Host, Operation.Read, Orders),
+                authorizer.IsAllowed(Alice, "10.0.0.2", Operation.Read, Orders)));
     }
 
     [Fact]
@@ -53,7 +56,8 @@ public class AclTests
         var authorizer = Authorizer([ParseRule("deny User:* All Literal *")], superUsers: ["User:alice"]);
         Assert.Equal(
             (true, false),
-            (authorizer.IsAllowed(Alice, Host, Operation.Read, Orders), authorizer.IsAllowed(Principal.User("bob"), Host, Operation.Read, Orders)));
+            (authorizer.IsAllowed(Alice, Host, Operation.Read, Orders),
+                authorizer.IsAllowed(Principal.User("bob"), Host, Operation.Read, Orders)));
         Assert.True(authorizer.IsAllowedOnAny(Alice, Host, Operation.Write, ResourceType.Topic));
     }
 
@@ -63,7 +67,8 @@ public class AclTests
         var authorizer = Authorizer([ParseRule("allow User:bob Read Prefixed orders")], allowWithoutRule: true);
         Assert.Equal(
             (false, true, true),
-            (authorizer.IsAllowed(Alice, Host, Operation.Read, Orders), authorizer.IsAllowed(Alice, Host, Operation.Read, Resource.Topic("payments")),
+            (authorizer.IsAllowed(Alice, Host, Operation.Read, Orders),
+                authorizer.IsAllowed(Alice, Host, Operation.Read, Resource.Topic("payments")),
                 authorizer.IsAllowed(Alice, Host, Operation.Read, Resource.Group("orders"))));
     }
 
@@ -98,7 +103,8 @@ public class AclTests
                 var operation = (Operation)random.Next(3, 13);
                 var resource = new Resource((ResourceType)random.Next(2, 4), RandomName(random));
                 Assert.Equal(
-                    IsAllowedByModel(rules, principal, host, operation, resource, withoutRule), authorizer.IsAllowed(principal, host, operation, resource));
+                    IsAllowedByModel(rules, principal, host, operation, resource, withoutRule),
+                    authorizer.IsAllowed(principal, host, operation, resource));
             }
         }
     }
@@ -109,7 +115,10 @@ public class AclTests
         IReadOnlyDictionary<Guid, AccessRule> rules = new Dictionary<Guid, AccessRule>();
         var authorizer = new RuleAuthorizer(() => rules, [], allowWithoutRule: false);
         Assert.False(authorizer.IsAllowed(Alice, Host, Operation.Read, Orders));
-        rules = new Dictionary<Guid, AccessRule> { [Guid.NewGuid()] = ParseRule("allow User:alice Read Literal orders-eu") };
+        rules = new Dictionary<Guid, AccessRule>
+        {
+            [Guid.NewGuid()] = ParseRule("allow User:alice Read Literal orders-eu"),
+        };
         Assert.True(authorizer.IsAllowed(Alice, Host, Operation.Read, Orders));
     }
 
@@ -129,21 +138,32 @@ public class AclTests
     }
 
     /// <summary>The rules of Kafka's documentation, one after the other.</summary>
-    private static bool IsAllowedByModel(List<AccessRule> rules, Principal principal, string host, Operation operation, Resource resource, bool withoutRule)
+    private static bool IsAllowedByModel(
+        List<AccessRule> rules,
+        Principal principal,
+        string host,
+        Operation operation,
+        Resource resource,
+        bool withoutRule)
     {
-        var forResource = rules.Where(rule => rule.ResourceType == resource.Type && (rule.Pattern == RulePattern.Prefixed
-            ? resource.Name.StartsWith(rule.ResourceName, StringComparison.Ordinal)
-            : rule.ResourceName == resource.Name || rule.ResourceName == "*")).ToList();
+        var forResource = rules.Where(
+            rule => rule.ResourceType == resource.Type && (rule.Pattern == RulePattern.Prefixed
+                ? resource.Name.StartsWith(rule.ResourceName, StringComparison.Ordinal)
+                : rule.ResourceName == resource.Name || rule.ResourceName == "*")).ToList();
         var forClient = forResource.Where(
-            rule => (rule.Principal == principal.ToString() || rule.Principal == "User:*") && (rule.Host == host || rule.Host == "*")).ToList();
-        if (forClient.Exists(rule => rule.Permission == RulePermission.Deny && (rule.Operation == operation || rule.Operation == Operation.All)))
+            rule => (rule.Principal == principal.ToString() || rule.Principal == "User:*")
+                && (rule.Host == host || rule.Host == "*")).ToList();
+        if (forClient.Exists(
+            rule => rule.Permission == RulePermission.Deny
+                && (rule.Operation == operation || rule.Operation == Operation.All)))
         {
             return false;
         }
 
         Operation[] enough = operation switch
         {
-            Operation.Describe => [Operation.All, Operation.Describe, Operation.Read, Operation.Write, Operation.Delete, Operation.Alter],
+            Operation.Describe =>
+                [Operation.All, Operation.Describe, Operation.Read, Operation.Write, Operation.Delete, Operation.Alter],
             Operation.DescribeConfigs => [Operation.All, Operation.DescribeConfigs, Operation.AlterConfigs],
             _ => [Operation.All, operation],
         };
@@ -167,11 +187,13 @@ public class AclTests
         random.Next(5) switch { 0 => "User:*", 1 => "Group:alice", 2 => "User:bob", _ => "User:alice" };
 
     /// <summary>Short names from a small alphabet are often prefixes of each other.</summary>
-    private static string RandomName(Random random) => string.Concat(Enumerable.Range(0, random.Next(1, 6)).Select(_ => "ab-"[random.Next(3)]));
+    private static string RandomName(Random random) =>
+        string.Concat(Enumerable.Range(0, random.Next(1, 6)).Select(_ => "ab-"[random.Next(3)]));
 
     private static RuleAuthorizer Authorizer(string rules) => Authorizer([.. rules.Split(';').Select(ParseRule)]);
 
-    private static RuleAuthorizer Authorizer(IReadOnlyList<AccessRule> rules, string[]? superUsers = null, bool allowWithoutRule = false)
+    private static RuleAuthorizer Authorizer(
+        IReadOnlyList<AccessRule> rules, string[]? superUsers = null, bool allowWithoutRule = false)
     {
         var byId = rules.ToDictionary(_ => Guid.NewGuid());
         return new RuleAuthorizer(() => byId, superUsers ?? [], allowWithoutRule);
@@ -185,7 +207,8 @@ public class AclTests
         }
 
         return new(
-            ResourceType.Topic, name, Enum.Parse<RulePattern>(pattern), principal, "*", Enum.Parse<Operation>(operation),
+            ResourceType.Topic, name, Enum.Parse<RulePattern>(pattern), principal, "*",
+            Enum.Parse<Operation>(operation),
             Enum.Parse<RulePermission>(permission, ignoreCase: true));
     }
 }

@@ -19,12 +19,14 @@ public sealed class AuditTrailTests
     public void Changes_and_rejections_are_wanted(Operation operation, bool isGranted, bool isWanted) =>
         Assert.Equal(
             isWanted,
-            new AuditTrail("audit", AuditedKinds.Management, TimeProvider.System).Wants(Alice, operation, Resource.Topic("orders"), isGranted));
+            new AuditTrail("audit", AuditedKinds.Management, TimeProvider.System)
+                .Wants(Alice, operation, Resource.Topic("orders"), isGranted));
 
     [Fact]
     public void Writing_and_reading_events_makes_no_more_of_them()
     {
-        var trail = new AuditTrail("audit", AuditedKinds.Management | AuditedKinds.Produce | AuditedKinds.Consume, TimeProvider.System);
+        var trail = new AuditTrail(
+            "audit", AuditedKinds.Management | AuditedKinds.Produce | AuditedKinds.Consume, TimeProvider.System);
         Assert.True(trail.Wants(Alice, Operation.Write, Resource.Topic("orders"), isGranted: true));
         Assert.False(trail.Wants(Alice, Operation.Write, Resource.Topic("audit"), isGranted: true));
         Assert.True(trail.Wants(Alice, Operation.Write, Resource.Topic("audit"), isGranted: false));
@@ -44,7 +46,8 @@ public sealed class AuditTrailTests
         {
             trail.Add(
                 new AuditEvent.Decision(
-                    trail.Now, "kafka.DeleteTopics", Alice, "10.0.0.1", Operation.Delete, Resource.Topic(new string('x', 10_000)), IsGranted: true));
+                    trail.Now, "kafka.DeleteTopics", Alice, "10.0.0.1", Operation.Delete,
+                    Resource.Topic(new string('x', 10_000)), IsGranted: true));
         }
 
         Assert.Equal(3, trail.Dropped);
@@ -52,6 +55,7 @@ public sealed class AuditTrailTests
         var json = new CloudEvents("abc").Write(first, trail.Dropped);
         Assert.InRange(json.Length, 1, 2_000);
         var data = JsonNode.Parse(json)!["data"]!;
-        Assert.Equal((3, "User:alice"), ((int)data["droppedEvents"]!, (string?)data["authenticationInfo"]!["principal"]));
+        Assert.Equal(
+            (3, "User:alice"), ((int)data["droppedEvents"]!, (string?)data["authenticationInfo"]!["principal"]));
     }
 }

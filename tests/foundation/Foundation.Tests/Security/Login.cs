@@ -6,7 +6,8 @@ namespace Milena.Foundation.Tests.Security;
 /// <summary>Drives an exchange with texts.</summary>
 internal static class Login
 {
-    public static IExchange Begin(this IMechanism mechanism) => mechanism.Begin(new ClientOrigin("CLIENTS", "127.0.0.1"));
+    public static IExchange Begin(this IMechanism mechanism) =>
+        mechanism.Begin(new ClientOrigin("CLIENTS", "127.0.0.1"));
 
     public static async Task<ExchangeStep> Say(this IExchange exchange, string message) =>
         await exchange.NextAsync(Encoding.UTF8.GetBytes(message), CancellationToken.None);

@@ -17,19 +17,22 @@ public sealed class PasswordCacheTests : IPasswords
     [Fact]
     public async Task A_right_password_is_judged_again_after_a_minute_and_with_another_credential()
     {
-        Assert.Equal((true, true, 1), (await IsRight("alice", "secret"), await IsRight("alice", "secret"), _verifications));
+        Assert.Equal(
+            (true, true, 1), (await IsRight("alice", "secret"), await IsRight("alice", "secret"), _verifications));
         _time.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal((true, 2), (await IsRight("alice", "secret"), _verifications));
         _right = "another";
         _credential = new object();
-        Assert.Equal((false, true, 4), (await IsRight("alice", "secret"), await IsRight("alice", "another"), _verifications));
+        Assert.Equal(
+            (false, true, 4), (await IsRight("alice", "secret"), await IsRight("alice", "another"), _verifications));
     }
 
     [Fact]
     public async Task A_wrong_password_is_judged_each_time()
     {
         await IsRight("alice", "secret");
-        Assert.Equal((false, false, 3), (await IsRight("alice", "wrong"), await IsRight("alice", "wrong"), _verifications));
+        Assert.Equal(
+            (false, false, 3), (await IsRight("alice", "wrong"), await IsRight("alice", "wrong"), _verifications));
         Assert.Equal((true, 4), (await IsRight("bob", "secret"), _verifications));
     }
 

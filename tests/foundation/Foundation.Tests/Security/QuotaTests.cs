@@ -9,7 +9,8 @@ public class QuotaTests
 {
     private static readonly Principal Alice = Principal.User("alice");
     private readonly FakeTimeProvider _clock = new();
-    private ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> _set = ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty;
+    private ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> _set =
+        ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty;
 
     [Fact]
     public void Without_a_quota_nothing_is_held_back()
@@ -51,7 +52,8 @@ public class QuotaTests
         // From the least precise to the most: each beats all before it.
         (QuotaPart? User, QuotaPart? ClientId)[] order =
             [
-                (null, anyone), (null, new("app")), (anyone, null), (anyone, anyone), (anyone, new("app")), (new("alice"), null),
+                (null, anyone), (null, new("app")), (anyone, null), (anyone, anyone), (anyone, new("app")),
+                (new("alice"), null),
                 (new("alice"), anyone), (new("alice"), new("app"))
             ];
         var rate = 1;
@@ -87,7 +89,9 @@ public class QuotaTests
     [Fact]
     public void Addresses_open_connections_at_their_rate()
     {
-        _set = _set.Add(new(null, null, new(null)), ImmutableSortedDictionary<string, double>.Empty.Add(QuotaKeys.ConnectionCreationRate, 1));
+        _set = _set.Add(
+            new(null, null, new(null)),
+            ImmutableSortedDictionary<string, double>.Empty.Add(QuotaKeys.ConnectionCreationRate, 1));
         var quotas = CreateQuotas();
         var opened = Enumerable.Range(0, 100).Count(_ => quotas.TryConnect("10.0.0.1") == TimeSpan.Zero);
         Assert.InRange(opened, 10, 11);

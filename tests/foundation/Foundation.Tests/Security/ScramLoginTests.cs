@@ -14,13 +14,22 @@ public class ScramLoginTests
     [Fact]
     public async Task The_example_of_the_standard_is_served_byte_by_byte()
     {
-        _users.Add("user", ScramCredential.Of(ScramHash.Sha256, Salt, ScramCredential.SaltedPassword(ScramHash.Sha256, "pencil", Salt, 4096), 4096));
-        var exchange = new ScramMechanism(new ScramUsers(ScramHash.Sha256, _users)).Begin("%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0");
+        _users.Add(
+            "user",
+            ScramCredential.Of(
+                ScramHash.Sha256, Salt, ScramCredential.SaltedPassword(ScramHash.Sha256, "pencil", Salt, 4096), 4096));
+        var exchange = new ScramMechanism(new ScramUsers(ScramHash.Sha256, _users))
+            .Begin("%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0");
         var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=user,r=rOprNGfwEbeRWgbNEkqO"));
-        Assert.Equal("r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096", challenge.Bytes.Text());
+        Assert.Equal(
+            "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096",
+            challenge.Bytes.Text());
         var accepted = Assert.IsType<ExchangeStep.Accepted>(
-            await exchange.Say("c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="));
-        Assert.Equal(("User:user", "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="), (accepted.Principal.ToString(), accepted.Bytes.Text()));
+            await exchange.Say(
+                "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="));
+        Assert.Equal(
+            ("User:user", "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="),
+            (accepted.Principal.ToString(), accepted.Bytes.Text()));
     }
 
     [Theory]
@@ -29,7 +38,9 @@ public class ScramLoginTests
     public async Task A_user_logs_in_with_its_password_and_no_other(ScramHash hash)
     {
         _users.Add("al,i=ce", ScramCredential.Of(hash, "secret"));
-        Assert.Equal("User:al,i=ce", Assert.IsType<ExchangeStep.Accepted>(await LogIn(hash, "al,i=ce", "secret")).Principal.ToString());
+        Assert.Equal(
+            "User:al,i=ce",
+            Assert.IsType<ExchangeStep.Accepted>(await LogIn(hash, "al,i=ce", "secret")).Principal.ToString());
         Assert.IsType<ExchangeStep.Rejected>(await LogIn(hash, "al,i=ce", "Secret"));
     }
 
@@ -73,7 +84,9 @@ public class ScramLoginTests
     {
         _users.Add("alice", ScramCredential.Of(ScramHash.Sha256, "secret"));
         var exchange = CreateMechanism(ScramHash.Sha256).Begin();
-        var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc")).Bytes.Text().Split(',')[0][2..];
+        var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc"))
+            .Bytes.Text()
+            .Split(',')[0][2..];
         Assert.IsType<ExchangeStep.Rejected>(await exchange.Say(string.Format(null, form, nonce)));
         Assert.IsType<ExchangeStep.Rejected>(await exchange.Say("n,,n=alice,r=abc"));
     }
@@ -82,9 +95,12 @@ public class ScramLoginTests
     public async Task An_old_librdkafka_that_repeats_its_nonce_is_asked_to_update()
     {
         var exchange = CreateMechanism(ScramHash.Sha256).Begin();
-        var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc")).Bytes.Text().Split(',')[0][2..];
+        var nonce = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say("n,,n=alice,r=abc"))
+            .Bytes.Text()
+            .Split(',')[0][2..];
         var rejected = Assert.IsType<ExchangeStep.Rejected>(await exchange.Say($"c=biws,r=abc{nonce},p=AAAA"));
-        Assert.All([rejected.Response, rejected.Reason], text => Assert.Matches("librdkafka is too old .*2.6.1.*PLAIN", text));
+        Assert.All(
+            [rejected.Response, rejected.Reason], text => Assert.Matches("librdkafka is too old .*2.6.1.*PLAIN", text));
     }
 
     [Fact]
@@ -105,13 +121,17 @@ public class ScramLoginTests
     public async Task A_delegation_token_logs_in_as_its_owner_until_it_expires(int hoursLeft, bool isAccepted)
     {
         var end = DateTimeOffset.UtcNow.AddHours(hoursLeft).ToUnixTimeMilliseconds();
-        var tokens = new DelegationTokens("key", id => new(new IssuedToken(id, "User:alice", "User:bob", [], 0, end, end)), TimeProvider.System);
+        var tokens = new DelegationTokens(
+            "key", id => new(new IssuedToken(id, "User:alice", "User:bob", [], 0, end, end)), TimeProvider.System);
         var step = await tokens.AcceptAsync("id", default);
-        Assert.Equal(isAccepted, step is ExchangeStep.Accepted { Principal.Name: "alice", IsDelegated: true, ValidUntil: not null });
+        Assert.Equal(
+            isAccepted,
+            step is ExchangeStep.Accepted { Principal.Name: "alice", IsDelegated: true, ValidUntil: not null });
     }
 
     private async Task<string> GetChallengeAsync(string user) =>
-        Assert.IsType<ExchangeStep.Challenge>(await CreateMechanism(ScramHash.Sha256).Begin().Say($"n,,n={user},r=abc")).Bytes.Text();
+        Assert.IsType<ExchangeStep.Challenge>(await CreateMechanism(ScramHash.Sha256).Begin().Say($"n,,n={user},r=abc"))
+            .Bytes.Text();
 
     private static string GetSalt(string challenge) => challenge.Split(',')[1];
 
@@ -120,16 +140,22 @@ public class ScramLoginTests
     {
         _users.Add("broker", ScramCredential.Of(ScramHash.Sha256, "secret"));
         _users.Add("alice", ScramCredential.Of(ScramHash.Sha256, "secret"));
-        Assert.Equal("Service:sql", Assert.IsType<ExchangeStep.Accepted>(await ActAs("Service:sql", "broker")).Principal.ToString());
+        Assert.Equal(
+            "Service:sql",
+            Assert.IsType<ExchangeStep.Accepted>(await ActAs("Service:sql", "broker")).Principal.ToString());
         Assert.IsType<ExchangeStep.Rejected>(await ActAs("Service:sql", "alice"));
 
         async Task<ExchangeStep> ActAs(string service, string user)
         {
             var exchange =
-                new ScramMechanism(new ScramUsers(ScramHash.Sha256, _users), new ServiceLogins((principal, _) => principal.Name == "broker")).Begin();
-            var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say($"n,a={service},n={user},r=abc")).Bytes.Text();
+                new ScramMechanism(
+                    new ScramUsers(ScramHash.Sha256, _users),
+                    new ServiceLogins((principal, _) => principal.Name == "broker")).Begin();
+            var challenge = Assert.IsType<ExchangeStep.Challenge>(await exchange.Say($"n,a={service},n={user},r=abc"))
+                .Bytes.Text();
             return await exchange.NextAsync(
-                ScramClient.Final(ScramHash.Sha256, "secret", $"n={user},r=abc", challenge, $"n,a={service},"), CancellationToken.None);
+                ScramClient.Final(ScramHash.Sha256, "secret", $"n={user},r=abc", challenge, $"n,a={service},"),
+                CancellationToken.None);
         }
     }
 
@@ -159,7 +185,8 @@ internal static class ScramClient
     public static byte[] Final(ScramHash hash, string password, string bare, string challenge, string header = "n,,")
     {
         var fields = challenge.Split(',');
-        var salted = ScramCredential.SaltedPassword(hash, password, Convert.FromBase64String(fields[1][2..]), int.Parse(fields[2][2..], null));
+        var salted = ScramCredential.SaltedPassword(
+            hash, password, Convert.FromBase64String(fields[1][2..]), int.Parse(fields[2][2..], null));
         var withoutProof = $"c={Convert.ToBase64String(Encoding.UTF8.GetBytes(header))},{fields[0]}";
         var clientKey = Hmac(hash, salted, "Client Key");
         var storedKey = hash == ScramHash.Sha256

@@ -23,15 +23,18 @@ public sealed class TokenLoginTests
     private Func<string> _issuer;
     private int _reads;
 
-    public TokenLoginTests() => _issuer = () => $$"""{"keys":[{{RsaKey("rsa")}},{{CurveKey("curve")}},{"kty":"oct","k":"AAAA"}]}""";
+    public TokenLoginTests() =>
+        _issuer = () => $$"""{"keys":[{{RsaKey("rsa")}},{{CurveKey("curve")}},{"kty":"oct","k":"AAAA"}]}""";
 
     [Fact]
     public async Task A_token_of_development_makes_its_subject_known_until_it_expires()
     {
         var token = JsonWebToken.CreateUnsigned($$"""{"sub":"alice","exp":{{Expiry}},"scope":"kafka other"}""");
         var accepted = Assert.IsType<ExchangeStep.Accepted>(
-            await LogIn(new UnsecuredTokens(new TokenRules { Scopes = ["kafka"], ClockSkew = TimeSpan.Zero }, _clock), token));
-        Assert.Equal(("User:alice", (DateTimeOffset?)Now.AddHours(1)), (accepted.Principal.ToString(), accepted.ValidUntil));
+            await LogIn(
+                new UnsecuredTokens(new TokenRules { Scopes = ["kafka"], ClockSkew = TimeSpan.Zero }, _clock), token));
+        Assert.Equal(
+            ("User:alice", (DateTimeOffset?)Now.AddHours(1)), (accepted.Principal.ToString(), accepted.ValidUntil));
     }
 
     [Theory]
@@ -53,7 +56,9 @@ public sealed class TokenLoginTests
     {
         var claims = $$"""{"sub":"alice","iss":"https://issuer","aud":["kafka","x"],"exp":{{Expiry}}}""";
         Assert.IsType<ExchangeStep.Accepted>(
-            await LogIn(CreateSignedTokenValidator(new TokenRules { Issuer = "https://issuer", Audiences = ["kafka"] }), Sign(key, algorithm, claims)));
+            await LogIn(
+                CreateSignedTokenValidator(new TokenRules { Issuer = "https://issuer", Audiences = ["kafka"] }),
+                Sign(key, algorithm, claims)));
         Assert.Equal(1, _reads);
     }
 
@@ -62,7 +67,8 @@ public sealed class TokenLoginTests
     [InlineData("""{"sub":"alice","iss":"https://issuer","aud":"kafka","exp":"soon"}""", "exp")]
     [InlineData("""{"sub":"alice","iss":"https://issuer","aud":"kafka","exp":1e300}""", "exp")]
     [InlineData("""{"sub":"alice","iss":"https://issuer","aud":"kafka","exp":1700000000}""", "expired")]
-    [InlineData("""{"sub":"alice","iss":"https://issuer","aud":"kafka","exp":4000000000,"nbf":3000000000}""", "valid from")]
+    [InlineData(
+        """{"sub":"alice","iss":"https://issuer","aud":"kafka","exp":4000000000,"nbf":3000000000}""", "valid from")]
     [InlineData("""{"sub":"alice","iss":"https://another","aud":"kafka","exp":4000000000}""", "iss")]
     [InlineData("""{"sub":"alice","iss":"https://issuer","aud":"other","exp":4000000000}""", "aud")]
     [InlineData("""{"sub":"alice","iss":"https://issuer","exp":4000000000}""", "aud")]
@@ -70,7 +76,9 @@ public sealed class TokenLoginTests
     public async Task A_signed_token_with_wrong_claims_is_refused_with_the_reason(string claims, string reason)
     {
         var rejected = Assert.IsType<ExchangeStep.Rejected>(
-            await LogIn(CreateSignedTokenValidator(new TokenRules { Issuer = "https://issuer", Audiences = ["kafka"] }), Sign("rsa", "RS256", claims)));
+            await LogIn(
+                CreateSignedTokenValidator(new TokenRules { Issuer = "https://issuer", Audiences = ["kafka"] }),
+                Sign("rsa", "RS256", claims)));
         Assert.Contains(reason, rejected.Response);
     }
 
@@ -79,10 +87,13 @@ public sealed class TokenLoginTests
     {
         var claims = $$"""{"sub":"alice","exp":{{Expiry}}}""";
         var good = Sign("rsa", "RS256", claims);
-        var other = good.Split('.') is [var header, _, var signature] ? $"{header}.{EncodeBase64Url($$"""{"sub":"admin","exp":{{Expiry}}}""")}.{signature}" : "";
+        var other = good.Split('.') is [var header, _, var signature]
+            ? $"{header}.{EncodeBase64Url($$"""{"sub":"admin","exp":{{Expiry}}}""")}.{signature}"
+            : "";
         string[] forged =
         [
-            other, JsonWebToken.CreateUnsigned(claims), good[..good.LastIndexOf('.')] + ".", good[..^4], Sign("curve", "RS256", claims),
+            other, JsonWebToken.CreateUnsigned(claims), good[..good.LastIndexOf('.')] + ".", good[..^4],
+            Sign("curve", "RS256", claims),
             Sign("rsa", "RS256", claims, AnotherRsa), Sign("rsa", "HS256", claims), "a.b.c", "..", "x",
         ];
         foreach (var token in forged)
@@ -97,11 +108,18 @@ public sealed class TokenLoginTests
     [InlineData("""{"alg":"RS256","kid":"short"}""", false)]
     [InlineData("""{"alg":"RS256","kid":"for-PS512"}""", false)]
     [InlineData("""{"alg":"ES384","kid":"curve"}""", false)]
-    public async Task A_true_signature_counts_only_with_a_strong_key_for_its_algorithm_and_no_critical_extension(string header, bool isAccepted)
+    public async Task A_true_signature_counts_only_with_a_strong_key_for_its_algorithm_and_no_critical_extension(
+        string header, bool isAccepted)
     {
         using var weak = RSA.Create(1024);
         string[] keys =
-            ["""{"kty":"RSA","n":5}""", RsaKey("rsa"), RsaKey("short", weak), """{"alg":"PS512",""" + RsaKey("for-PS512")[1..], CurveKey("curve")];
+            [
+                """{"kty":"RSA","n":5}""",
+                RsaKey("rsa"),
+                RsaKey("short", weak),
+                """{"alg":"PS512",""" + RsaKey("for-PS512")[1..],
+                CurveKey("curve"),
+            ];
         _issuer = () => $$"""{"keys":[{{string.Join(',', keys)}}]}""";
         var signed = $"{EncodeBase64Url(header)}.{EncodeBase64Url("""{"sub":"alice","exp":4000000000}""")}";
         var data = Encoding.ASCII.GetBytes(signed);
@@ -110,7 +128,8 @@ public sealed class TokenLoginTests
             ? Curve.SignData(data, HashAlgorithmName.SHA384)
             : rsa.SignData(data, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
 
-        var step = await LogIn(CreateSignedTokenValidator(new TokenRules()), $"{signed}.{Base64Url.EncodeToString(signature)}");
+        var step = await LogIn(
+            CreateSignedTokenValidator(new TokenRules()), $"{signed}.{Base64Url.EncodeToString(signature)}");
 
         Assert.Equal(isAccepted, step is ExchangeStep.Accepted);
     }
@@ -153,7 +172,11 @@ public sealed class TokenLoginTests
     [InlineData("n,,\u0001auth=Bearer abc\u0001auth=Bearer abc\u0001\u0001")]
     public async Task A_message_of_another_form_is_refused(string message) =>
         Assert.Contains(
-            "malformed", Assert.IsType<ExchangeStep.Rejected>(await new OAuthBearerMechanism(CreateSignedTokenValidator(new TokenRules())).Begin().Say(message)).Reason);
+            "malformed",
+            Assert.IsType<ExchangeStep.Rejected>(
+                await new OAuthBearerMechanism(CreateSignedTokenValidator(new TokenRules()))
+                    .Begin()
+                    .Say(message)).Reason);
 
     private SignedTokens CreateSignedTokenValidator(TokenRules rules) => new(
         new JsonWebKeys(

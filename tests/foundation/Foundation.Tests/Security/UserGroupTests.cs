@@ -44,14 +44,20 @@ public sealed class UserGroupTests
     [InlineData("User:admins", "admins", "admins", false)]
     public void Super_users_may_be_groups(string superUser, string ofToken, string? ofDirectory, bool isAllowed) =>
         Assert.Equal(
-            isAllowed, CreateAuthorizer("-Group:guests", [superUser], ofDirectory).IsAllowed(Alice.In(ofToken.Split(',')), "", Operation.Write, Orders));
+            isAllowed,
+            CreateAuthorizer("-Group:guests", [superUser], ofDirectory)
+                .IsAllowed(Alice.In(ofToken.Split(',')), "", Operation.Write, Orders));
 
     [Fact]
     public void A_service_is_in_no_group()
     {
         var service = Principal.Service("connect");
-        Assert.False(CreateAuthorizer("+Group:admins", ["Group:admins"], "admins").IsAllowed(service, "", Operation.Write, Orders));
-        Assert.True(CreateAuthorizer("+Service:connect -Group:guests", [], null).IsAllowed(service, "", Operation.Write, Orders));
+        Assert.False(
+            CreateAuthorizer("+Group:admins", ["Group:admins"], "admins")
+                .IsAllowed(service, "", Operation.Write, Orders));
+        Assert.True(
+            CreateAuthorizer("+Service:connect -Group:guests", [], null)
+                .IsAllowed(service, "", Operation.Write, Orders));
     }
 
     [Theory]
@@ -67,7 +73,9 @@ public sealed class UserGroupTests
     public async Task A_token_names_all_its_groups_or_is_refused(string? name, string claim, string? groups)
     {
         var result = await new UnsecuredTokens(new TokenRules { GroupsClaim = name }, TimeProvider.System)
-            .ValidateAsync(JsonWebToken.CreateUnsigned($$"""{"sub":"alice","exp":200000000000,{{claim}}}"""), CancellationToken.None);
+            .ValidateAsync(
+                JsonWebToken.CreateUnsigned($$"""{"sub":"alice","exp":200000000000,{{claim}}}"""),
+                CancellationToken.None);
         Assert.Equal(groups, result.Principal is { } user ? string.Join('|', user.Groups) : null);
     }
 
@@ -95,6 +103,7 @@ public sealed class UserGroupTests
             Orders.Type, Orders.Name, RulePattern.Literal, rule[1..], "*", Operation.Write,
             rule[0] == '+' ? RulePermission.Allow : RulePermission.Deny));
         var directory = new GroupsReport(ofDirectory?.Split(',', StringSplitOptions.RemoveEmptyEntries));
-        return new AccessPolicy(superUsers, false, null) { Directory = GroupsReport.Parse(directory.ToString()) }.AuthorizerOf(() => all);
+        return new AccessPolicy(superUsers, false, null) { Directory = GroupsReport.Parse(directory.ToString()) }
+            .AuthorizerOf(() => all);
     }
 }

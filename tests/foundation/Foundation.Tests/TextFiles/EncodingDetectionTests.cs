@@ -20,7 +20,8 @@ public sealed class EncodingDetectionTests
     public void Lists_that_mix_western_languages_are_read_as_Windows_1252()
     {
         var random = new Random(1);
-        var lists = Enumerable.Range(0, 2000).Select(_ => string.Join('\n', random.GetItems(Western, random.Next(2, 30))));
+        var lists = Enumerable.Range(0, 2000)
+            .Select(_ => string.Join('\n', random.GetItems(Western, random.Next(2, 30))));
         Assert.All(lists, list => AssertRead(list, "windows-1252"));
     }
 
@@ -35,7 +36,8 @@ public sealed class EncodingDetectionTests
     [InlineData("windows-1257", "Šiaulių;Panevėžys;Klaipėda;Mažeikių;Biržų;Kėdainių;Jonušas;Plungė;Telšių")]
     [InlineData("ibm850", "Müller;Köln;Straße;café")]
     [InlineData("macintosh", "Müller;Köln;Hélène;café")]
-    public void Another_code_page_is_chosen_where_the_words_speak_for_it(string page, string text) => AssertRead(text, page);
+    public void Another_code_page_is_chosen_where_the_words_speak_for_it(string page, string text) =>
+        AssertRead(text, page);
 
     [Theory]
     [InlineData("windows-1251", "name\nИван;Москва")]
@@ -44,7 +46,8 @@ public sealed class EncodingDetectionTests
     [InlineData("gb2312", "name\n北京,上海")]
     public void Other_scripts_are_refused_without_a_detector(string page, string text) => Assert.Equal(
         "Line 2 is not in UTF-8, and its character set is unclear. Save it as UTF-8.",
-        Assert.Throws<EncodingException>(() => TextFile.Decode(Encodings.Find(page)!.GetBytes(text), Comments.Sql, Assert.Fail)).Message);
+        Assert.Throws<EncodingException>(
+            () => TextFile.Decode(Encodings.Find(page)!.GetBytes(text), Comments.Sql, Assert.Fail)).Message);
 
     [Theory]
     [InlineData("utf-8")]
@@ -54,12 +57,18 @@ public sealed class EncodingDetectionTests
     [InlineData("utf-32BE")]
     public void Unicode_is_read_without_a_notice_with_or_without_its_mark(string name) => Assert.All(
         (string[])["", "\uFEFF"],
-        mark => Assert.Equal("a: Zoë 東京", TextFile.Decode(Encodings.Find(name)!.GetBytes($"{mark}a: Zoë 東京"), Comments.Sql, Assert.Fail)));
+        mark => Assert.Equal(
+            "a: Zoë 東京",
+            TextFile.Decode(Encodings.Find(name)!.GetBytes($"{mark}a: Zoë 東京"), Comments.Sql, Assert.Fail)));
 
     [Fact]
     public void One_invalid_line_far_into_UTF_8_is_refused_and_not_the_rest_garbled()
     {
-        byte[] file = [.. Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("Zoë 東京\n", 30_000))), .. Encoding.Latin1.GetBytes("Jürgen\n")];
+        byte[] file =
+        [
+            .. Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("Zoë 東京\n", 30_000))),
+            .. Encoding.Latin1.GetBytes("Jürgen\n"),
+        ];
         var rejected = Assert.Throws<EncodingException>(() => EncodingGuess.Of(() => new MemoryStream(file)));
         Assert.Equal("Line 30001 is not in UTF-8, and other lines are.", rejected.Message);
     }
@@ -68,8 +77,10 @@ public sealed class EncodingDetectionTests
     public void The_encoding_of_comments_does_not_matter()
     {
         var russian = Encodings.Find("windows-1251")!;
-        Assert.EndsWith("\nSELECT 1;", TextFile.Decode(russian.GetBytes("-- Москва\nSELECT 1;"), Comments.Sql, Assert.Fail));
-        Assert.Throws<EncodingException>(() => TextFile.Decode(russian.GetBytes("SELECT '-- Москва';"), Comments.Sql, Assert.Fail));
+        Assert.EndsWith(
+            "\nSELECT 1;", TextFile.Decode(russian.GetBytes("-- Москва\nSELECT 1;"), Comments.Sql, Assert.Fail));
+        Assert.Throws<EncodingException>(
+            () => TextFile.Decode(russian.GetBytes("SELECT '-- Москва';"), Comments.Sql, Assert.Fail));
     }
 
     [Theory]

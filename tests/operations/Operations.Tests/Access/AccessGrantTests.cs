@@ -45,7 +45,8 @@ public sealed class AccessGrantTests
     public void What_cannot_be_a_rule_is_refused(string word, bool hasTopic, string mentioned)
     {
         var scope = hasTopic ? new AccessScope { Topics = ["a"] } : new AccessScope { IncludesCluster = true };
-        Assert.Contains(mentioned, Assert.Throws<FormatException>(() => AccessGrant.RulesFor("alice", [word], scope)).Message);
+        Assert.Contains(
+            mentioned, Assert.Throws<FormatException>(() => AccessGrant.RulesFor("alice", [word], scope)).Message);
         Assert.Throws<FormatException>(() => AccessGrant.RulesFor("alice", ["read"], new AccessScope()));
     }
 }

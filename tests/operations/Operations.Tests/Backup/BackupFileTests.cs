@@ -12,12 +12,15 @@ public sealed class BackupFileTests : IDisposable
     public async Task A_partition_that_is_too_large_for_one_file_goes_on_in_another()
     {
         using var store = new FolderStore(_folder);
-        await using var writer = new PartitionFileWriter(first => store.Create($"orders-0/{first}"), first: 5, maxBytes: 1);
+        await using var writer =
+            new PartitionFileWriter(first => store.Create($"orders-0/{first}"), first: 5, maxBytes: 1);
         // Two of them fill a batch.
         for (var offset = 7; offset < 12; offset++)
         {
             await writer.AddAsync(
-                new ConsumedRecord<byte[], byte[]>("orders", 0, offset, DateTimeOffset.UnixEpoch, null, new byte[600_000], []), default);
+                new ConsumedRecord<byte[], byte[]>(
+                    "orders", 0, offset, DateTimeOffset.UnixEpoch, null, new byte[600_000], []),
+                default);
         }
 
         var files = await writer.CompleteAsync(default);
@@ -25,7 +28,9 @@ public sealed class BackupFileTests : IDisposable
         foreach (var file in files)
         {
             var batch = Assert.Single(await LogFile.ReadAsync(store.PathOf($"orders-0/{file.First}")).ToListAsync());
-            Assert.Equal(((int)file.Bytes, (int)file.Records, null), (batch.Header.SizeInBytes, batch.Header.RecordCount, batch.Problem));
+            Assert.Equal(
+                ((int)file.Bytes, (int)file.Records, null),
+                (batch.Header.SizeInBytes, batch.Header.RecordCount, batch.Problem));
         }
     }
 

@@ -10,7 +10,9 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
     public async Task A_user_is_added_with_a_typed_password_listed_and_deleted()
     {
         var user = NewName("alice");
-        Assert.Equal((0, $"The user {user} can authenticate.\n", "Password: "), await RunForOutcomeAsync(["user", "set", user], typed: "secret"));
+        Assert.Equal(
+            (0, $"The user {user} can authenticate.\n", "Password: "),
+            await RunForOutcomeAsync(["user", "set", user], typed: "secret"));
         Assert.Equal(
             [new ScramCredential(ScramMechanism.Sha256, 8192), new ScramCredential(ScramMechanism.Sha512, 8192)],
             (await Client.Admin.DescribeScramUsersAsync())[user]);
@@ -29,7 +31,8 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
             await File.WriteAllTextAsync(file, "secret\n");
             Assert.Equal(ExitCodes.Usage, (await RunAsync("user", "set", user)).ExitCode);
             (await RunAsync("user", "set", user, "--password-file", file, "--mechanism", "scram-sha-256")).Succeeded();
-            Assert.Equal(ScramMechanism.Sha256, Assert.Single((await Client.Admin.DescribeScramUsersAsync())[user]).Mechanism);
+            Assert.Equal(
+                ScramMechanism.Sha256, Assert.Single((await Client.Admin.DescribeScramUsersAsync())[user]).Mechanism);
         }
         finally
         {
@@ -41,7 +44,9 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
     public async Task Quotas_are_set_listed_and_taken_back()
     {
         var user = NewName("carol");
-        (await RunAsync("quota", "set", "--user", user, "--client-id", "default", "producer_byte_rate=1e9", "request_percentage=150.5")).Succeeded();
+        (await RunAsync(
+            "quota", "set", "--user", user, "--client-id", "default", "producer_byte_rate=1e9",
+            "request_percentage=150.5")).Succeeded();
         Assert.Equal(
             $$"""
             {"user":"{{user}}","clientId":"<default>","ip":null,"quota":"producer_byte_rate","value":"1000000000"}
@@ -49,7 +54,9 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
 
             """.ReplaceLineEndings("\n"),
             (await RunAsync("quota", "list", "--user", user, "--output", "json")).Succeeded());
-        (await RunAsync("quota", "reset", "--user", user, "--client-id", "default", "producer_byte_rate", "request_percentage")).Succeeded();
+        (await RunAsync(
+            "quota", "reset", "--user", user, "--client-id", "default", "producer_byte_rate",
+            "request_percentage")).Succeeded();
         Assert.Equal("There are no such quotas.\n", (await RunAsync("quota", "list", "--user", user)).Succeeded());
         Assert.Equal(ExitCodes.Usage, (await RunAsync("quota", "set", "producer_byte_rate=1")).ExitCode);
     }
@@ -60,11 +67,14 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
         var rejected = await RunAsync("acl", "allow", "alice", "produce", "--topic", "orders");
         Assert.Equal(ExitCodes.Failure, rejected.ExitCode);
         Assert.Contains("authorizer.class.name", rejected.Errors);
-        Assert.Contains("has no authorizer", (await RunAsync("acl", "why", "alice", "produce", "--topic", "orders")).Succeeded());
-        Assert.Equal("There are no topics. Try: milena topic create NAME\n", (await RunAsync("topic", "list")).Succeeded());
+        Assert.Contains(
+            "has no authorizer", (await RunAsync("acl", "why", "alice", "produce", "--topic", "orders")).Succeeded());
+        Assert.Equal(
+            "There are no topics. Try: milena topic create NAME\n", (await RunAsync("topic", "list")).Succeeded());
     }
 
-    private async Task<(int ExitCode, string Output, string Errors)> RunForOutcomeAsync(string[] arguments, string typed)
+    private async Task<(int ExitCode, string Output, string Errors)> RunForOutcomeAsync(
+        string[] arguments, string typed)
     {
         var run = await RunAsync(arguments, typed);
         return (run.ExitCode, run.Output, run.Errors);

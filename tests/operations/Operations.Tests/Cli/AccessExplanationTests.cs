@@ -48,10 +48,12 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
             foreach (var topic in new[] { "orders", "order-book", "audit" })
             {
                 // The broker tells a client what it may do, and refuses if the client may not even describe the topic.
-                var onTopic = (await client.Admin.DescribeTopicsAsync([topic], includeAuthorizedOperations: true)).Values.GetValueOrDefault(topic);
+                var onTopic = (await client.Admin.DescribeTopicsAsync([topic], includeAuthorizedOperations: true))
+                    .Values.GetValueOrDefault(topic);
                 foreach (var (produces, operation) in new[] { (false, AclOperation.Read), (true, AclOperation.Write) })
                 {
-                    var result = await AccessExplainer.RequestAsync(Admin, new AccessQuery("rita", produces, topic) { Host = "127.0.0.1" });
+                    var result = await AccessExplainer.RequestAsync(
+                        Admin, new AccessQuery("rita", produces, topic) { Host = "127.0.0.1" });
                     Assert.True(
                         result.IsAllowed == (onTopic?.AuthorizedOperations!.Contains(operation) == true),
                         $"{result.Summary} The broker disagrees, with the rules {string.Join("; ", rules)}");
@@ -66,7 +68,8 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
                 }
             }
 
-            (await Admin.DeleteAclsAsync([new(Principal: "User:rita"), new(Principal: "User:*"), new(Principal: "User:Rita")])).ThrowIfFailed();
+            (await Admin.DeleteAclsAsync(
+                [new(Principal: "User:rita"), new(Principal: "User:*"), new(Principal: "User:Rita")])).ThrowIfFailed();
         }
 
         Assert.True(allowed > 30 && rejected > 30, $"Too one-sided: {allowed} allowed, {rejected} refused.");
@@ -97,19 +100,26 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         var rejected = await RunAsync("admin", why);
         Assert.Equal(ExitCodes.Failure, rejected.ExitCode);
         Assert.Contains("User:vera may not consume from the topic 'orders' with the group 'vera-1'.", rejected.Output);
-        Assert.Contains("An ACL denies it, whatever others allow: deny User:vera describe on the topic 'orders'.", rejected.Output);
-        Assert.Contains("\"allow User:vera read on the group 'vera*'\" does not apply: its * is no wildcard.", rejected.Output);
+        Assert.Contains(
+            "An ACL denies it, whatever others allow: deny User:vera describe on the topic 'orders'.", rejected.Output);
+        Assert.Contains(
+            "\"allow User:vera read on the group 'vera*'\" does not apply: its * is no wildcard.", rejected.Output);
         var json = JsonNode.Parse((await RunAsync("admin", $"{why} --output json")).Output)!;
         Assert.Matches("(?ms)^result .*^FIX", rejected.Output);
         Assert.StartsWith("User:vera may not consume", (string?)json["answer"]);
         foreach (var fix in json["cures"]!.AsArray())
         {
             var command = ((string)fix!["cure"]!)["milena ".Length..];
-            (await RunAsync("admin", command.StartsWith("acl delete", StringComparison.Ordinal) ? $"{command} --yes" : command)).Succeeded();
+            (await RunAsync(
+                "admin",
+                command.StartsWith("acl delete", StringComparison.Ordinal) ? $"{command} --yes" : command)).Succeeded();
         }
 
-        Assert.Contains("An ACL allows it: allow User:vera read on the group 'vera-1'.", (await RunAsync("admin", why)).Succeeded());
-        Assert.Equal(2, (await Admin.DescribeAclsAsync(new(Principal: "User:vera", Permission: AclPermission.Deny))).Count);
+        Assert.Contains(
+            "An ACL allows it: allow User:vera read on the group 'vera-1'.",
+            (await RunAsync("admin", why)).Succeeded());
+        Assert.Equal(
+            2, (await Admin.DescribeAclsAsync(new(Principal: "User:vera", Permission: AclPermission.Deny))).Count);
         await using var consumer = vera.CreateConsumer<string, string>(["orders"], "vera-1");
         await using var records = consumer.GetAsyncEnumerator();
         Assert.True(await records.MoveNextAsync().AsTask().InTime());
@@ -121,15 +131,24 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         await using var hugo = await NewUserAsync("hugo");
         (await RunAsync("admin", "acl allow hugo write --topic '*' --host 10.0.0.7")).Succeeded();
         (await RunAsync("admin", "acl allow hugo describe --cluster")).Succeeded();
-        Assert.Contains("one of super.users", (await RunAsync("admin", "acl why admin produce --topic orders")).Succeeded());
-        Assert.Contains("From 10.0.0.7 the client may.", (await RunAsync("admin", "acl why hugo produce --topic orders")).Output);
+        Assert.Contains(
+            "one of super.users", (await RunAsync("admin", "acl why admin produce --topic orders")).Succeeded());
+        Assert.Contains(
+            "From 10.0.0.7 the client may.", (await RunAsync("admin", "acl why hugo produce --topic orders")).Output);
         Assert.Contains(
             "milena acl allow hugo write --topic orders --host 10.0.0.8",
             (await RunAsync("admin", "acl why hugo produce --topic orders --host 10.0.0.8")).Output);
-        Assert.Contains("This is the audit topic.", (await RunAsync("admin", "acl why hugo produce --topic audit --host 10.0.0.7")).Output);
-        Assert.Contains("By the ACLs alone, User:admin may not", (await RunAsync("hugo", "acl why admin produce --topic orders")).Output);
-        Assert.Contains("No user 'hgo' has a password", (await RunAsync("admin", "acl why hgo consume --topic orders")).Output);
-        Assert.Equal(ExitCodes.Usage, (await RunAsync("admin", "acl why hugo consume --topic orders --host localhost")).ExitCode);
+        Assert.Contains(
+            "This is the audit topic.",
+            (await RunAsync("admin", "acl why hugo produce --topic audit --host 10.0.0.7")).Output);
+        Assert.Contains(
+            "By the ACLs alone, User:admin may not",
+            (await RunAsync("hugo", "acl why admin produce --topic orders")).Output);
+        Assert.Contains(
+            "No user 'hgo' has a password", (await RunAsync("admin", "acl why hgo consume --topic orders")).Output);
+        Assert.Equal(
+            ExitCodes.Usage,
+            (await RunAsync("admin", "acl why hugo consume --topic orders --host localhost")).ExitCode);
     }
 
     [Fact]
@@ -138,13 +157,16 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         (await RunAsync("admin", "role grant Group:sales DeveloperRead --topic leads")).Succeeded();
         (await RunAsync("admin", "acl deny Group:guests read --topic leads")).Succeeded();
         const string why = "acl why tina consume --topic leads";
-        Assert.Contains("As a member of Group:sales, by its token or in a directory, the client may.", (await RunAsync("admin", why)).Output);
+        Assert.Contains(
+            "As a member of Group:sales, by its token or in a directory, the client may.",
+            (await RunAsync("admin", why)).Output);
         var allowed = (await RunAsync("admin", $"{why} --member-of sales")).Succeeded();
         Assert.Contains("An ACL allows it: allow Group:sales read on the topic 'leads'.", allowed);
         Assert.Contains("As a member of Group:guests, by its token or in a directory, the client may not.", allowed);
         var rejected = await RunAsync("admin", $"{why} --member-of sales --member-of Group:guests");
         Assert.Equal(ExitCodes.Failure, rejected.ExitCode);
-        Assert.Contains("\"deny Group:guests read on the topic 'leads'\" holds for more than this request", rejected.Output);
+        Assert.Contains(
+            "\"deny Group:guests read on the topic 'leads'\" holds for more than this request", rejected.Output);
     }
 
     [Fact]
@@ -154,9 +176,13 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         (await RunAsync("admin", "role grant rosa DeveloperWrite --topic order --prefixed")).Succeeded();
         (await RunAsync("admin", "role grant rosa Operator")).Succeeded();
         (await RunAsync("admin", "role grant rosa clusteradmin")).Succeeded();
-        Assert.Equal(["ClusterAdmin everything", "Operator everything", "DeveloperWrite topics that begin with 'order'"], await RolesAsync());
+        Assert.Equal(
+            ["ClusterAdmin everything", "Operator everything", "DeveloperWrite topics that begin with 'order'"],
+            await RolesAsync());
 
-        Assert.Contains("Those that Operator on everything needs stay.", (await RunAsync("admin", "role revoke rosa ClusterAdmin")).Succeeded());
+        Assert.Contains(
+            "Those that Operator on everything needs stay.",
+            (await RunAsync("admin", "role revoke rosa ClusterAdmin")).Succeeded());
         Assert.Equal(["Operator everything", "DeveloperWrite topics that begin with 'order'"], await RolesAsync());
         Assert.Equal([AclOperation.Write, AclOperation.Describe, AclOperation.DescribeConfigs], await RightsAsync());
 
@@ -166,11 +192,13 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         Assert.Empty(await Admin.DescribeAclsAsync(new(Principal: "User:rosa")));
 
         async Task<IEnumerable<string>> RolesAsync() =>
-            JsonNode.Parse($"[{(await RunAsync("admin", "role list --user rosa --output json")).Succeeded().Trim().Replace('\n', ',')}]")!.AsArray()
+            JsonNode.Parse(
+                $"[{(await RunAsync("admin", "role list --user rosa --output json")).Succeeded().Trim().Replace('\n', ',')}]")!.AsArray()
                 .Select(row => $"{row!["role"]} {row["on"]}");
 
         async Task<IEnumerable<AclOperation>> RightsAsync() =>
-            (await rosa.Admin.DescribeTopicsAsync(["orders"], includeAuthorizedOperations: true)).Values["orders"].AuthorizedOperations!.Order();
+            (await rosa.Admin.DescribeTopicsAsync(["orders"], includeAuthorizedOperations: true))
+                .Values["orders"].AuthorizedOperations!.Order();
     }
 
     [Theory]
@@ -210,17 +238,23 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         await using var nora = await NewUserAsync("nora");
         foreach (var (command, what) in new[]
         {
-            ("topic list", "topic"), ("topic list --unhealthy", "topic"), ("group list", "group"), ("transaction list", "transactional id"),
+            ("topic list", "topic"),
+            ("topic list --unhealthy", "topic"),
+            ("group list", "group"),
+            ("transaction list", "transactional id"),
             ("transaction hanging", "topic"),
         })
         {
             Assert.StartsWith($"You may see no {what}.", (await RunAsync("nora", command)).Succeeded());
         }
 
-        var registry = new UriBuilder(cluster.Broker.SchemaRegistryUrl) { UserName = "nora", Password = "secret" }.Uri.AbsoluteUri;
-        Assert.StartsWith("You may see no subject.", (await Run.OfAsync(["schema", "subjects", "--registry", registry])).Succeeded());
+        var registry =
+            new UriBuilder(cluster.Broker.SchemaRegistryUrl) { UserName = "nora", Password = "secret" }.Uri.AbsoluteUri;
+        Assert.StartsWith(
+            "You may see no subject.", (await Run.OfAsync(["schema", "subjects", "--registry", registry])).Succeeded());
         Assert.Equal("There are no such groups.\n", (await RunAsync("admin", "group list nothing")).Succeeded());
-        Assert.Equal("There are no such transactional producers.\n", (await RunAsync("admin", "transaction list")).Succeeded());
+        Assert.Equal(
+            "There are no such transactional producers.\n", (await RunAsync("admin", "transaction list")).Succeeded());
     }
 
     [Theory]
@@ -242,10 +276,12 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         var marker = $"last-of-{user}";
         await Assert.ThrowsAsync<ClientException>(() => client.Admin.DeleteTopicAsync(marker));
         var audit = await Wait.UntilAsync(
-            () => RunAsync("admin", "consume audit --from earliest"), run => run.Output.Contains(marker, StringComparison.Ordinal));
+            () => RunAsync("admin", "consume audit --from earliest"),
+            run => run.Output.Contains(marker, StringComparison.Ordinal));
         Assert.DoesNotMatch($"kafka.Describe(Configs|LogDirs|Quorum).*User:{user}", audit.Output);
 
-        Assert.DoesNotContain("orders", (await RunAsync(user, "topic list --unhealthy")).Succeeded(), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "orders", (await RunAsync(user, "topic list --unhealthy")).Succeeded(), StringComparison.Ordinal);
         var status = await RunAsync(user, "status");
         Assert.Equal(0, status.ExitCode);
         Assert.Contains("Whether disks are full or damaged is unknown", status.Errors, StringComparison.Ordinal);
@@ -259,14 +295,19 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         await Admin.SetScramPasswordAsync(user, "secret");
         return MilenaClient.Connect(
             cluster.Broker.BootstrapServers,
-            new ClientOptions { AllowTopicCreation = false, Security = new() { Sasl = new() { User = user, Password = "secret" } } });
+            new ClientOptions
+            {
+                AllowTopicCreation = false,
+                Security = new() { Sasl = new() { User = user, Password = "secret" } },
+            });
     }
 
     /// <param name="command">As typed in a shell, without the program.</param>
     private async Task<Run> RunAsync(string user, string command)
     {
         await File.WriteAllTextAsync(
-            _settings, $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret\n");
+            _settings,
+            $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret\n");
         var words = Words().Matches(command).Select(word => word.Groups[1].Value + word.Groups[2].Value);
         return await Run.OfAsync([.. words, "--server", cluster.Broker.BootstrapServers, "--config", _settings]);
     }

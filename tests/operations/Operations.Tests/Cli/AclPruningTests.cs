@@ -20,9 +20,14 @@ public sealed class AclPruningTests(RuledCluster cluster) : IClassFixture<RuledC
               - {user: zed, allow: read, topics: orders}
             """);
         var run = await PruneAsync("ci", "{users: {}, rules: []}", "plan");
-        Assert.Equal(["- user zed", "- rules of User:zed", "- rules of User:*"], run.Lines.Where(line => line[0] == '-'));
-        Assert.EndsWith("on the cluster", run.Lines.Last(line => line.Contains("allow", StringComparison.Ordinal)), StringComparison.Ordinal);
-        Assert.Contains("The ACLs of User:ci are not in the file, and not pruned", run.Errors, StringComparison.Ordinal);
+        Assert.Equal(
+            ["- user zed", "- rules of User:zed", "- rules of User:*"], run.Lines.Where(line => line[0] == '-'));
+        Assert.EndsWith(
+            "on the cluster",
+            run.Lines.Last(line => line.Contains("allow", StringComparison.Ordinal)),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "The ACLs of User:ci are not in the file, and not pruned", run.Errors, StringComparison.Ordinal);
 
         // A file that has rules for the login says what it is to have.
         run = await PruneAsync("ci", "rules: [{user: ci, allow: all, cluster: true}]");
@@ -31,8 +36,14 @@ public sealed class AclPruningTests(RuledCluster cluster) : IClassFixture<RuledC
 
     private async Task<Run> PruneAsync(string user, string text, string command = "apply")
     {
-        var login = Write("login", $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret\n");
-        string[] words = [command, Write("file.yaml", text), "--prune", "--server", cluster.Broker.BootstrapServers, "--config", login];
+        var login = Write(
+            "login",
+            $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret\n");
+        string[] words =
+        [
+            command, Write("file.yaml", text), "--prune", "--server", cluster.Broker.BootstrapServers, "--config",
+            login,
+        ];
         var run = await Run.OfAsync(command == "apply" ? [.. words, "--yes"] : words);
         Assert.True(run.ExitCode == ExitCodes.Success, run.Errors);
         return run;

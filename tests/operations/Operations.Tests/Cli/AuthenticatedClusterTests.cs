@@ -10,7 +10,10 @@ using Milena.Wire;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>Two nodes that ask every client for a login. Clients within the process are anonymous, and as super users prepare tests.</summary>
+/// <summary>
+/// Two nodes that ask every client for a login. Clients within the process are anonymous, and as super users prepare
+/// tests.
+/// </summary>
 public sealed class ClosedCluster() : MilenaFixture(new TestBrokerOptions
 {
     Nodes = 2,
@@ -51,7 +54,8 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
         await alice.SendAsync("orders", "a", "1");
         Assert.Equal("1", await ReadAsync(alice));
         Assert.Equal(
-            ErrorCode.TopicAuthorizationFailed, (await Assert.ThrowsAsync<ClientException>(() => alice.SendAsync("secret", "a", "1").AsTask())).Code);
+            ErrorCode.TopicAuthorizationFailed,
+            (await Assert.ThrowsAsync<ClientException>(() => alice.SendAsync("secret", "a", "1").AsTask())).Code);
         await using var stranger = Connect("alice", "guessed");
         var error = await Assert.ThrowsAsync<ClientException>(() => stranger.Admin.ListTopicsAsync());
         Assert.Equal(ErrorCode.SaslAuthenticationFailed, error.Code);
@@ -71,10 +75,13 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
 
         async Task<int> ProduceAndCountAcceptedAsync()
         {
-            using var records = new StringContent("""{"records":[{"value":"QQ==","partition":0},{"value":"QQ==","partition":1}]}""", Encoding.UTF8);
+            using var records = new StringContent(
+                """{"records":[{"value":"QQ==","partition":0},{"value":"QQ==","partition":1}]}""", Encoding.UTF8);
             records.Headers.ContentType = new MediaTypeHeaderValue("application/vnd.kafka.binary.v2+json");
             using var response = await http.PostAsync(new Uri($"{cluster.Broker.RestUrl}/topics/shared"), records);
-            return JsonNode.Parse(await response.Content.ReadAsStringAsync())!["offsets"]?.AsArray().Count(node => node!["offset"] is not null) ?? 0;
+            return JsonNode.Parse(await response.Content.ReadAsStringAsync())!["offsets"]?.AsArray()
+                .Count(node => node!["offset"] is not null)
+                ?? 0;
         }
     }
 
@@ -82,10 +89,15 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     public async Task A_wrong_password_is_reported_as_such()
     {
         await File.WriteAllTextAsync(
-            _settings, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password=guessed\n");
-        var run = await Run.OfAsync(["topic", "list", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]);
+            _settings,
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password=guessed\n");
+        var run = await Run.OfAsync(
+            ["topic", "list", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]);
         Assert.Equal(ExitCodes.Unreachable, run.ExitCode);
-        Assert.StartsWith("milena: The broker refuses the authentication of 'broker' by SCRAM-SHA-512: ", run.Errors, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "milena: The broker refuses the authentication of 'broker' by SCRAM-SHA-512: ",
+            run.Errors,
+            StringComparison.Ordinal);
         Assert.DoesNotContain("milena start", run.Errors, StringComparison.Ordinal);
     }
 
@@ -95,7 +107,8 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
         await File.WriteAllTextAsync(
             _settings,
             $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password={ClosedCluster.Password}\n");
-        var run = await Run.OfAsync(["user", "delete", "broker", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]);
+        var run = await Run.OfAsync(
+            ["user", "delete", "broker", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]);
         Assert.Equal(ExitCodes.Usage, run.ExitCode);
         Assert.StartsWith("milena: broker is one of super.users", run.Errors, StringComparison.Ordinal);
     }
@@ -108,7 +121,8 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
         {
             var admin = cluster.Broker.Client;
             await admin.SendAsync("orders", "a", "1");
-            (await admin.Admin.AlterGroupOffsetsAsync("audit", new Dictionary<TopicPartition, CommittedOffset> { [new("orders", 0)] = new(1, "") }))
+            (await admin.Admin.AlterGroupOffsetsAsync(
+                "audit", new Dictionary<TopicPartition, CommittedOffset> { [new("orders", 0)] = new(1, "") }))
                 .ThrowIfFailed();
             await admin.Admin.AlterConfigAsync(ConfigResource.Group("audit"), "consumer.session.timeout.ms", "50000");
             var manifest = Path.Combine(folder, "manifest.json");
@@ -116,16 +130,24 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
             await RunAsSuperUserAsync("backup", folder, "--topics", "orders");
             await RunAsSuperUserAsync(["user", "set", "bob"], typed: "secret");
             AclOperation[] allowed = [AclOperation.Read, AclOperation.DescribeConfigs];
-            (await admin.Admin.CreateAclsAsync([.. allowed.Select(operation => new AclRule(AclResourceType.Topic, "orders", "User:bob", operation))]))
+            (await admin.Admin.CreateAclsAsync(
+                [.. allowed.Select(operation => new AclRule(AclResourceType.Topic, "orders", "User:bob", operation))]))
                 .ThrowIfFailed();
             await File.WriteAllTextAsync(
-                _settings, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=bob\nsasl.password=secret\n");
+                _settings,
+                "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=bob\nsasl.password=secret\n");
             await cluster.Broker.WaitForMetadataAsync(Wait.Token());
             var run = await Run.OfAsync(
-                ["backup", folder, "--topics", "orders", "--server", cluster.Broker.BootstrapServers, "--command-config", _settings]);
+                [
+                    "backup", folder, "--topics", "orders", "--server", cluster.Broker.BootstrapServers,
+                    "--command-config", _settings,
+                ]);
             Assert.Equal(ExitCodes.Success, run.ExitCode);
             Assert.Contains(" of 1 topic ", run.Output, StringComparison.Ordinal);
-            Assert.Contains("The settings of the group 'audit' in the backup are those of an earlier run", run.Errors, StringComparison.Ordinal);
+            Assert.Contains(
+                "The settings of the group 'audit' in the backup are those of an earlier run",
+                run.Errors,
+                StringComparison.Ordinal);
             var backup = await File.ReadAllTextAsync(manifest);
             Assert.Contains("""{"consumer.session.timeout.ms":"50000"}""", backup, StringComparison.Ordinal);
             Assert.Contains("\"audit\":{\"offset\":1,", backup, StringComparison.Ordinal);
@@ -138,7 +160,11 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
 
     private MilenaClient Connect(string user, string password) => MilenaClient.Connect(
         cluster.Broker.BootstrapServers,
-        new ClientOptions { AllowTopicCreation = false, Security = new() { Sasl = new() { User = user, Password = password } } });
+        new ClientOptions
+        {
+            AllowTopicCreation = false,
+            Security = new() { Sasl = new() { User = user, Password = password } },
+        });
 
     private static async Task<string?> ReadAsync(MilenaClient client)
     {
@@ -156,7 +182,8 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
         await File.WriteAllTextAsync(
             _settings,
             $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password={ClosedCluster.Password}\n");
-        var run = await Run.OfAsync([.. arguments, "--server", cluster.Broker.BootstrapServers, "--command-config", _settings], typed);
+        var run = await Run.OfAsync(
+            [.. arguments, "--server", cluster.Broker.BootstrapServers, "--command-config", _settings], typed);
         Assert.True(run.ExitCode == ExitCodes.Success, run.Errors);
         await cluster.Broker.WaitForMetadataAsync(Wait.Token());
     }

@@ -10,7 +10,8 @@ using Milena.Testing;
 namespace Milena.Operations.Tests.Cli;
 
 [Trait("Set", "Full")]
-public sealed class BackupCommandTests(BackupCommandTests.Source milena) : CommandTest(milena), IClassFixture<BackupCommandTests.Source>, IDisposable
+public sealed class BackupCommandTests(BackupCommandTests.Source milena)
+    : CommandTest(milena), IClassFixture<BackupCommandTests.Source>, IDisposable
 {
     private static readonly DateTimeOffset Noon = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);
 
@@ -34,32 +35,52 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
 
         var restored = await Run.OfAsync(["restore", _folder, "--server", other.BootstrapServers]);
         var all = orders + 2 + await GetEndOffsetAsync("_schemas", 0);
-        Assert.Equal((0, $"Restored {all} records of 3 topics, and the offsets of 3 groups."), (restored.ExitCode, restored.Output.Trim()));
+        Assert.Equal(
+            (0, $"Restored {all} records of 3 topics, and the offsets of 3 groups."),
+            (restored.ExitCode, restored.Output.Trim()));
 
         Assert.Equal(await ReadAsync(Client, "orders", orders), await ReadAsync(other.Client, "orders", orders));
         Assert.Equal(await ReadAsync(Client, "states", 2), await ReadAsync(other.Client, "states", 2));
-        Assert.Equal(orders, (await other.Client.Admin.ListOffsetsAsync("orders", OffsetSpec.Latest)).Sum(end => end.Value.Offset));
+        Assert.Equal(
+            orders,
+            (await other.Client.Admin.ListOffsetsAsync("orders", OffsetSpec.Latest)).Sum(end => end.Value.Offset));
         foreach (var (group, partition) in new[] { ("halfway", 0), ("done", 0), ("done", 1) })
         {
-            Assert.Equal(await DescribeNextRecordAsync(Client, group, partition), await DescribeNextRecordAsync(other.Client, group, partition));
+            Assert.Equal(
+                await DescribeNextRecordAsync(Client, group, partition),
+                await DescribeNextRecordAsync(other.Client, group, partition));
         }
 
         // Its first two records were deleted before.
-        Assert.Equal(2, (await other.Client.Admin.ListShareOffsetsAsync(["sharers"]))["sharers"][new TopicPartition("orders", 0)].Offset);
-        Assert.Equal("50000", (await other.Client.Admin.DescribeConfigsAsync(ConfigResource.Group("halfway")))["consumer.session.timeout.ms"].Value);
-        Assert.Equal("2000000", (await other.Client.Admin.DescribeConfigsAsync(ConfigResource.AllBrokers))["message.max.bytes"].Value);
-        var settings = await other.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("states"));
-        Assert.Equal(("compact", "LogAppendTime"), (settings["cleanup.policy"].Value, settings["message.timestamp.type"].Value));
         Assert.Equal(
-            ConfigSource.Default, (await other.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("orders")))["message.timestamp.type"].Source);
+            2,
+            (await other.Client.Admin.ListShareOffsetsAsync(["sharers"]))["sharers"][new TopicPartition(
+                "orders", 0)].Offset);
+        Assert.Equal(
+            "50000",
+            (await other.Client.Admin.DescribeConfigsAsync(
+                ConfigResource.Group("halfway")))["consumer.session.timeout.ms"].Value);
+        Assert.Equal(
+            "2000000",
+            (await other.Client.Admin.DescribeConfigsAsync(ConfigResource.AllBrokers))["message.max.bytes"].Value);
+        var settings = await other.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("states"));
+        Assert.Equal(
+            ("compact", "LogAppendTime"), (settings["cleanup.policy"].Value, settings["message.timestamp.type"].Value));
+        Assert.Equal(
+            ConfigSource.Default,
+            (await other.Client.Admin.DescribeConfigsAsync(
+                ConfigResource.Topic("orders")))["message.timestamp.type"].Source);
         Assert.Equal(await Client.Admin.DescribeAclsAsync(), await other.Client.Admin.DescribeAclsAsync());
-        Assert.Equal(1e6, (await other.Client.Admin.DescribeQuotasAsync())[new QuotaEntity("alice")]["producer_byte_rate"]);
+        Assert.Equal(
+            1e6, (await other.Client.Admin.DescribeQuotasAsync())[new QuotaEntity("alice")]["producer_byte_rate"]);
         using var http = new HttpClient();
-        Assert.Contains("\\\"string\\\"", await http.GetStringAsync($"{other.SchemaRegistryUrl}/subjects/orders-value/versions/1"));
+        Assert.Contains(
+            "\\\"string\\\"", await http.GetStringAsync($"{other.SchemaRegistryUrl}/subjects/orders-value/versions/1"));
 
         var again = await Run.OfAsync(["restore", _folder, "--server", other.BootstrapServers]);
         Assert.Equal(
-            (ExitCodes.Failure, "milena: These topics have records already: _schemas, orders, states. Nothing was changed.\n"),
+            (ExitCodes.Failure,
+                "milena: These topics have records already: _schemas, orders, states. Nothing was changed.\n"),
             (again.ExitCode, again.Errors));
     }
 
@@ -68,14 +89,20 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
     {
         var topic = NewName("forgetful");
         await Client.Admin.CreateTopicAsync(
-            topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["delete.retention.ms"] = "0" });
+            topic,
+            partitions: 1,
+            configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["delete.retention.ms"] = "0" });
         await Client.SendAsync(topic, "key", "value");
         for (var run = 0; run < 2; run++)
         {
-            Assert.Equal($"Copied 1 new record of 1 topic to {_folder}.\n", (await RunAsync("backup", _folder, "--topics", topic)).Output);
+            Assert.Equal(
+                $"Copied 1 new record of 1 topic to {_folder}.\n",
+                (await RunAsync("backup", _folder, "--topics", topic)).Output);
         }
 
-        Assert.Equal("00000000000000000000.1.log", Path.GetFileName(Assert.Single(Directory.GetFiles(Path.Combine(_folder, $"{topic}-0")))));
+        Assert.Equal(
+            "00000000000000000000.1.log",
+            Path.GetFileName(Assert.Single(Directory.GetFiles(Path.Combine(_folder, $"{topic}-0")))));
         Assert.Equal(0, (await RunAsync("restore", _folder, "--append", "--dry-run")).ExitCode);
         // The other test copies all topics.
         await Client.Admin.DeleteTopicAsync(topic);
@@ -86,12 +113,15 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
     {
         var topic = NewName("planned");
         await Client.Admin.CreateTopicAsync(
-            topic, partitions: 1, configs: new Dictionary<string, string> { ["message.timestamp.after.max.ms"] = $"{long.MaxValue}" });
+            topic,
+            partitions: 1,
+            configs: new Dictionary<string, string> { ["message.timestamp.after.max.ms"] = $"{long.MaxValue}" });
         await Client.SendAsync(topic, "key", "value", timestamp: DateTimeOffset.UtcNow.AddDays(2));
         Assert.Equal(0, (await RunAsync("backup", _folder, "--topics", topic)).ExitCode);
         await Client.Admin.DeleteTopicAsync(topic);
         var restored = await RunAsync("restore", _folder, "--topics", topic);
-        Assert.Equal((0, "Restored 1 record of 1 topic, and the offsets of 0 groups.\n"), (restored.ExitCode, restored.Output));
+        Assert.Equal(
+            (0, "Restored 1 record of 1 topic, and the offsets of 0 groups.\n"), (restored.ExitCode, restored.Output));
         var settings = await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic));
         Assert.Equal($"{long.MaxValue}", settings["message.timestamp.after.max.ms"].Value);
         Assert.Equal(ConfigSource.Default, settings["message.timestamp.before.max.ms"].Source);
@@ -106,7 +136,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         await Client.SendAsync(topic, "key", "value", partition: 0);
         var manifest = Path.Combine(_folder, "manifest.json");
         Assert.Equal(
-            (ExitCodes.Failure, $"milena: {manifest} is missing: {_folder} holds no backup, or one that was not completed.\n"),
+            (ExitCodes.Failure,
+                $"milena: {manifest} is missing: {_folder} holds no backup, or one that was not completed.\n"),
             await TryRestoreAsync());
         Assert.Equal(0, (await RunAsync("backup", _folder, "--topics", topic)).ExitCode);
         Assert.Equal(0, (await RunAsync("restore", _folder, "--append", "--dry-run")).ExitCode);
@@ -115,11 +146,14 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         var bytes = await File.ReadAllBytesAsync(file);
         bytes[^1] ^= 1;
         await File.WriteAllBytesAsync(file, bytes);
-        Assert.Equal((ExitCodes.Failure, $"milena: {file} is damaged: its checksum is wrong.\n"), await TryRestoreAsync());
+        Assert.Equal(
+            (ExitCodes.Failure, $"milena: {file} is damaged: its checksum is wrong.\n"), await TryRestoreAsync());
         File.Delete(file);
         Assert.StartsWith($"milena: {file} is missing", (await TryRestoreAsync()).Errors);
-        await File.WriteAllTextAsync(manifest, (await File.ReadAllTextAsync(manifest)).Replace("\"records\":1", "\"records\":2"));
-        Assert.Equal((ExitCodes.Failure, $"milena: {manifest} is damaged: its checksum is wrong.\n"), await TryRestoreAsync());
+        await File.WriteAllTextAsync(
+            manifest, (await File.ReadAllTextAsync(manifest)).Replace("\"records\":1", "\"records\":2"));
+        Assert.Equal(
+            (ExitCodes.Failure, $"milena: {manifest} is damaged: its checksum is wrong.\n"), await TryRestoreAsync());
         // The other test copies all topics.
         await Client.Admin.DeleteTopicAsync(topic);
     }
@@ -143,9 +177,12 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
             var timeout = Wait.Token();
             await member.NextAsync(timeout);
             Assert.Contains(
-                $"The group '{group}' has members", (await RunAsync("restore", _folder, "--append", "--topics", topic, "--dry-run")).Errors);
+                $"The group '{group}' has members",
+                (await RunAsync("restore", _folder, "--append", "--topics", topic, "--dry-run")).Errors);
             var restored = await RunAsync("restore", _folder, "--append", "--topics", topic);
-            Assert.Equal((0, "Restored 1 record of 1 topic, and the offsets of 0 groups.\n"), (restored.ExitCode, restored.Output));
+            Assert.Equal(
+                (0, "Restored 1 record of 1 topic, and the offsets of 0 groups.\n"),
+                (restored.ExitCode, restored.Output));
             Assert.StartsWith($"The group '{group}' does not go on where it was", restored.Errors);
         }
 
@@ -159,15 +196,23 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         return (run.ExitCode, run.Errors);
     }
 
-    /// <summary>Topics with all that records and logs can have, three groups, a schema, settings, and a user with a rule and a quota.</summary>
+    /// <summary>
+    /// Topics with all that records and logs can have, three groups, a schema, settings, and a user with a rule and a
+    /// quota.
+    /// </summary>
     /// <returns>How many records can be read in the topic 'orders'.</returns>
     private async Task<int> FillAsync()
     {
-        await Client.Admin.CreateTopicAsync("orders", partitions: 2, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+        await Client.Admin.CreateTopicAsync(
+            "orders", partitions: 2, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
         await Client.Admin.CreateTopicAsync(
             "states",
             partitions: 1,
-            configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["message.timestamp.type"] = "LogAppendTime" });
+            configs: new Dictionary<string, string>
+            {
+                ["cleanup.policy"] = "compact",
+                ["message.timestamp.type"] = "LogAppendTime",
+            });
         await Client.SendAsync("states", "a", "1");
         await Client.SendAsync("states", "a", (string?)null);
         for (var i = 0; i < 6; i++)
@@ -183,7 +228,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         foreach (var commits in new[] { false, true })
         {
             await using var transaction = await producer.BeginTransactionAsync();
-            await producer.SendAsync("orders", Encoding.UTF8.GetBytes(commits ? "kept" : "aborted"), [], partition: 0, timestamp: Noon);
+            await producer.SendAsync(
+                "orders", Encoding.UTF8.GetBytes(commits ? "kept" : "aborted"), [], partition: 0, timestamp: Noon);
             if (commits)
             {
                 await transaction.CommitAsync();
@@ -192,24 +238,34 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
 
         // The commit's response can arrive before the coordinator has written the markers.
         await Wait.WhenAsync(
-            Broker.NextChangeAsync, async () => (await Client.Admin.DescribeTransactionsAsync(["billing"]))["billing"].State == "CompleteCommit");
+            Broker.NextChangeAsync,
+            async () =>
+                (await Client.Admin.DescribeTransactionsAsync(["billing"]))["billing"].State == "CompleteCommit");
         await CommitAsync("halfway", 0, 4);
         await CommitAsync("done", 0, await GetEndOffsetAsync("orders", 0));
-        (await Client.Admin.AlterShareOffsetsAsync("sharers", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 4 })).ThrowIfFailed();
+        (await Client.Admin.AlterShareOffsetsAsync(
+            "sharers", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 4 })).ThrowIfFailed();
         await Client.Admin.AlterConfigAsync(ConfigResource.Group("halfway"), "consumer.session.timeout.ms", "50000");
         await Client.Admin.AlterConfigAsync(ConfigResource.AllBrokers, "message.max.bytes", "2000000");
         using var http = new HttpClient();
         using var registered = await http.PostAsJsonAsync(
             $"{milena.Broker.SchemaRegistryUrl}/subjects/orders-value/versions", new { schema = "\"string\"" });
         registered.EnsureSuccessStatusCode();
-        (await Client.Admin.CreateAclsAsync([new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read)])).ThrowIfFailed();
-        await Client.Admin.AlterQuotasAsync(new QuotaEntity("alice"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1e6 });
+        (await Client.Admin.CreateAclsAsync(
+            [new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read)])).ThrowIfFailed();
+        await Client.Admin.AlterQuotasAsync(
+            new QuotaEntity("alice"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1e6 });
         await Client.Admin.SetScramPasswordAsync("alice", "secret");
         return 5;
     }
 
     private async Task CommitAsync(string group, int partition, long offset) =>
-        (await Client.Admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, CommittedOffset> { [new("orders", partition)] = new(offset, "note") })).ThrowIfFailed();
+        (await Client.Admin.AlterGroupOffsetsAsync(
+            group,
+            new Dictionary<TopicPartition, CommittedOffset>
+            {
+                [new("orders", partition)] = new(offset, "note"),
+            })).ThrowIfFailed();
 
     private async Task<long> GetEndOffsetAsync(string topic, int partition) =>
         (await Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest))[partition].Offset!.Value;
@@ -218,7 +274,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
     private static async Task<IReadOnlyList<string>> ReadAsync(MilenaClient client, string topic, int count)
     {
         var timeout = Wait.Token();
-        await using var consumer = client.CreateConsumer<string, string>([topic], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = client.CreateConsumer<string, string>(
+            [topic], group: null, new ConsumerOptions { ReadCommitted = true });
         var records = new List<ConsumedRecord<string, string>>();
         while (records.Count < count)
         {
@@ -247,7 +304,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         }
 
         var timeout = Wait.Token();
-        await using var consumer = client.CreateConsumer<string, string>(group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = client.CreateConsumer<string, string>(
+            group: null, new ConsumerOptions { ReadCommitted = true });
         consumer.Assign(new Dictionary<TopicPartition, long> { [place] = committed.Offset });
         return $"{FormatRecord(await consumer.NextAsync(timeout))}, {committed.Metadata}";
     }

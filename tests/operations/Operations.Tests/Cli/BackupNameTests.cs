@@ -29,14 +29,16 @@ public sealed class BackupNameTests : IDisposable
             await source.Client.Admin.CreateTopicAsync(topic, partitions: 1);
         }
 
-        await Task.WhenAll(PortableNames.Difficult.Select(async topic => await source.Client.SendAsync(topic, "key", topic)));
+        await Task.WhenAll(
+            PortableNames.Difficult.Select(async topic => await source.Client.SendAsync(topic, "key", topic)));
         await RunAsync("backup", source);
         Assert.Empty(PortableNames.FindProblems(_folder));
         Assert.Equal(2, ReadFormat());
 
         await using var target = await MilenaTestBroker.StartAsync();
         await RunAsync("restore", target);
-        await using var consumer = target.Client.CreateConsumer<string, string>([.. PortableNames.Difficult], group: null, new ConsumerOptions());
+        await using var consumer = target.Client.CreateConsumer<string, string>(
+            [.. PortableNames.Difficult], group: null, new ConsumerOptions());
         HashSet<string> unread = ["ORDERS first run", .. PortableNames.Difficult.Select(topic => $"{topic} {topic}")];
         while (unread.Count > 0)
         {
@@ -45,7 +47,8 @@ public sealed class BackupNameTests : IDisposable
         }
     }
 
-    private int ReadFormat() => (int)JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "manifest.json")))!["format"]!;
+    private int ReadFormat() =>
+        (int)JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "manifest.json")))!["format"]!;
 
     private async Task RunAsync(string command, MilenaTestBroker broker)
     {

@@ -12,12 +12,16 @@ public sealed class BenchCommandTests(MilenaFixture milena) : CommandTest(milena
         (await RunAsync("topic", "create", topic, "--partitions", "2")).Succeeded();
         Assert.Matches(
             @"^500 records sent, \d+\.\d{6} records/sec \(\d+\.\d\d MB/sec\), \d+\.\d\d ms avg latency, \d+\.\d\d ms max latency, \d+ ms 50th, \d+ ms 95th, \d+ ms 99th, \d+ ms 99\.9th\.$",
-            (await RunAsync("bench", "produce", topic, "--records", "500", "--size", "100", "--set", "acks=1")).Lines[^1]);
+            (await RunAsync("bench", "produce", topic, "--records", "500", "--size", "100", "--set", "acks=1"))
+                .Lines[^1]);
         var consumed = (await RunAsync("bench", "consume", topic)).Lines;
-        Assert.Equal("start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec", consumed[0]);
+        Assert.Equal(
+            "start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec",
+            consumed[0]);
         // The first record finds the leaders, and is not measured.
         Assert.Equal("501", consumed[1].Split(", ")[4]);
-        var (average, percentiles) = ((await RunAsync("bench", "end-to-end", topic, "--records", "20")).Lines is [.., var one, var two])
+        var (average, percentiles) = ((await RunAsync("bench", "end-to-end", topic, "--records", "20")).Lines
+            is [.., var one, var two])
             ? (one, two)
             : ("", "");
         Assert.Matches(@"^Avg latency: \d+\.\d{4} ms$", average);

@@ -38,10 +38,14 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
             await Client.SendAsync(topic, "key", value);
         }
 
-        Assert.Equal($"Copied 7 new records of 1 topic to {address}.\n", (await BackUpAsync(topic, address, store.Url)).Succeeded());
+        Assert.Equal(
+            $"Copied 7 new records of 1 topic to {address}.\n",
+            (await BackUpAsync(topic, address, store.Url)).Succeeded());
         Assert.Contains(store.Requests, request => request.Contains("partNumber=2", StringComparison.Ordinal));
         await Client.SendAsync(topic, "key", "late");
-        Assert.Equal($"Copied 1 new record of 1 topic to {address}.\n", (await BackUpAsync(topic, $"{address}/", store.Url)).Succeeded());
+        Assert.Equal(
+            $"Copied 1 new record of 1 topic to {address}.\n",
+            (await BackUpAsync(topic, $"{address}/", store.Url)).Succeeded());
         var records = await ReadAsync();
         await Client.Admin.DeleteTopicAsync(topic);
         Assert.Equal(
@@ -49,7 +53,8 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
             (await RunAsync("restore", address, "--endpoint-url", store.Url)).Succeeded());
         Assert.Equal(records, await ReadAsync());
 
-        async Task<byte[]> ReadAsync() => (await RunAsync("consume", topic, "--from", "earliest", "--values-only")).Bytes;
+        async Task<byte[]> ReadAsync() =>
+            (await RunAsync("consume", topic, "--from", "earliest", "--values-only")).Bytes;
     }
 
     [SkippableFact]
@@ -65,23 +70,27 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
         await Client.SendAsync(topic, "key", "second");
         foreach (var rejected in new[] { ".log", "manifest.json" })
         {
-            store.Fault = (method, path) => method == "PUT" && path.Contains(rejected, StringComparison.Ordinal) ? (403, "AccessDenied") : null;
+            store.Fault = (method, path) =>
+                method == "PUT" && path.Contains(rejected, StringComparison.Ordinal) ? (403, "AccessDenied") : null;
             var run = await BackUpAsync(topic, address, store.Url);
             Assert.Equal(ExitCodes.Failure, run.ExitCode);
             Assert.Contains("responds with 403 AccessDenied", run.Errors, StringComparison.Ordinal);
-            Assert.Equal("The backup is complete: 1 record of 1 topic can be restored.\n", (await CheckAsync()).Succeeded());
+            Assert.Equal(
+                "The backup is complete: 1 record of 1 topic can be restored.\n", (await CheckAsync()).Succeeded());
         }
 
         // Another run writes a manifest while this one copies.
         using var other = new S3Bucket(
-            new S3Settings { Bucket = bucket.Name, Prefix = "", Url = bucket.Url, Region = "us-west-2" }, new S3SettingNames("", "", "", ""));
+            new S3Settings { Bucket = bucket.Name, Prefix = "", Url = bucket.Url, Region = "us-west-2" },
+            new S3SettingNames("", "", "", ""));
         var manifest = Encoding.UTF8.GetString((await other.FindAsync("manifest.json", default))!.Bytes);
         var writing = Task.CompletedTask;
         store.Fault = (method, path) =>
         {
             if (method == "PUT" && path.Contains(".log", StringComparison.Ordinal))
             {
-                store.Gate = writing = other.PutAsync("manifest.json", new MemoryStream(Encoding.UTF8.GetBytes($"{manifest}\n")), default);
+                store.Gate = writing = other.PutAsync(
+                    "manifest.json", new MemoryStream(Encoding.UTF8.GetBytes($"{manifest}\n")), default);
             }
 
             return null;
@@ -94,12 +103,14 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
 
         store.Fault = (_, _) => null;
         (await BackUpAsync(topic, address, store.Url)).Succeeded();
-        Assert.Equal("The backup is complete: 2 records of 1 topic can be restored.\n", (await CheckAsync()).Succeeded());
+        Assert.Equal(
+            "The backup is complete: 2 records of 1 topic can be restored.\n", (await CheckAsync()).Succeeded());
         var keys = await bucket.KeysAsync();
         // Nothing is left of the runs that have failed.
         Assert.Equal(3, keys.Count);
         store.Fault = (_, path) => path.Contains(keys[^1], StringComparison.Ordinal) ? (404, "NoSuchKey") : null;
-        Assert.StartsWith($"milena: {address}/{keys[^1]} is missing", (await CheckAsync()).Errors, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"milena: {address}/{keys[^1]} is missing", (await CheckAsync()).Errors, StringComparison.Ordinal);
 
         Task<Run> CheckAsync() => RunAsync("restore", address, "--endpoint-url", store.Url, "--append", "--dry-run");
     }
@@ -117,7 +128,9 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
             Environment.SetEnvironmentVariable("GOOGLE_APPLICATION_CREDENTIALS", key);
             await Client.Admin.CreateTopicAsync(topic, partitions: 1);
             await Client.SendAsync(topic, "key", "first");
-            Assert.Equal($"Copied 1 new record of 1 topic to {address}.\n", (await BackUpAsync(topic, address, $"{google.Address}")).Succeeded());
+            Assert.Equal(
+                $"Copied 1 new record of 1 topic to {address}.\n",
+                (await BackUpAsync(topic, address, $"{google.Address}")).Succeeded());
             Assert.Equal(
                 "Restored 1 record of 1 topic, and the offsets of 0 groups.\n",
                 (await RunAsync("restore", address, "--endpoint-url", $"{google.Address}", "--append")).Succeeded());
@@ -132,7 +145,9 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
     public async Task A_signature_in_an_address_is_refused_and_not_repeated()
     {
         var run = await RunAsync("backup", "az://container/shop?sv=1&sig=hunter2");
-        Assert.Equal("milena: The address of a bucket takes no credentials: set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN.\n", run.Errors);
+        Assert.Equal(
+            "milena: The address of a bucket takes no credentials: set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN.\n",
+            run.Errors);
     }
 
     [Theory]
@@ -150,5 +165,6 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
             run.Errors);
     }
 
-    private Task<Run> BackUpAsync(string topic, string address, string url) => RunAsync("backup", address, "--endpoint-url", url, "--topics", topic);
+    private Task<Run> BackUpAsync(string topic, string address, string url) =>
+        RunAsync("backup", address, "--endpoint-url", url, "--topics", topic);
 }

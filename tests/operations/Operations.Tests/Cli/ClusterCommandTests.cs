@@ -8,7 +8,8 @@ using Milena.Testing;
 namespace Milena.Operations.Tests.Cli;
 
 /// <summary>Settings, brokers and partitions.</summary>
-public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) : CommandTest(milena), IClassFixture<ClusterCommandTests.ThreeNodes>
+public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena)
+    : CommandTest(milena), IClassFixture<ClusterCommandTests.ThreeNodes>
 {
     [Fact]
     public async Task Settings_are_shown_with_their_meaning_and_source()
@@ -18,7 +19,8 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
         (await RunAsync("config", "set", "topic", topic, "retention.ms=60000")).Succeeded();
         var json = await RunAsync("config", "describe", "topic", topic, "retention.ms", "--output", "json");
         Assert.Matches(
-            """^{"setting":"retention.ms","value":"60000","source":"topic","meaning":"How long records are kept: [^"]+"}\n$""", json.Succeeded());
+            """^{"setting":"retention.ms","value":"60000","source":"topic","meaning":"How long records are kept: [^"]+"}\n$""",
+            json.Succeeded());
         (await RunAsync("config", "reset", "topic", topic, "retention.ms")).Succeeded();
         var reset = await RunAsync("config", "describe", "topic", topic, "retention.ms");
         Assert.Matches(@"retention\.ms +604800000 +default ", reset.Succeeded());
@@ -36,7 +38,8 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
     [Fact]
     public async Task The_cluster_tells_its_brokers_and_what_they_agree_on()
     {
-        Assert.Contains("\"healthy\":", (await RunAsync("status", "--output", "json")).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"healthy\":", (await RunAsync("status", "--output", "json")).Output, StringComparison.Ordinal);
         Assert.Equal(4, (await RunAsync("cluster", "brokers")).Lines.Count);
         Assert.Contains("metadata.version", (await RunAsync("cluster", "features")).Succeeded());
         using var quorum = JsonDocument.Parse((await RunAsync("cluster", "quorum", "--output", "json")).Succeeded());
@@ -56,7 +59,8 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
         (await RunAsync("partition", "elect", $"{topic}:0,1")).Succeeded();
         var missing = await RunAsync("partition", "elect", $"{topic}:4");
         Assert.Equal(
-            (ExitCodes.Failure, $"milena: The topic '{topic}' has no partition 4: its last one is 3.\n"), (missing.ExitCode, missing.Errors));
+            (ExitCodes.Failure, $"milena: The topic '{topic}' has no partition 4: its last one is 3.\n"),
+            (missing.ExitCode, missing.Errors));
     }
 
     [Fact]
@@ -64,9 +68,11 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
     {
         var topic = NewName("strict");
         (await RunAsync("topic", "create", topic, "--replicas", "3", "--set", "min.insync.replicas=3")).Succeeded();
-        var findings = (await RunAsync("doctor", "--json")).Lines.Select(line => JsonDocument.Parse(line).RootElement).ToList();
+        var findings = (await RunAsync("doctor", "--json")).Lines.Select(line => JsonDocument.Parse(line).RootElement)
+            .ToList();
         var strict = Assert.Single(
-            findings, finding => finding.GetProperty("problem").GetString()!.EndsWith($": {topic}.", StringComparison.Ordinal));
+            findings,
+            finding => finding.GetProperty("problem").GetString()!.EndsWith($": {topic}.", StringComparison.Ordinal));
         Assert.Equal("warning", strict.GetProperty("danger").GetString());
         Assert.Contains("milena config set topic", strict.GetProperty("remedy").GetString());
         (await RunAsync("topic", "delete", topic, "--yes")).Succeeded();
@@ -81,7 +87,8 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena) :
         var run = await Run.OfAsync(["doctor", "--server", $"{silent.LocalEndPoint}", "--data", Path.GetTempPath()]);
         Assert.Equal((ExitCodes.Unreachable, ""), (run.ExitCode, run.Errors));
         Assert.StartsWith(
-            $"serious: The cluster at {silent.LocalEndPoint} cannot be looked at. No broker responds at {silent.LocalEndPoint}: ", run.Lines[0]);
+            $"serious: The cluster at {silent.LocalEndPoint} cannot be looked at. No broker responds at {silent.LocalEndPoint}: ",
+            run.Lines[0]);
     }
 
     public sealed class ThreeNodes() : MilenaFixture(new TestBrokerOptions

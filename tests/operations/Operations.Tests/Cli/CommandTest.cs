@@ -19,7 +19,9 @@ public abstract class CommandTest(MilenaFixture milena)
     protected static string NewName(string what) => $"{what}-{Guid.NewGuid():N}";
 
     /// <param name="typed">What the user types at prompts; null where there is no terminal.</param>
-    /// <remarks>Any node may get the next request, so all of them have applied what the command changed when the task completes.</remarks>
+    /// <remarks>
+    /// Any node may get the next request, so all of them have applied what the command changed when the task completes.
+    /// </remarks>
     protected async Task<Run> RunAsync(string[] arguments, string? typed = null)
     {
         var run = await Run.OfAsync([.. arguments, "--server", Server], typed);
@@ -43,8 +45,15 @@ public sealed record Run(int ExitCode, string Output, string Errors)
         using var output = new StringWriter { NewLine = "\n" };
         using var errors = new StringWriter { NewLine = "\n" };
         var bytes = new MemoryStream();
-        var terminal = new Terminal(output, errors) { ReadLine = typed is null ? null : () => typed, OpenBytes = () => bytes };
-        return new Run(await new CommandTree([]).RunAsync(arguments, terminal), output.ToString(), errors.ToString()) { Bytes = bytes.ToArray() };
+        var terminal = new Terminal(output, errors)
+        {
+            ReadLine = typed is null ? null : () => typed,
+            OpenBytes = () => bytes,
+        };
+        return new Run(await new CommandTree([]).RunAsync(arguments, terminal), output.ToString(), errors.ToString())
+        {
+            Bytes = bytes.ToArray(),
+        };
     }
 
     /// <summary>The output, where the command has succeeded.</summary>

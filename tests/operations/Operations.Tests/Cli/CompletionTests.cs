@@ -29,7 +29,8 @@ public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena),
         var topic = NewName("sensors");
         await Client.SendAsync(topic, "key", "value");
         Assert.Equal([topic], (await CompleteAsync($"milena topic describe --server {Server} {topic[..12]}")).Lines);
-        Assert.Equal([topic], (await CompleteAsync($"milena config describe --server {Server} topic {topic[..12]}")).Lines);
+        Assert.Equal(
+            [topic], (await CompleteAsync($"milena config describe --server {Server} topic {topic[..12]}")).Lines);
     }
 
     [Theory]
@@ -38,7 +39,8 @@ public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData("fish")]
     [InlineData("pwsh")]
     public async Task Each_shell_has_a_script(string shell) =>
-        Assert.Contains("milena complete", (await Run.OfAsync(["completion", shell])).Succeeded().Replace("\"$1\"", "milena"));
+        Assert.Contains(
+            "milena complete", (await Run.OfAsync(["completion", shell])).Succeeded().Replace("\"$1\"", "milena"));
 
     [Fact]
     public async Task The_manual_has_the_help_of_the_node_and_of_both_kinds_of_commands()
@@ -46,7 +48,10 @@ public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena),
         using var output = new StringWriter();
         Assert.Equal(0, await new CommandList(NodeModules.All, "").RunAsync(["manual"], new Terminal(output, output)));
         var sections = output.ToString().Split("\n.SS milena ").ToDictionary(section => section.Split('\n')[0]);
-        Assert.Contains(".TP\n\\fB\\&\\-\\-registry\\-listen HOST:PORT\\fR\n\\&where the", sections["start"], StringComparison.Ordinal);
+        Assert.Contains(
+            ".TP\n\\fB\\&\\-\\-registry\\-listen HOST:PORT\\fR\n\\&where the",
+            sections["start"],
+            StringComparison.Ordinal);
         Assert.Contains(@"\-\-partitions N\fR", sections["topic create"], StringComparison.Ordinal);
         Assert.Contains(@"tr \-d \(aq\en\(aq", sections["sql test"], StringComparison.Ordinal);
     }

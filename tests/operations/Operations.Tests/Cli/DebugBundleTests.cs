@@ -17,19 +17,28 @@ public sealed class DebugBundleTests(WholeNode node)
         await using var client = MilenaClient.Connect(node.Server);
         await client.Admin.EnsureTopicsAsync([new NewTopic("-letters")]);
         await client.SendAsync("-letters", "key", "a private letter");
-        var log = node.Write("refused hunter2-of-the-shop\nat jdbc:mysql://me:hunter3@db/a?password=hunter4&b=c\n", "node.log");
+        var log = node.Write(
+            "refused hunter2-of-the-shop\nat jdbc:mysql://me:hunter3@db/a?password=hunter4&b=c\n", "node.log");
         var run = await node.RunAsync("debug", "bundle", _zip, "--metrics", node.Metrics, "--log", log);
         Assert.Equal(ExitCodes.Success, run.ExitCode);
         var parts = ReadBundle();
         // The groups and topics of queries that other tests have dropped may go meanwhile.
         Assert.All(parts["missing.txt"].Split('\n')[..^1], line => Assert.Matches("^(topic|group)s/details", line));
-        Assert.Equal("refused (secret)\nat jdbc:mysql://me:(secret)@db/a?password=(secret)&b=c\n", parts["logs/1-node.log"]);
+        Assert.Equal(
+            "refused (secret)\nat jdbc:mysql://me:(secret)@db/a?password=(secret)&b=c\n", parts["logs/1-node.log"]);
         foreach (var (part, text) in new[]
         {
-            ("cluster/brokers.jsonl", node.Server), ("cluster/quorum.jsonl", "leader"), ("cluster/log-directories.jsonl", "directory"),
-            ("settings/broker-1.jsonl", "super.users"), ("topics/details.jsonl", "-letters"), ("metrics/1.txt", "kafka_server_"),
-            ("connectors/settings.yaml", "connection.url"), ("connectors/status.json", "archive"), ("sql/catalog.json", "PAYMENTS_LARGE"),
-            ("schemas/subjects.json", "payments-value"), ("versions/features.jsonl", "metadata.version"),
+            ("cluster/brokers.jsonl", node.Server),
+            ("cluster/quorum.jsonl", "leader"),
+            ("cluster/log-directories.jsonl", "directory"),
+            ("settings/broker-1.jsonl", "super.users"),
+            ("topics/details.jsonl", "-letters"),
+            ("metrics/1.txt", "kafka_server_"),
+            ("connectors/settings.yaml", "connection.url"),
+            ("connectors/status.json", "archive"),
+            ("sql/catalog.json", "PAYMENTS_LARGE"),
+            ("schemas/subjects.json", "payments-value"),
+            ("versions/features.jsonl", "metadata.version"),
         })
         {
             Assert.Contains(text, parts[part], StringComparison.Ordinal);
@@ -46,13 +55,21 @@ public sealed class DebugBundleTests(WholeNode node)
         string[] command =
         [
             "debug", "bundle", _zip, "--server", nowhere, "--worker", $"http://me:hunter2@{nowhere}",
-            "--log", Path.Combine(node.Folder, "none.log"), "--log", node.Write($"first\n{new string('x', 17 << 20)}\nlast\n", "long.log"),
+            "--log", Path.Combine(node.Folder, "none.log"), "--log",
+            node.Write($"first\n{new string('x', 17 << 20)}\nlast\n", "long.log"),
         ];
         Assert.Equal(ExitCodes.Success, (await Run.OfAsync(command)).ExitCode);
         var parts = ReadBundle();
         Assert.Equal("(earlier lines are left out)\nlast\n", parts["logs/2-long.log"]);
         Assert.Superset(
-            new HashSet<string> { "cluster/brokers.jsonl", "connectors/status.json", "sql/catalog.json", "logs/1-none.log", "metrics" },
+            new HashSet<string>
+            {
+                "cluster/brokers.jsonl",
+                "connectors/status.json",
+                "sql/catalog.json",
+                "logs/1-none.log",
+                "metrics",
+            },
             parts["missing.txt"].Split('\n').Select(line => line.Split(':')[0]).ToHashSet());
         Assert.DoesNotContain("hunter2", parts["missing.txt"], StringComparison.Ordinal);
 

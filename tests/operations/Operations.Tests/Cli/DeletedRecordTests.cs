@@ -10,7 +10,8 @@ namespace Milena.Operations.Tests.Cli;
 
 /// <summary>A reader that retention overtakes says which records it lacks.</summary>
 [Trait("Set", "Full")]
-public sealed class DeletedRecordTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable
+public sealed class DeletedRecordTests(MilenaFixture milena)
+    : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable
 {
     private const int Records = 8;
     private const int NewStart = 6;
@@ -26,8 +27,14 @@ public sealed class DeletedRecordTests(MilenaFixture milena) : CommandTest(milen
         await FillAsync();
         await using var client = ConnectAndDeleteAfterFirstFetch();
         var query = new RecordQuery(_partition.Topic) { Start = RecordStart.Oldest };
-        var read = await new TopicReader(client, registry: null).StreamAsync(query, follow: false).ToListAsync().AsTask().InTime();
-        Assert.Equal([(0L, false), (1L, true), (6L, false), (7L, false)], read.Select(record => (record.Offset, record.Damage is not null)));
+        var read = await new TopicReader(client, registry: null)
+            .StreamAsync(query, follow: false)
+            .ToListAsync()
+            .AsTask()
+            .InTime();
+        Assert.Equal(
+            [(0L, false), (1L, true), (6L, false), (7L, false)],
+            read.Select(record => (record.Offset, record.Damage is not null)));
         Assert.Contains("offsets 1 to 5 were deleted", read[1].Damage, StringComparison.Ordinal);
     }
 
@@ -49,7 +56,8 @@ public sealed class DeletedRecordTests(MilenaFixture milena) : CommandTest(milen
             },
         };
         await using var client = MilenaClient.Connect(transport, Server);
-        await using var consumer = client.CreateConsumer<string, byte[]>(options: new ConsumerOptions { OffsetReset = OffsetReset.None });
+        await using var consumer = client.CreateConsumer<string, byte[]>(
+            options: new ConsumerOptions { OffsetReset = OffsetReset.None });
         consumer.Assign(new Dictionary<TopicPartition, long> { [_partition] = 0 });
         await hasFailed.Task.InTime();
         // Another round trip gives the consumer time to queue the error.

@@ -8,8 +8,14 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>Messages, alerts, scripts and pages advise commands. Each of them, with its options, must be one that the program has.</summary>
-/// <remarks>A command ends at a quote, a sign of the shell, a sentence's punctuation or the line's end. Quote one that other words follow.</remarks>
+/// <summary>
+/// Messages, alerts, scripts and pages advise commands. Each of them, with its options, must be one that the program
+/// has.
+/// </summary>
+/// <remarks>
+/// A command ends at a quote, a sign of the shell, a sentence's punctuation or the line's end. Quote one that other
+/// words follow.
+/// </remarks>
 public sealed partial class DocumentedCommandTests
 {
     private static readonly string[] Endings =
@@ -23,7 +29,8 @@ public sealed partial class DocumentedCommandTests
         string[] folders = ["src", "deploy", "docs", "config"];
         var files = folders.SelectMany(FilesBelow).Concat(Directory.EnumerateFiles(Checkout.Root))
             .Concat(FilesBelow("tests").Where(file => Path.GetExtension(file) == ".md"))
-            .Where(file => Endings.Contains(Path.GetExtension(file)) && !Path.GetFileName(file).StartsWith('.')).ToList();
+            .Where(file => Endings.Contains(Path.GetExtension(file)) && !Path.GetFileName(file).StartsWith('.'))
+            .ToList();
         Assert.Contains(Checkout.PathOf("deploy", "monitoring", "alerts.yml"), files);
         List<string> mistakes = [];
         foreach (var file in files)
@@ -49,9 +56,10 @@ public sealed partial class DocumentedCommandTests
     public async Task A_wrong_one_is_found(string text, string word) =>
         Assert.EndsWith($"'{word}' is unknown", Assert.Single(await FindMistakesAsync(text)), StringComparison.Ordinal);
 
-    private static IEnumerable<string> FilesBelow(string folder) => Directory.EnumerateDirectories(Checkout.PathOf(folder))
-        .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "node_modules"))
-        .SelectMany(FilesBelow).Concat(Directory.EnumerateFiles(Checkout.PathOf(folder)));
+    private static IEnumerable<string> FilesBelow(string folder) =>
+        Directory.EnumerateDirectories(Checkout.PathOf(folder))
+            .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "node_modules"))
+            .SelectMany(FilesBelow).Concat(Directory.EnumerateFiles(Checkout.PathOf(folder)));
 
     private static async Task<List<string>> FindMistakesAsync(string text)
     {
@@ -90,10 +98,13 @@ public sealed partial class DocumentedCommandTests
             return words[0];
         }
 
-        var options = words.Where(word => OptionName().IsMatch(word) && word is not ("--help" or "-h")).Select(word => word.Split('=')[0]);
-        if (CommandTree.GroupOf(words[0])?.Parse(words, CommandTree.Parsing) is { CommandResult.Command: ClusterCommand command } parsed)
+        var options = words.Where(word => OptionName().IsMatch(word) && word is not ("--help" or "-h"))
+            .Select(word => word.Split('=')[0]);
+        if (CommandTree.GroupOf(words[0])?.Parse(words, CommandTree.Parsing)
+            is { CommandResult.Command: ClusterCommand command } parsed)
         {
-            return options.Except(command.Options.SelectMany(option => option.Aliases.Append(option.Name))).FirstOrDefault()
+            return options.Except(command.Options.SelectMany(option => option.Aliases.Append(option.Name)))
+                .FirstOrDefault()
                 ?? parsed.UnmatchedTokens.FirstOrDefault(word => isWhole && char.IsAsciiLetterLower(word[0]));
         }
 
@@ -121,7 +132,8 @@ public sealed partial class DocumentedCommandTests
         return exitCode == 0 ? output.ToString() : null;
     }
 
-    // Not a folder of that name, nor the value of another program's option. A word with punctuation behind it is the last.
+    // Not a folder of that name, nor the value of another program's option. A word with punctuation behind it is the
+    // last.
     [GeneratedRegex("""
         (?<opening>[`'>]|^[ ]*)? (?<![\w.$=-]|(?<!milena|net\d+\.0)/|\s--?[a-zA-Z-]+[ ]) milena (?=[ ](--)?[a-z])
         ((?<![.,:]) [ ] (?<word>"[^"\n]*"|'[^'\n]*'|[^\s"'`|;\#&<>()\\]+))+

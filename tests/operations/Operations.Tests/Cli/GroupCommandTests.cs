@@ -15,13 +15,16 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
         var (topic, group) = await CreateTopicAndGroupAsync(records: 5, read: 4);
         Assert.Matches($@"(?m)^{group} +classic +Empty +0 +1$", (await RunAsync("group", "list", group)).Succeeded());
 
-        var preview = (await RunAsync("group", "reset", group, "--to", "-3", "--dry-run", "--output", "json")).Succeeded();
-        Assert.Equal($$"""{"topic":"{{topic}}","partition":0,"from":4,"to":1,"readAgain":3,"leftOut":0}""" + "\n", preview);
+        var preview = (await RunAsync("group", "reset", group, "--to", "-3", "--dry-run", "--output", "json"))
+            .Succeeded();
+        Assert.Equal(
+            $$"""{"topic":"{{topic}}","partition":0,"from":4,"to":1,"readAgain":3,"leftOut":0}""" + "\n", preview);
         Assert.Equal(4, await GetCommittedOffsetAsync(group, topic));
 
         var rejected = await RunAsync("group", "reset", group, "--to", "earliest");
         Assert.Equal(
-            (ExitCodes.Usage, $"milena: The group '{group}' will read 4 records again, and leave 0 out. Add --yes to do it without being asked.\n"),
+            (ExitCodes.Usage,
+                $"milena: The group '{group}' will read 4 records again, and leave 0 out. Add --yes to do it without being asked.\n"),
             (rejected.ExitCode, rejected.Errors));
         Assert.Equal(4, await GetCommittedOffsetAsync(group, topic));
 
@@ -33,7 +36,8 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
     public async Task A_group_is_described_and_deleted()
     {
         var (topic, group) = await CreateTopicAndGroupAsync(records: 3, read: 1);
-        using var described = JsonDocument.Parse((await RunAsync("group", "describe", group, "--output", "json")).Succeeded());
+        using var described = JsonDocument.Parse(
+            (await RunAsync("group", "describe", group, "--output", "json")).Succeeded());
         Assert.Equal(2, described.RootElement.GetProperty("lag").GetInt64());
         Assert.Equal(topic, described.RootElement.GetProperty("partitions")[0].GetProperty("topic").GetString());
         Assert.True(described.RootElement.TryGetProperty("unreadSince", out _));
@@ -51,10 +55,12 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
         var group = NewName("stuck");
         await Client.SendAsync(topic, "key", "value");
         var timeout = Wait.Token();
-        await using var consumer = Client.CreateConsumer<string, string>([topic], group, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero });
+        await using var consumer = Client.CreateConsumer<string, string>(
+            [topic], group, new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero });
         await consumer.NextAsync(timeout);
 
-        using var described = JsonDocument.Parse((await RunAsync("group", "describe", group, "--output", "json")).Succeeded());
+        using var described = JsonDocument.Parse(
+            (await RunAsync("group", "describe", group, "--output", "json")).Succeeded());
         var partition = described.RootElement.GetProperty("partitions")[0];
         Assert.Equal(topic, partition.GetProperty("topic").GetString());
         Assert.Equal(JsonValueKind.Null, partition.GetProperty("lag").ValueKind);
@@ -76,20 +82,25 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
 
         var timeout = Wait.Token();
         await using (var client = MilenaClient.Connect(Server))
-        await using (var consumer = client.CreateShareConsumer<string, string>([topic], group, new ShareConsumerOptions { AcceptsByItself = false }))
+        await using (var consumer = client.CreateShareConsumer<string, string>(
+            [topic], group, new ShareConsumerOptions { AcceptsByItself = false }))
         {
             consumer.Acknowledge(await consumer.NextAsync(timeout));
             await consumer.CommitAsync(timeout);
-            Assert.Matches($"(?m)^{group} +share +Stable +1 +2$", (await RunAsync("group", "list", "--type", "share")).Succeeded());
+            Assert.Matches(
+                $"(?m)^{group} +share +Stable +1 +2$",
+                (await RunAsync("group", "list", "--type", "share")).Succeeded());
         }
 
-        using var described = JsonDocument.Parse((await RunAsync("group", "describe", group, "--output", "json")).Succeeded());
+        using var described = JsonDocument.Parse(
+            (await RunAsync("group", "describe", group, "--output", "json")).Succeeded());
         Assert.Equal(
             (1, 2),
             (described.RootElement.GetProperty("partitions")[0].GetProperty("committed").GetInt64(),
                 described.RootElement.GetProperty("lag").GetInt64()));
         (await RunAsync("group", "reset", group, "--to", "latest", "--yes")).Succeeded();
-        Assert.Equal(3, (await Client.Admin.ListShareOffsetsAsync([group]))[group][new TopicPartition(topic, 0)].Offset);
+        Assert.Equal(
+            3, (await Client.Admin.ListShareOffsetsAsync([group]))[group][new TopicPartition(topic, 0)].Offset);
         (await RunAsync("group", "delete", group, "--topic", topic, "--yes")).Succeeded();
         Assert.Empty((await Client.Admin.ListShareOffsetsAsync([group]))[group]);
         (await RunAsync("group", "delete", group, "--yes")).Succeeded();
@@ -104,7 +115,8 @@ public sealed class GroupCommandTests(MilenaFixture milena) : CommandTest(milena
             await Client.SendAsync(topic, "key", $"{i}");
         }
 
-        (await Client.Admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, long> { [new(topic, 0)] = read })).ThrowIfFailed();
+        (await Client.Admin.AlterGroupOffsetsAsync(
+            group, new Dictionary<TopicPartition, long> { [new(topic, 0)] = read })).ThrowIfFailed();
         return (topic, group);
     }
 

@@ -16,7 +16,8 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
         Assert.Equal("-1\n", (await RunAsync("key", "version", topic, "a")).Succeeded());
         for (var i = 0; i < 2; i++)
         {
-            var first = await RunAsync("key", "append", topic, "a", "--expect", "-1", "--value", "x", "--value", "y", "--id", "first");
+            var first = await RunAsync(
+                "key", "append", topic, "a", "--expect", "-1", "--value", "x", "--value", "y", "--id", "first");
             Assert.Equal("Appended. The new version is 1.\n", first.Succeeded());
         }
 
@@ -28,7 +29,10 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
 
         (await RunAsync("key", "append", topic, "a", "--expect", "1", "--delete")).Succeeded();
         Assert.Equal(["x", "y"], (await RunAsync("key", "read", topic, "a", "--values-only")).Lines);
-        Assert.EndsWith(":2  a  -", Assert.Single((await RunAsync("key", "read", topic, "a", "--latest")).Lines), StringComparison.Ordinal);
+        Assert.EndsWith(
+            ":2  a  -",
+            Assert.Single((await RunAsync("key", "read", topic, "a", "--latest")).Lines),
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -40,8 +44,10 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     {
         var topic = await CreateIndexedTopicAsync();
         (await RunAsync("produce", topic, "--key", key, "--key-format", format, "--value", "x")).Succeeded();
-        (await RunAsync("key", "append", topic, key, "--key-format", format, "--expect", "0", "--value", "y")).Succeeded();
-        Assert.Equal("x\ny\n", (await RunAsync("key", "read", topic, key, "--key-format", format, "--values-only")).Succeeded());
+        (await RunAsync("key", "append", topic, key, "--key-format", format, "--expect", "0", "--value", "y"))
+            .Succeeded();
+        Assert.Equal(
+            "x\ny\n", (await RunAsync("key", "read", topic, key, "--key-format", format, "--values-only")).Succeeded());
     }
 
     [Fact]
@@ -52,7 +58,10 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
         try
         {
             var lines = Enumerable.Range(0, 10_001).Select(i => $"{i}").ToArray();
-            Assert.StartsWith("milena: Line 3: 'x' is no whole number", (await AppendAsync(["1", "", "x"])).Errors, StringComparison.Ordinal);
+            Assert.StartsWith(
+                "milena: Line 3: 'x' is no whole number",
+                (await AppendAsync(["1", "", "x"])).Errors,
+                StringComparison.Ordinal);
             Assert.Contains("at most 10000 records", (await AppendAsync(lines)).Errors, StringComparison.Ordinal);
             Assert.Equal(ExitCodes.Usage, (await AppendAsync([])).ExitCode);
             (await AppendAsync(lines[..2500])).Succeeded();
@@ -67,11 +76,13 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
         async Task<Run> AppendAsync(string[] lines)
         {
             await File.WriteAllLinesAsync(file, lines);
-            return await RunAsync("key", "append", topic, "a", "--expect", "none", "--file", file, "--value-format", "integer");
+            return await RunAsync(
+                "key", "append", topic, "a", "--expect", "none", "--file", file, "--value-format", "integer");
         }
 
         async Task<IReadOnlyList<string>> ReadAsync(params string[] options) =>
-            (await RunAsync(["key", "read", topic, "a", "--values-only", "--value-format", "integer", .. options])).Lines;
+            (await RunAsync(["key", "read", topic, "a", "--values-only", "--value-format", "integer", .. options]))
+                .Lines;
     }
 
     [Theory]
@@ -97,7 +108,8 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
         await Assert.ThrowsAsync<ClientException>(() => KeysWith("key").ReadAsync(new RecordQuery(topic), key, 0));
         await Assert.ThrowsAsync<ClientException>(() => KeysWith("key").AppendAsync(topic, key, 99, [new(null)]));
 
-        KeyAccess KeysWith(string masked) => new TopicReader(Client, null, new MaskRules([], [$"{topic}:{masked}"])).Keys;
+        KeyAccess KeysWith(string masked) =>
+            new TopicReader(Client, null, new MaskRules([], [$"{topic}:{masked}"])).Keys;
     }
 
     [Theory]
@@ -112,7 +124,8 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
         (await RunAsync("topic", "create", single, "--partitions", "1", "--set", "milena.key.index=true")).Succeeded();
         (await RunAsync(For(single))).Succeeded();
 
-        Assert.Contains("cannot get its key index back. Add --yes", (await RunAsync(For(final))).Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            "cannot get its key index back. Add --yes", (await RunAsync(For(final))).Errors, StringComparison.Ordinal);
         (await RunAsync("key", "version", final, "a")).Succeeded();
         (await RunAsync([.. For(final), "--yes"])).Succeeded();
         var settings = await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(final));
@@ -125,7 +138,8 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     private async Task<string> CreateIndexedTopicAsync()
     {
         var topic = NewName("keys");
-        await Client.Admin.CreateTopicAsync(topic, partitions: 3, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await Client.Admin.CreateTopicAsync(
+            topic, partitions: 3, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
         return topic;
     }
 }

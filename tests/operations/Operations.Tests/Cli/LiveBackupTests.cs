@@ -8,7 +8,8 @@ using Milena.Testing;
 namespace Milena.Operations.Tests.Cli;
 
 [Trait("Set", "Full")]
-public sealed class LiveBackupTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable
+public sealed class LiveBackupTests(MilenaFixture milena)
+    : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-backup-").FullName;
 
@@ -19,7 +20,8 @@ public sealed class LiveBackupTests(MilenaFixture milena) : CommandTest(milena),
     {
         var topic = NewName("shared");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
-        await using var producer = Client.CreateProducer(new() { TransactionalId = NewName("slow"), TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var producer = Client.CreateProducer(
+            new() { TransactionalId = NewName("slow"), TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, "slow"u8.ToArray(), [], partition: 0);
         await Client.SendAsync(topic, "done", "a group has committed what this was made from");
@@ -43,7 +45,9 @@ public sealed class LiveBackupTests(MilenaFixture milena) : CommandTest(milena),
         Assert.Equal(2, (await run).Records);
     }
 
-    /// <param name="isReplaced">Whether another topic gets its name at once: its records are not those that were to be copied.</param>
+    /// <param name="isReplaced">
+    /// Whether another topic gets its name at once: its records are not those that were to be copied.
+    /// </param>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -59,14 +63,15 @@ public sealed class LiveBackupTests(MilenaFixture milena) : CommandTest(milena),
 
         using var store = new FolderStore(_folder);
         var isDeleted = false;
-        var result = await new ClusterBackup(Client, store).RunAsync(topic => topic == first || topic == second, (_, _) =>
-        {
-            if (!isDeleted)
+        var result = await new ClusterBackup(Client, store)
+            .RunAsync(topic => topic == first || topic == second, (_, _) =>
             {
-                isDeleted = true;
-                Task.Run(() => DeleteAsync(second, isReplaced)).GetAwaiter().GetResult();
-            }
-        }).InTime();
+                if (!isDeleted)
+                {
+                    isDeleted = true;
+                    Task.Run(() => DeleteAsync(second, isReplaced)).GetAwaiter().GetResult();
+                }
+            }).InTime();
         var copied = result.Manifest.Topics.Select(topic => topic.Name).ToList();
         Assert.Contains(first, copied);
         Assert.False(isReplaced && copied.Contains(second));
@@ -85,21 +90,28 @@ public sealed class LiveBackupTests(MilenaFixture milena) : CommandTest(milena),
         var run = await RunAsync("backup", _folder, "--topics", $"{first}*");
         Assert.NotEqual(ExitCodes.Success, run.ExitCode);
         Assert.Contains($"The topic '{first}' is not the one", run.Errors, StringComparison.Ordinal);
-        Assert.StartsWith("Copied 0 new records", (await RunAsync("backup", _folder, "--topics", second)).Succeeded(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Copied 0 new records",
+            (await RunAsync("backup", _folder, "--topics", second)).Succeeded(),
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task The_retention_of_all_topics_holds_before_their_records_are_back()
     {
         await using var broker = await MilenaTestBroker.StartAsync(
-            new TestBrokerOptions { Settings = new Dictionary<string, string> { ["log.retention.check.interval.ms"] = "10" } });
+            new TestBrokerOptions
+            {
+                Settings = new Dictionary<string, string> { ["log.retention.check.interval.ms"] = "10" },
+            });
         var admin = broker.Client.Admin;
         await admin.AlterConfigAsync(ConfigResource.AllBrokers, "log.retention.ms", "-1");
         var topics = Enumerable.Range(0, 5).Select(_ => NewName("old")).ToList();
         foreach (var topic in topics)
         {
             await admin.CreateTopicAsync(topic, partitions: 1);
-            await broker.Client.SendAsync(topic, "key", "value", timestamp: new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero));
+            await broker.Client.SendAsync(
+                topic, "key", "value", timestamp: new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero));
         }
 
         Assert.Equal(0, (await Run.OfAsync(["backup", _folder, "--server", broker.BootstrapServers])).ExitCode);

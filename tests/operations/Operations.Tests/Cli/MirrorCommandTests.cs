@@ -16,11 +16,13 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
     public async Task A_mirror_is_started_watched_switched_handed_back_and_stopped_and_never_shows_its_secrets()
     {
         const string Secret = "open-sesame";
-        await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["orders", "payments"] });
+        await using var source =
+            await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["orders", "payments"] });
         await source.Client.SendAsync("orders", "key", "value");
         string[] start =
         [
-            "mirror", "start", "old", "--from", source.BootstrapServers, "--topics", "orders,payments,paymnets", "--set", "switch.quiet.ms=1",
+            "mirror", "start", "old", "--from", source.BootstrapServers, "--topics", "orders,payments,paymnets",
+            "--set", "switch.quiet.ms=1",
             "--set", $"ssl.key.password={Secret}", "--set", $"other.url=http://user:{Secret}@127.0.0.1",
         ];
         var tried = await RunAsync([.. start, "--exclude-topics", @"tmp-*,old.*,a\d*", "--dry-run"]);
@@ -34,16 +36,20 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
 
             """,
             tried.Errors);
-        Assert.StartsWith("There are no mirrors.", (await RunAsync("mirror", "list")).Succeeded(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "There are no mirrors.", (await RunAsync("mirror", "list")).Succeeded(), StringComparison.Ordinal);
         var offsets = new Dictionary<TopicPartition, CommittedOffset> { [new("orders", 0)] = new(1) };
         (await source.Client.Admin.AlterGroupOffsetsAsync("billing", offsets)).ThrowIfFailed();
         Assert.Equal(ExitCodes.Success, (await RunAsync([.. start, "--groups", "biling"])).ExitCode);
-        Assert.Matches("offsets are not copied: billing.", (await StatusWithAsync(MirrorEvents.Groups, "billing")).Output);
+        Assert.Matches(
+            "offsets are not copied: billing.", (await StatusWithAsync(MirrorEvents.Groups, "billing")).Output);
 
         var status = await Wait.UntilAsync(
             () => RunAsync("mirror", "status", "old", "--settings", "--partitions"),
-            run => Regex.Count(run.Output, "following +in sync") == 2 && Regex.IsMatch(run.Output, "(?m)^health +in sync$"));
-        using var json = JsonDocument.Parse((await RunAsync("mirror", "status", "old", "--partitions", "--output", "json")).Succeeded());
+            run => Regex.Count(run.Output, "following +in sync") == 2
+                && Regex.IsMatch(run.Output, "(?m)^health +in sync$"));
+        using var json = JsonDocument.Parse(
+            (await RunAsync("mirror", "status", "old", "--partitions", "--output", "json")).Succeeded());
         Assert.Equal("in step", json.RootElement.GetProperty("verdict").GetString());
         Assert.True(json.RootElement.GetProperty("partitions")[0].TryGetProperty("secondsSinceAnswer", out _));
         Assert.Matches("(?m)^topics +paymnets +no +It matches no topic", status.Succeeded());
@@ -54,12 +60,21 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
 
         (await RunAsync("mirror", "pause", "old", "orders,payments")).Succeeded();
         Assert.Equal(ExitCodes.Failure, (await RunAsync("mirror", "drill", "unknown")).ExitCode);
-        Assert.Contains("end of orders, payments is not known", (await RunAsync("mirror", "drill", "old")).Succeeded(), StringComparison.Ordinal);
-        using var drill = JsonDocument.Parse((await RunAsync("mirror", "drill", "old", "--output", "json")).Succeeded());
+        Assert.Contains(
+            "end of orders, payments is not known",
+            (await RunAsync("mirror", "drill", "old")).Succeeded(),
+            StringComparison.Ordinal);
+        using var drill = JsonDocument.Parse(
+            (await RunAsync("mirror", "drill", "old", "--output", "json")).Succeeded());
         Assert.Equal(
-            ["orders", "payments"], drill.RootElement.GetProperty("partitions").EnumerateArray().Select(row => row.GetProperty("topic").GetString()));
+            ["orders", "payments"],
+            drill.RootElement.GetProperty("partitions")
+                .EnumerateArray()
+                .Select(row => row.GetProperty("topic").GetString()));
         var rejected = await RunAsync("mirror", "switch", "old", "orders");
-        Assert.Equal((ExitCodes.Failure, true), (rejected.ExitCode, rejected.Errors.Contains("'orders' is paused", StringComparison.Ordinal)));
+        Assert.Equal(
+            (ExitCodes.Failure, true),
+            (rejected.ExitCode, rejected.Errors.Contains("'orders' is paused", StringComparison.Ordinal)));
         (await RunAsync("mirror", "resume", "old", "orders", "payments")).Succeeded();
         using var switched = JsonDocument.Parse(
             (await RunAsync("mirror", "switch", "old", "orders", "--wait", "3m", "--output", "json")).Succeeded());
@@ -85,6 +100,9 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         Assert.Equal(2, (await Client.SendAsync("orders", "key", "here")).Offset);
 
         Task<Run> StatusWithAsync(string kind, string words) => Broker.WhenRoundsYieldAsync(
-            "old", kind, () => RunAsync("mirror", "status", "old"), run => run.Output.Contains(words, StringComparison.Ordinal));
+            "old",
+            kind,
+            () => RunAsync("mirror", "status", "old"),
+            run => run.Output.Contains(words, StringComparison.Ordinal));
     }
 }

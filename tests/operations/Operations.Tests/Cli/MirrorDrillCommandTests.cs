@@ -18,7 +18,8 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
 
     private static readonly string[] Worker =
     [
-        "--connect-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1",
+        "--connect-listen", "127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0", "--set",
+        "offsets.topic.num.partitions=1",
         "--set", "connect.offset.flush.interval.ms=200", "--set", "connect.offset.storage.partitions=1",
         "--set", "connect.status.storage.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1",
     ];
@@ -37,7 +38,9 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
         await CreateConnectorAsync("in", "FileStreamSource", input, "topic=lines");
         await CreateConnectorAsync("out", "FileStreamSink", Path.Combine(_folder, "output"), "topics=lines");
         var worker = $"{_source[1].AddressOf(ConnectModule.Port)}";
-        (await RunAsync("start", "--from", _source.BootstrapServers, "--topics", "lines", "--groups", "jobs", "--connectors", worker)).Succeeded();
+        (await RunAsync(
+            "start", "--from", _source.BootstrapServers, "--topics", "lines", "--groups", "jobs", "--connectors",
+            worker)).Succeeded();
 
         var drill = await WhenDrillShowsAsync("connector +out +lines +0 +- +2 +- +- +- +-$");
         Assert.Contains("What these sinks would lose or repeat is not known: out.", drill, StringComparison.Ordinal);
@@ -45,10 +48,13 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
 
         (await RunAsync("pause", "lines")).Succeeded();
         await File.AppendAllLinesAsync(input, ["2", "3", "4"]);
-        (await source.Admin.AlterShareOffsetsAsync("jobs", new Dictionary<TopicPartition, long> { [new("lines", 0)] = 1 })).ThrowIfFailed();
+        (await source.Admin.AlterShareOffsetsAsync(
+            "jobs", new Dictionary<TopicPartition, long> { [new("lines", 0)] = 1 })).ThrowIfFailed();
         (await RunAsync("change", "--groups", "*")).Succeeded();
         drill = await WhenDrillShowsAsync(
-            "connector +out +lines +0 +5 +2 +- +- +2 +4$", "share group +jobs +lines +0 +1 +1 ", "connectors +in .*pending .*lines-0 up to offset 4");
+            "connector +out +lines +0 +5 +2 +- +- +2 +4$",
+            "share group +jobs +lines +0 +1 +1 ",
+            "connectors +in .*pending .*lines-0 up to offset 4");
         Assert.Matches("(?m)^records known to be missing +3$", drill);
         Assert.DoesNotContain("What these sinks", drill, StringComparison.Ordinal);
         Assert.Contains("Share groups also get the records again", drill, StringComparison.Ordinal);
@@ -93,12 +99,15 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
         Directory.Delete(_folder, recursive: true);
     }
 
-    private async Task CreateConnectorAsync(string name, string type, string file, string topicSetting) => (await Run.OfAsync(
-    [
-        "connect", "apply", name, "--worker", $"{_source[1].AddressOf(ConnectModule.Port)}", "--set", $"connector.class={type}",
-        "--set", $"file={file}", "--set", topicSetting, "--set", "key.converter=org.apache.kafka.connect.storage.StringConverter",
-        "--set", "value.converter=org.apache.kafka.connect.storage.StringConverter",
-    ])).Succeeded();
+    private async Task CreateConnectorAsync(string name, string type, string file, string topicSetting) =>
+        (await Run.OfAsync(
+        [
+            "connect", "apply", name, "--worker", $"{_source[1].AddressOf(ConnectModule.Port)}", "--set",
+            $"connector.class={type}",
+            "--set", $"file={file}", "--set", topicSetting, "--set",
+            "key.converter=org.apache.kafka.connect.storage.StringConverter",
+            "--set", "value.converter=org.apache.kafka.connect.storage.StringConverter",
+        ])).Succeeded();
 
     private async Task<Run> RunAsync(string command, params string[] arguments)
     {
@@ -107,7 +116,9 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
         return run;
     }
 
-    /// <summary>Runs the drill after each round of the connectors' copier, until a line begins with each pattern.</summary>
+    /// <summary>
+    /// Runs the drill after each round of the connectors' copier, until a line begins with each pattern.
+    /// </summary>
     private Task<string> WhenDrillShowsAsync(params string[] patterns) => Wait.WhenAsync(
         () => _own[1].Context.Get<MirrorsService>().WhenRoundCompletesAsync(Mirror, "connectors", skipPause: false),
         async () => (await RunAsync("drill")).Output,

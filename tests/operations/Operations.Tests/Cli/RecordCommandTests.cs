@@ -15,14 +15,21 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
     {
         var topic = NewName("records");
         await Client.Admin.CreateTopicAsync(topic, partitions: 2);
-        Assert.Equal($"Wrote 1 record to '{topic}'.\n", (await RunAsync("produce", topic, "--key", "alice", "--value", """{"total":5}""", "--value-format", "json", "--header", "source=test", "--partition", "1")).Succeeded());
+        Assert.Equal(
+            $"Wrote 1 record to '{topic}'.\n",
+            (await RunAsync(
+                "produce", topic, "--key", "alice", "--value", """{"total":5}""", "--value-format", "json", "--header",
+                "source=test", "--partition", "1")).Succeeded());
         (await RunAsync("produce", topic, "--key", "bob", "--delete", "--partition", "0")).Succeeded();
         using var found = JsonDocument.Parse(
-            (await RunAsync("consume", topic, "--from", "earliest", "--where", "total = 5", "--output", "json")).Succeeded());
+            (await RunAsync("consume", topic, "--from", "earliest", "--where", "total = 5", "--output", "json"))
+                .Succeeded());
         Assert.Equal("""{"total":5}""", found.RootElement.GetProperty("value").GetRawText());
         Assert.Equal("""[{"name":"source","value":"test"}]""", found.RootElement.GetProperty("headers").GetRawText());
         Assert.EndsWith(
-            "  0:0  bob  -\n", (await RunAsync("consume", topic, "--from", "earliest", "--key", "bob")).Succeeded(), StringComparison.Ordinal);
+            "  0:0  bob  -\n",
+            (await RunAsync("consume", topic, "--from", "earliest", "--key", "bob")).Succeeded(),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -34,7 +41,9 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         try
         {
             await File.WriteAllLinesAsync(file, Enumerable.Range(0, 100).Select(i => $"key-{i}|value {i}"));
-            Assert.Equal($"Wrote 100 records to '{topic}'.\n", (await RunAsync("produce", topic, "--file", file, "--separator", "|")).Succeeded());
+            Assert.Equal(
+                $"Wrote 100 records to '{topic}'.\n",
+                (await RunAsync("produce", topic, "--file", file, "--separator", "|")).Succeeded());
             Assert.Equal(100, (await RunAsync("consume", topic, "--from", "earliest", "--values-only")).Lines.Count);
             Assert.Equal(7, (await RunAsync("consume", topic, "--last", "7")).Lines.Count);
             await File.WriteAllLinesAsync(file, ["1", "2", "three"]);
@@ -55,15 +64,19 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         var topic = NewName("headers");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
         (await RunAsync("produce", topic, "--value", "x", "--header", "via=a", "--header", "via= b=c")).Succeeded();
-        using var found = JsonDocument.Parse((await RunAsync("consume", topic, "--from", "earliest", "--output", "json")).Succeeded());
-        Assert.Equal("""[{"name":"via","value":"a"},{"name":"via","value":" b=c"}]""", found.RootElement.GetProperty("headers").GetRawText());
+        using var found = JsonDocument.Parse(
+            (await RunAsync("consume", topic, "--from", "earliest", "--output", "json")).Succeeded());
+        Assert.Equal(
+            """[{"name":"via","value":"a"},{"name":"via","value":" b=c"}]""",
+            found.RootElement.GetProperty("headers").GetRawText());
     }
 
     [Theory]
     [InlineData(
         "Line 2: There is no '|' between key and value. Nothing was written.",
         new byte[] { (byte)'a', (byte)'|', (byte)'b', (byte)'\n', (byte)'c' })]
-    [InlineData("Line 2: It is not in UTF-8.", new byte[] { (byte)'a', (byte)'|', (byte)'b', (byte)'\n', 0xff, (byte)'|' })]
+    [InlineData(
+        "Line 2: It is not in UTF-8.", new byte[] { (byte)'a', (byte)'|', (byte)'b', (byte)'\n', 0xff, (byte)'|' })]
     public async Task A_line_that_cannot_be_written_is_named_and_nothing_is_written(string message, byte[] content)
     {
         var topic = NewName("torn");
@@ -87,7 +100,8 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
     public async Task A_record_that_the_cluster_refuses_is_named_with_its_line()
     {
         var topic = NewName("small");
-        await Client.Admin.CreateTopicAsync(topic, partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "1000" });
+        await Client.Admin.CreateTopicAsync(
+            topic, partitions: 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "1000" });
         var file = Path.GetTempFileName();
         try
         {
@@ -101,7 +115,9 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
             await File.WriteAllLinesAsync(file, [new string('x', 2_000_000)]);
             var tooLarge = await RunAsync("produce", topic, "--file", file);
             Assert.EndsWith(
-                "Set max.request.size in a file, and name it with --config. Nothing was written.\n", tooLarge.Errors, StringComparison.Ordinal);
+                "Set max.request.size in a file, and name it with --config. Nothing was written.\n",
+                tooLarge.Errors,
+                StringComparison.Ordinal);
         }
         finally
         {
@@ -114,8 +130,13 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
     {
         var topic = NewName("bytes");
         await Client.SendAsync(topic, "key", new byte[] { 0xff, 0xfe, 0x00 });
-        Assert.Equal(new byte[] { 0xff, 0xfe, 0x00, (byte)'\n' }, (await RunAsync("consume", topic, "--from", "earliest", "--values-only")).Bytes);
-        Assert.Equal("fffe00\n", (await RunAsync("consume", topic, "--from", "earliest", "--values-only", "--value-format", "hex")).Succeeded());
+        Assert.Equal(
+            new byte[] { 0xff, 0xfe, 0x00, (byte)'\n' },
+            (await RunAsync("consume", topic, "--from", "earliest", "--values-only")).Bytes);
+        Assert.Equal(
+            "fffe00\n",
+            (await RunAsync("consume", topic, "--from", "earliest", "--values-only", "--value-format", "hex"))
+                .Succeeded());
     }
 
     [Fact]
@@ -128,10 +149,14 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         // Bound and not listening: connections are refused, and no other process gets the port.
         using var unused = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         unused.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        var run = await RunAsync("consume", topic, "--from", "earliest", "--registry", $"http://{unused.LocalEndPoint}");
+        var run =
+            await RunAsync("consume", topic, "--from", "earliest", "--registry", $"http://{unused.LocalEndPoint}");
         Assert.Equal((ExitCodes.Success, 2), (run.ExitCode, run.Lines.Count));
-        Assert.StartsWith("milena: The data seems to have schema 7, which cannot be read: ", run.Errors, StringComparison.Ordinal);
-        Assert.Contains("--registry", Assert.Single(run.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "milena: The data seems to have schema 7, which cannot be read: ", run.Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            "--registry", Assert.Single(run.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)),
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -139,7 +164,8 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
     [InlineData("--value", "total", ExitCodes.Failure)]
     [InlineData("--where", "key = 'other'", ExitCodes.Success)]
     [InlineData("--key", "other", ExitCodes.Success)]
-    public async Task A_filter_that_needs_data_which_cannot_be_decoded_counts_it_and_fails(string option, string filter, int exitCode)
+    public async Task A_filter_that_needs_data_which_cannot_be_decoded_counts_it_and_fails(
+        string option, string filter, int exitCode)
     {
         var topic = NewName("undecoded");
         await Client.SendAsync(topic, "key", new byte[] { 0, 0, 0, 0, 7, 2, (byte)'a' });
@@ -147,10 +173,13 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         using var unused = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         unused.Bind(new IPEndPoint(IPAddress.Loopback, 0));
 
-        var run = await RunAsync("consume", topic, "--from", "earliest", option, filter, "--registry", $"http://{unused.LocalEndPoint}");
+        var run = await RunAsync(
+            "consume", topic, "--from", "earliest", option, filter, "--registry", $"http://{unused.LocalEndPoint}");
 
         Assert.Equal((exitCode, 1), (run.ExitCode, run.Lines.Count));
-        Assert.Equal(exitCode == ExitCodes.Failure, run.Errors.Contains($"1 record was dropped: topic {topic}", StringComparison.Ordinal));
+        Assert.Equal(
+            exitCode == ExitCodes.Failure,
+            run.Errors.Contains($"1 record was dropped: topic {topic}", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -161,7 +190,8 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var asked = ServeSchemaOnceAsync(listener);
-        var run = await RunAsync("consume", topic, "--from", "earliest", "--registry", $"http://{listener.LocalEndpoint}");
+        var run =
+            await RunAsync("consume", topic, "--from", "earliest", "--registry", $"http://{listener.LocalEndpoint}");
         await asked;
         Assert.StartsWith("milena: The data does not fit schema 7", run.Errors, StringComparison.Ordinal);
         Assert.DoesNotContain("--registry", run.Errors, StringComparison.Ordinal);
@@ -177,12 +207,16 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         listener.Start();
         try
         {
-            await File.WriteAllTextAsync(config, $"schema.registry.url=http://{listener.LocalEndpoint}\nbasic.auth.user.info=alice:secret\n");
+            await File.WriteAllTextAsync(
+                config, $"schema.registry.url=http://{listener.LocalEndpoint}\nbasic.auth.user.info=alice:secret\n");
             var asked = ServeSchemaOnceAsync(listener);
-            (await RunAsync("produce", topic, "--value", "\"a\"", "--value-format", "schema", "--config", config)).Succeeded();
+            (await RunAsync("produce", topic, "--value", "\"a\"", "--value-format", "schema", "--config", config))
+                .Succeeded();
             Assert.Contains("Authorization: Basic YWxpY2U6c2VjcmV0", await asked);
             Assert.Equal(
-                "00000000070261\n", (await RunAsync("consume", topic, "--from", "earliest", "--values-only", "--value-format", "hex")).Succeeded());
+                "00000000070261\n",
+                (await RunAsync("consume", topic, "--from", "earliest", "--values-only", "--value-format", "hex"))
+                    .Succeeded());
         }
         finally
         {
@@ -217,7 +251,9 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         }
 
         const string schema = """{"subject":"any","version":1,"id":7,"schema":"\"string\""}""";
-        await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {schema.Length}\r\nConnection: close\r\n\r\n{schema}"));
+        await stream.WriteAsync(
+            Encoding.ASCII.GetBytes(
+                $"HTTP/1.1 200 OK\r\nContent-Length: {schema.Length}\r\nConnection: close\r\n\r\n{schema}"));
         return lines;
     }
 }

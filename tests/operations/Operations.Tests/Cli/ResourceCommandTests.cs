@@ -16,7 +16,10 @@ public sealed class ResourceCommandTests(WholeNode node)
 {
     private const string Password = "hunter2-of-the-shop";
 
-    /// <summary>The second version of the address is not compatible, and the order refers to it by a number that no new registry gives it.</summary>
+    /// <summary>
+    /// The second version of the address is not compatible, and the order refers to it by a number that no new registry
+    /// gives it.
+    /// </summary>
     private const string History = """
         schemas:
           order:
@@ -38,12 +41,18 @@ public sealed class ResourceCommandTests(WholeNode node)
         var file = await ApplyGuideAsync(node);
         Assert.Equal("Nothing has to change.\n", AssertSuccess(await node.RunAsync("apply", file)).Output);
         var export = AssertSuccess(await node.RunAsync("export")).Output;
-        Assert.Contains("connection.password: {env: CONNECTOR_ARCHIVE_CONNECTION_PASSWORD}", export, StringComparison.Ordinal);
+        Assert.Contains(
+            "connection.password: {env: CONNECTOR_ARCHIVE_CONNECTION_PASSWORD}", export, StringComparison.Ordinal);
         Assert.Contains("auto.offset.reset' = 'earliest';", export, StringComparison.Ordinal);
-        Assert.Equal("Nothing would change.\n", AssertSuccess(await node.RunAsync("plan", node.Write(export), "--prune", "--exit-code")).Output);
+        Assert.Equal(
+            "Nothing would change.\n",
+            AssertSuccess(await node.RunAsync("plan", node.Write(export), "--prune", "--exit-code")).Output);
 
         // The topic that a query writes to stays, though the file does not name it.
-        Assert.DoesNotContain("PAYMENTS_LARGE", AssertSuccess(await node.RunAsync("plan", file, "--prune")).Output, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "PAYMENTS_LARGE",
+            AssertSuccess(await node.RunAsync("plan", file, "--prune")).Output,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -57,24 +66,31 @@ public sealed class ResourceCommandTests(WholeNode node)
         var text = AssertSuccess(await node.RunAsync(export)).Output;
         Assert.Contains("\"owner\":\"sales\"", text, StringComparison.Ordinal);
         AssertSuccess(await Run.OfAsync(["apply", node.Write(text), "--yes", .. there]));
-        Assert.Equal(RemoveVersionNumbers(text), RemoveVersionNumbers(AssertSuccess(await Run.OfAsync([.. export, .. there])).Output));
+        Assert.Equal(
+            RemoveVersionNumbers(text),
+            RemoveVersionNumbers(AssertSuccess(await Run.OfAsync([.. export, .. there])).Output));
     }
 
     [Fact]
     public async Task A_secret_in_a_rule_set_is_exported_as_a_variable()
     {
         const string variable = "SUBJECT_CARDS_1_RULE_SET";
-        const string rules = $$$"""{"domainRules":[{"name":"a","type":"CEL","expr":"true","params":{"secret":"{{{Password}}}"}}]}""";
+        const string rules =
+            $$$"""{"domainRules":[{"name":"a","type":"CEL","expr":"true","params":{"secret":"{{{Password}}}"}}]}""";
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true });
         string[] there = ["--server", broker.BootstrapServers, "--registry", broker.SchemaRegistryUrl!];
         var file = node.Write($"schemas:\n  cards:\n    schema: '\"int\"'\n    rule-set: '{rules}'\n");
-        Assert.DoesNotContain(Password, AssertSuccess(await Run.OfAsync(["apply", file, "--yes", .. there])).Output, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            Password,
+            AssertSuccess(await Run.OfAsync(["apply", file, "--yes", .. there])).Output,
+            StringComparison.Ordinal);
 
         var export = AssertSuccess(await Run.OfAsync(["export", "--only", "schemas", .. there])).Output;
         Assert.Contains($"rule-set: {{env: {variable}}}", export, StringComparison.Ordinal);
         Assert.DoesNotContain(Password, export, StringComparison.Ordinal);
         string[] plan = ["plan", node.Write(export), .. there];
-        Assert.Contains($"the variable {variable} does not exist", (await Run.OfAsync(plan)).Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            $"the variable {variable} does not exist", (await Run.OfAsync(plan)).Errors, StringComparison.Ordinal);
         Environment.SetEnvironmentVariable(variable, rules);
         Assert.Equal("Nothing would change.\n", AssertSuccess(await Run.OfAsync(plan)).Output);
     }
@@ -91,8 +107,11 @@ public sealed class ResourceCommandTests(WholeNode node)
         {
             Assert.Equal(ExitCodes.Failure, (await empty.RunAsync("apply", empty.Write(text))).ExitCode);
             empty.Write(Password, "secret");
-            AssertSuccess(await empty.RunAsync("apply", empty.Write(Regex.Replace(text, @"\{env: \w+\}", "{file: secret}")), "--yes"));
-            Assert.Equal(RemoveVersionNumbers(text), RemoveVersionNumbers(AssertSuccess(await empty.RunAsync("export")).Output));
+            AssertSuccess(
+                await empty.RunAsync(
+                    "apply", empty.Write(Regex.Replace(text, @"\{env: \w+\}", "{file: secret}")), "--yes"));
+            Assert.Equal(
+                RemoveVersionNumbers(text), RemoveVersionNumbers(AssertSuccess(await empty.RunAsync("export")).Output));
         }
         finally
         {
@@ -106,17 +125,29 @@ public sealed class ResourceCommandTests(WholeNode node)
     [InlineData("topics: {first: {}, a.b: {}, a_b: {}}", "collides with 'a.b'")]
     [InlineData("topics: {first: {}, other: {settings: {retention.sm: 1}}}", "retention.sm")]
     [InlineData("topics: {first: {}, fixed: {settings: {retention.ms: 1e3}}}", "1e3")]
-    [InlineData("{topics: {first: {}}, users: {new: {password: {env: NO_SUCH_VARIABLE}}}}", "NO_SUCH_VARIABLE does not exist")]
+    [InlineData(
+        "{topics: {first: {}}, users: {new: {password: {env: NO_SUCH_VARIABLE}}}}", "NO_SUCH_VARIABLE does not exist")]
     [InlineData("{topics: {first: {}}, schemas: {fixed: {schema: '\"int\"'}}}", "not compatible (BACKWARD)")]
-    [InlineData("{topics: {first: {}}, schemas: {fixed: {compatibility: FULL, schema: '\"double\"'}}}", "not compatible (FULL)")]
-    [InlineData("{topics: {first: {}}, schemas: {new: {versions: [{schema: '\"long\"'}, {schema: '\"int\"'}]}}}", "not compatible")]
+    [InlineData(
+        "{topics: {first: {}}, schemas: {fixed: {compatibility: FULL, schema: '\"double\"'}}}",
+        "not compatible (FULL)")]
+    [InlineData(
+        "{topics: {first: {}}, schemas: {new: {versions: [{schema: '\"long\"'}, {schema: '\"int\"'}]}}}",
+        "not compatible")]
     [InlineData("{topics: {first: {}}, schemas: {new: {schema: '{'}}}", "not valid")]
-    [InlineData("{topics: {first: {}}, schemas: {new: {schema: '\"A\"', references: [{name: A, subject: new}]}}}", "circle")]
+    [InlineData(
+        "{topics: {first: {}}, schemas: {new: {schema: '\"A\"', references: [{name: A, subject: new}]}}}", "circle")]
     [InlineData("{topics: {first: {}}, connectors: {new: {settings: {connector.class: NoSuchSink}}}}", "NoSuchSink")]
     [InlineData("{topics: {first: {}}, sql: 'CREATE STREAM b AS SELECT nothing FROM fixed;'}", "NOTHING")]
-    [InlineData("{topics: {first: {}}, sql: \"CREATE STREAM fixed (b INT) WITH (KAFKA_TOPIC='fixed', FORMAT='JSON');\"}", "cannot upgrade")]
-    [InlineData("{topics: {first: {}}, sql: \"CREATE STREAM b WITH (PARTITONS=1) AS SELECT * FROM fixed;\"}", "Did you mean 'PARTITIONS'?")]
-    [InlineData("{topics: {first: {}}, connectors: {new: {settings: {connector.class: JdbcSorce}}}}", "Did you mean 'JdbcSource'?")]
+    [InlineData(
+        "{topics: {first: {}}, sql: \"CREATE STREAM fixed (b INT) WITH (KAFKA_TOPIC='fixed', FORMAT='JSON');\"}",
+        "cannot upgrade")]
+    [InlineData(
+        "{topics: {first: {}}, sql: \"CREATE STREAM b WITH (PARTITONS=1) AS SELECT * FROM fixed;\"}",
+        "Did you mean 'PARTITIONS'?")]
+    [InlineData(
+        "{topics: {first: {}}, connectors: {new: {settings: {connector.class: JdbcSorce}}}}",
+        "Did you mean 'JdbcSource'?")]
     [InlineData("{topics: {first: {}}, sql: 'DROP STREAM fixed DELETE TOPIC;'}", "defines nothing")]
     public async Task What_cannot_be_done_is_refused_before_anything_changes(string text, string reason)
     {
@@ -154,14 +185,21 @@ public sealed class ResourceCommandTests(WholeNode node)
     [Fact]
     public async Task Records_are_lost_only_on_request_and_after_a_confirmation()
     {
-        AssertSuccess(await node.RunAsync("apply", node.Write("topics: {spare: {}, kept: {settings: {retention.ms: -1, min.cleanable.dirty.ratio: 0.50}}}")));
+        AssertSuccess(
+            await node.RunAsync(
+                "apply",
+                node.Write(
+                    "topics: {spare: {}, kept: {settings: {retention.ms: -1, min.cleanable.dirty.ratio: 0.50}}}")));
         var fewer = node.Write("topics: {kept: {settings: {min.cleanable.dirty.ratio: 0.5}}}");
         Assert.Equal("Nothing has to change.\n", AssertSuccess(await node.RunAsync("apply", fewer, "--yes")).Output);
         var shorter = await node.RunAsync("apply", node.Write("topics: {kept: {settings: {retention.ms: 1000}}}"));
         Assert.Equal((ExitCodes.Usage, ""), (shorter.ExitCode, shorter.Output));
         var declined = await Run.OfAsync(["apply", fewer, "--prune", .. node.Options], typed: "n");
         Assert.Equal((ExitCodes.Failure, ""), (declined.ExitCode, declined.Output));
-        Assert.Contains("update topic kept: The change of retention.ms may delete records.", declined.Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            "update topic kept: The change of retention.ms may delete records.",
+            declined.Errors,
+            StringComparison.Ordinal);
         Assert.Contains("delete topic spare: All its records are deleted.", declined.Errors, StringComparison.Ordinal);
         Assert.Contains("spare", await ListTopicsAsync());
     }
@@ -170,10 +208,14 @@ public sealed class ResourceCommandTests(WholeNode node)
     public async Task Pruning_deletes_all_in_an_order_that_works_and_spares_super_users_and_the_topics_of_services()
     {
         await ApplyGuideAsync(node);
-        AssertSuccess(await node.RunAsync("apply", node.Write($"{History}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
-        var none = node.Write("{topics: {}, groups: {}, users: {}, rules: [], quotas: [], schemas: {}, connectors: {}, sql: []}");
+        AssertSuccess(
+            await node.RunAsync(
+                "apply", node.Write($"{History}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
+        var none = node.Write(
+            "{topics: {}, groups: {}, users: {}, rules: [], quotas: [], schemas: {}, connectors: {}, sql: []}");
         AssertSuccess(await node.RunAsync("apply", none, "--prune", "--yes"));
-        var left = AssertSuccess(await node.RunAsync("export", "--only", "topics,groups,users,rules,quotas,schemas,connectors,sql")).Output;
+        var left = AssertSuccess(
+            await node.RunAsync("export", "--only", "topics,groups,users,rules,quotas,schemas,connectors,sql")).Output;
         Assert.Matches(@"^users:\n  root:\n(    .*\n)+\z", left);
         Assert.Superset(new HashSet<string> { "_schemas", "connect-configs" }, (await ListTopicsAsync()).ToHashSet());
     }
@@ -194,15 +236,22 @@ public sealed class ResourceCommandTests(WholeNode node)
             """)]));
         Assert.Equal(
             ["- topic lamp-config", "- topic lamp-offset", "- topic lamp-status"],
-            AssertSuccess(await Run.OfAsync(["plan", node.Write("topics: {}"), "--prune", "--server", broker.BootstrapServers])).Lines
+            AssertSuccess(
+                await Run.OfAsync(
+                    ["plan", node.Write("topics: {}"), "--prune", "--server", broker.BootstrapServers])).Lines
                 .Where(line => line[0] == '-'));
     }
 
     [Fact]
     public async Task Pruning_spares_the_topics_of_streams_and_connectors_before_and_after_they_exist()
     {
-        string[] used = ["used-clicks", "used-KAFKA_TOPIC", "used-JOINED", "used-typed", "used-input-1", "used-db.orders", "used-hooks", "used-sign"];
-        var unused = node.Write($"topics: {{{string.Join(", ", used.Append("unused").Select(topic => $"{topic}: {{}}"))}}}");
+        string[] used =
+        [
+            "used-clicks", "used-KAFKA_TOPIC", "used-JOINED", "used-typed", "used-input-1", "used-db.orders",
+            "used-hooks", "used-sign",
+        ];
+        var unused = node.Write(
+            $"topics: {{{string.Join(", ", used.Append("unused").Select(topic => $"{topic}: {{}}"))}}}");
         AssertSuccess(await node.RunAsync("apply", unused));
         var text = $$"""
             topics: {}
@@ -231,10 +280,12 @@ public sealed class ResourceCommandTests(WholeNode node)
         // A SET alone replaces no query, so the streams keep their topics.
         await AssertSparedAsync(text.Replace("= 'used-';", "= 'else-';", StringComparison.Ordinal));
 
-        var unreadable = await node.RunAsync("plan", node.Write($"{text}\n  CREATE STREAM future WITH FUTURE SYNTAX;"), "--prune", "--unchecked-sql");
+        var unreadable = await node.RunAsync(
+            "plan", node.Write($"{text}\n  CREATE STREAM future WITH FUTURE SYNTAX;"), "--prune", "--unchecked-sql");
         Assert.Equal(ExitCodes.Failure, unreadable.ExitCode);
         Assert.Contains("only the server can tell the topic of FUTURE", unreadable.Errors, StringComparison.Ordinal);
-        AssertSuccess(await node.RunAsync("apply", node.Write("{topics: {}, connectors: {}, sql: []}"), "--prune", "--yes"));
+        AssertSuccess(
+            await node.RunAsync("apply", node.Write("{topics: {}, connectors: {}, sql: []}"), "--prune", "--yes"));
 
         async Task AssertSparedAsync(string file)
         {
@@ -266,7 +317,9 @@ public sealed class ResourceCommandTests(WholeNode node)
                   value.converter.value.subject.name.strategy: io.confluent.kafka.serializers.subject.{{strategy}}
             """));
 
-        Assert.Equal(prunesRecordNames ? subjects[3..] : subjects[3..4], subjects.Where(name => AssertSuccess(plan).Lines.Contains($"- subject {name}")));
+        Assert.Equal(
+            prunesRecordNames ? subjects[3..] : subjects[3..4],
+            subjects.Where(name => AssertSuccess(plan).Lines.Contains($"- subject {name}")));
         AssertSuccess(await node.RunAsync("apply", node.Write("schemas: {}"), "--prune", "--yes"));
     }
 
@@ -282,9 +335,11 @@ public sealed class ResourceCommandTests(WholeNode node)
     [InlineData("topic=in", "topic=in transforms=route", "in", "only the records")]
     [InlineData("kafka.topic=sf-${_ObjectType}", "kafka.topic=sf-${_ObjectType}", "", "only the records")]
     [InlineData("table.whitelist=a", "table.whitelist=a,b", "a", "only the records")]
-    public async Task No_topic_is_pruned_while_those_of_a_connector_are_unknown(string before, string after, string? active, string? reason)
+    public async Task No_topic_is_pruned_while_those_of_a_connector_are_unknown(
+        string before, string after, string? active, string? reason)
     {
-        const string Status = """{"name": "c", "type": "source", "connector": {"state": "RUNNING", "worker_id": "w"}, "tasks": []}""";
+        const string Status =
+            """{"name": "c", "type": "source", "connector": {"state": "RUNNING", "worker_id": "w"}, "tasks": []}""";
         AssertSuccess(await node.RunAsync("apply", node.Write("topics: {spare: {}}")));
         await using var worker = await MockHttpServer.StartAsync(context =>
         {
@@ -301,7 +356,8 @@ public sealed class ResourceCommandTests(WholeNode node)
         });
         var file = node.Write($$"""{topics: {}, connectors: {c: {settings: {{Settings(after)}} } } }""");
 
-        var plan = await Run.OfAsync(["plan", file, "--prune", "--server", node.Server, "--worker", $"{worker.Address}"]);
+        var plan =
+            await Run.OfAsync(["plan", file, "--prune", "--server", node.Server, "--worker", $"{worker.Address}"]);
 
         Assert.Equal(reason is null, plan.Lines.Contains("- topic spare"));
         Assert.Equal(reason is null ? ExitCodes.Success : ExitCodes.Failure, plan.ExitCode);
@@ -309,13 +365,17 @@ public sealed class ResourceCommandTests(WholeNode node)
         AssertSuccess(await node.RunAsync("apply", node.Write("topics: {}"), "--prune", "--yes"));
 
         static string Settings(string pairs) =>
-            JsonSerializer.Serialize($"connector.class=Any {pairs}".Split(' ').ToDictionary(pair => pair.Split('=')[0], pair => pair.Split('=')[1]));
+            JsonSerializer.Serialize(
+                $"connector.class=Any {pairs}".Split(' ')
+                    .ToDictionary(pair => pair.Split('=')[0], pair => pair.Split('=')[1]));
     }
 
     [Fact]
     public async Task A_query_of_the_processing_log_is_left_to_the_server()
     {
-        var plan = AssertSuccess(await node.RunAsync("plan", node.Write("sql: CREATE STREAM failures AS SELECT logger FROM ksql_processing_log;")));
+        var plan = AssertSuccess(
+            await node.RunAsync(
+                "plan", node.Write("sql: CREATE STREAM failures AS SELECT logger FROM ksql_processing_log;")));
         Assert.Contains("+ stream FAILURES", plan.Lines);
     }
 
@@ -336,9 +396,15 @@ public sealed class ResourceCommandTests(WholeNode node)
         Assert.Equal(
             ["update quota", "update connector", "update connector", "update stream"],
             plan.Lines.Select(line => JsonNode.Parse(line)!).Select(change => $"{change["action"]} {change["kind"]}"));
-        Assert.Contains("connection.password: (secret) -> (secret)", AssertSuccess(await node.RunAsync("apply", edited)).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "connection.password: (secret) -> (secret)",
+            AssertSuccess(await node.RunAsync("apply", edited)).Output,
+            StringComparison.Ordinal);
         AssertSuccess(await node.RunAsync("plan", edited, "--exit-code"));
-        Assert.Contains("~ user shop", AssertSuccess(await node.RunAsync("plan", edited, "--secrets")).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "~ user shop",
+            AssertSuccess(await node.RunAsync("plan", edited, "--secrets")).Output,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -353,16 +419,24 @@ public sealed class ResourceCommandTests(WholeNode node)
               INSERT INTO everywhere SELECT n FROM `west; 1` WHERE n > 1;
             """;
         AssertSuccess(await node.RunAsync("apply", node.Write(text)));
-        var restyled = AssertSuccess(await node.RunAsync("plan", node.Write(text.Replace("SELECT n", "select /* all */ N", StringComparison.Ordinal))));
+        var restyled = AssertSuccess(
+            await node.RunAsync(
+                "plan", node.Write(text.Replace("SELECT n", "select /* all */ N", StringComparison.Ordinal))));
         Assert.Equal("Nothing would change.\n", restyled.Output);
         Assert.DoesNotContain("stays as it is", restyled.Errors, StringComparison.Ordinal);
-        AssertSuccess(await node.RunAsync("plan", node.Write(AssertSuccess(await node.RunAsync("export", "--only", "sql")).Output), "--prune", "--exit-code"));
+        AssertSuccess(
+            await node.RunAsync(
+                "plan", node.Write(AssertSuccess(await node.RunAsync("export", "--only", "sql")).Output), "--prune",
+                "--exit-code"));
 
         // Beside the old query, the edited one would write each record twice.
         var edited = node.Write(text.Replace("n > 1", "n > 2", StringComparison.Ordinal));
         Assert.Equal(ExitCodes.Failure, (await node.RunAsync("apply", edited)).ExitCode);
         AssertSuccess(await node.RunAsync("apply", edited, "--prune", "--yes"));
-        Assert.Equal("n > 2", Assert.Single(Regex.Matches(AssertSuccess(await node.RunAsync("export", "--only", "sql")).Output, @"n > \d")).Value);
+        Assert.Equal(
+            "n > 2",
+            Assert.Single(
+                Regex.Matches(AssertSuccess(await node.RunAsync("export", "--only", "sql")).Output, @"n > \d")).Value);
     }
 
     [Fact]
@@ -382,15 +456,22 @@ public sealed class ResourceCommandTests(WholeNode node)
     [Fact]
     public async Task The_default_address_of_a_service_does_not_count_for_other_brokers()
     {
-        var run = await Run.OfAsync(["apply", node.Write("schemas: {a: {schema: '\"int\"'}}"), "--server", node.Server]);
-        Assert.Equal((ExitCodes.Usage, "milena: Name the schema registry of this cluster with --registry URL.\n"), (run.ExitCode, run.Errors));
-        Assert.Contains("'schemas' is left out", AssertSuccess(await Run.OfAsync(["export", "--server", node.Server])).Errors, StringComparison.Ordinal);
+        var run =
+            await Run.OfAsync(["apply", node.Write("schemas: {a: {schema: '\"int\"'}}"), "--server", node.Server]);
+        Assert.Equal(
+            (ExitCodes.Usage, "milena: Name the schema registry of this cluster with --registry URL.\n"),
+            (run.ExitCode, run.Errors));
+        Assert.Contains(
+            "'schemas' is left out",
+            AssertSuccess(await Run.OfAsync(["export", "--server", node.Server])).Errors,
+            StringComparison.Ordinal);
     }
 
     /// <returns>The path of the file.</returns>
     internal static async Task<string> ApplyGuideAsync(WholeNode node)
     {
-        var guide = (await File.ReadAllTextAsync(Checkout.PathOf("docs/operate/resources.md"))).ReplaceLineEndings("\n");
+        var guide = (await File.ReadAllTextAsync(Checkout.PathOf("docs/operate/resources.md")))
+            .ReplaceLineEndings("\n");
         Directory.CreateDirectory(Path.Combine(node.Folder, "secrets"));
         node.Write($"{Password}\n", "secrets/archive");
         Environment.SetEnvironmentVariable("SHOP_PASSWORD", Password);

@@ -17,8 +17,13 @@ public sealed class ResourceFileTests : IDisposable
     [Fact]
     public void Values_stay_the_text_that_was_written()
     {
-        string[] values = ["no", "010", "1e3", "null", "~", "0x1F", "1.10", "True", "2026-01-01", "1:30", "9223372036854775807", "${env:KEY}"];
-        var set = Read($"cluster:\n  settings:\n{string.Concat(values.Select((value, at) => $"    s{at}: {value}\n"))}");
+        string[] values =
+        [
+            "no", "010", "1e3", "null", "~", "0x1F", "1.10", "True", "2026-01-01", "1:30", "9223372036854775807",
+            "${env:KEY}",
+        ];
+        var set = Read(
+            $"cluster:\n  settings:\n{string.Concat(values.Select((value, at) => $"    s{at}: {value}\n"))}");
         Assert.Equal(values, set.Cluster!.Settings.Values.Select(value => value.Text));
     }
 
@@ -26,9 +31,14 @@ public sealed class ResourceFileTests : IDisposable
     public void Whatever_is_written_is_read_back_unchanged()
     {
         string[] parts =
-            ["", " ", "\n", "\r\n", "\t", "a", "no", "010", "#", ": ", "'", "\"", "\\", "<<", "- ", "*", "!", "{", "---", "ü", "😀", "\u0085"];
+            [
+                "", " ", "\n", "\r\n", "\t", "a", "no", "010", "#", ": ", "'", "\"", "\\", "<<", "- ", "*", "!", "{",
+                "---", "ü", "😀", "\u0085",
+            ];
         var ends = TestProfile.IsNightly ? parts : ["", "\n"];
-        var texts = parts.SelectMany(part => parts.SelectMany(two => ends.Select(end => part + two + end))).Append("\u2028\0\uFEFF").Distinct();
+        var texts = parts.SelectMany(part => parts.SelectMany(two => ends.Select(end => part + two + end)))
+            .Append("\u2028\0\uFEFF")
+            .Distinct();
         var settings = texts.ToDictionary(text => text, text => new Given(text));
         Assert.Equal(settings, Read(ResourceWriter.TextOf(new() { Cluster = new("", settings) })).Cluster!.Settings);
     }
@@ -56,7 +66,9 @@ public sealed class ResourceFileTests : IDisposable
     public void A_file_from_Windows_is_read(string name)
     {
         File.WriteAllText(
-            _file, "topics:\r\n  a:\r\n    settings:\r\n      milena.note: Größe\r\nsql: |\r\n  -- b\r\n  c;\r\n", Encoding.GetEncoding(name));
+            _file,
+            "topics:\r\n  a:\r\n    settings:\r\n      milena.note: Größe\r\nsql: |\r\n  -- b\r\n  c;\r\n",
+            Encoding.GetEncoding(name));
         var set = ResourceFile.Read(_file);
         Assert.Equal("Größe", set.Topics![0].Settings["milena.note"].Text);
         Assert.Equal([new SqlResource("c;", 7)], set.Sql);
@@ -65,12 +77,14 @@ public sealed class ResourceFileTests : IDisposable
     [Fact]
     public void JSON_is_read_also_with_tabs_and_escapes()
     {
-        var topic = Read("{\n\t\"topics\": {\n\t\t\"a\":{\"partitions\":3,\"settings\":{\"b\":\"\\ud83d\\ude00\\/\"}}\n\t}\n}").Topics![0];
+        var topic = Read(
+            "{\n\t\"topics\": {\n\t\t\"a\":{\"partitions\":3,\"settings\":{\"b\":\"\\ud83d\\ude00\\/\"}}\n\t}\n}").Topics![0];
         Assert.Equal((3, "😀/"), (topic.Partitions, topic.Settings["b"].Text));
     }
 
     [Fact]
-    public void Separators_around_the_document_are_no_second_one() => Assert.Single(Read("---\ntopics: {a: {}}\n---\n# The end.\n").Topics!);
+    public void Separators_around_the_document_are_no_second_one() =>
+        Assert.Single(Read("---\ntopics: {a: {}}\n---\n# The end.\n").Topics!);
 
     [Fact]
     public void An_empty_source_does_not_overwrite_a_secret()
@@ -78,7 +92,8 @@ public sealed class ResourceFileTests : IDisposable
         var empty = Path.GetTempFileName();
         try
         {
-            var mistake = Assert.Throws<CommandException>(() => Read($"connectors: {{a: {{settings: {{password: {{file: '{empty}'}}}}}}}}"));
+            var mistake = Assert.Throws<CommandException>(
+                () => Read($"connectors: {{a: {{settings: {{password: {{file: '{empty}'}}}}}}}}"));
             Assert.EndsWith("which is empty.", mistake.Message, StringComparison.Ordinal);
         }
         finally
@@ -115,7 +130,10 @@ public sealed class ResourceFileTests : IDisposable
     [InlineData("rules:\n  - user: a\n    allow: fly\n    topics: b", 3, "'fly'")]
     [InlineData("quotas:\n  - {user: a, limits: {}}\n  - {user: a, limits: {}}", 3, "Line 2 already")]
     [InlineData("schemas:\n  a:\n    schema: {type: string}", 3, "Put JSON in quotes")]
-    [InlineData("schemas:\n  a:\n    type: PROTOBUF\n    schema: >\n      message A {} // a\n      message B {}", 4, "Write 'schema: |'")]
+    [InlineData(
+        "schemas:\n  a:\n    type: PROTOBUF\n    schema: >\n      message A {} // a\n      message B {}",
+        4,
+        "Write 'schema: |'")]
     [InlineData("sql:\n  -- a\n  b;", 1, "Write 'sql: |'")]
     public void A_mistake_is_named_with_its_line(string text, int line, string cause)
     {
@@ -130,22 +148,30 @@ public sealed class ResourceFileTests : IDisposable
     {
         string[] lines = ["a;", "b", "c;", "-- d", "e; -- f", "", "/* g */", "h `--` i;", "  j;", "😀;"];
         (string Before, string After)[] styles =
-            [("|\n", ""), (">\n", ""), (">- # k\n", ""), (">2\n", ""), ("\n", ""), ("'\n", "'"), ("\"\n", "\""), ("\n- >\n", ""), ("[\"\n", "\"]")];
+            [
+                ("|\n", ""), (">\n", ""), (">- # k\n", ""), (">2\n", ""), ("\n", ""), ("'\n", "'"), ("\"\n", "\""),
+                ("\n- >\n", ""), ("[\"\n", "\"]"),
+            ];
         var random = new Random(1);
         var rejected = 0;
         for (var round = 0; round < 600; round++)
         {
             string[] script = [random.GetItems(["a;", "-- d"], 1)[0], .. random.GetItems(lines, random.Next(5))];
             var (before, after) = styles[round % styles.Length];
-            var file = $"# 😀\nsql: {before}{string.Join('\n', script.Select(line => $"  {line}"))}{after}\ntopics: {{}}\n";
+            var file =
+                $"# 😀\nsql: {before}{string.Join('\n', script.Select(line => $"  {line}"))}{after}\ntopics: {{}}\n";
             try
             {
                 var read = Read(file.ReplaceLineEndings(random.GetItems(["\n", "\r\n", "\r"], 1)[0])).Sql!;
-                Assert.Equal(CodeOf(string.Join('\n', script)), CodeOf(string.Join('\n', read.Select(statement => statement.Statement))));
+                Assert.Equal(
+                    CodeOf(string.Join('\n', script)),
+                    CodeOf(string.Join('\n', read.Select(statement => statement.Statement))));
             }
             catch (CommandException e)
             {
-                Assert.True(before[0] != '|' && e.Message.EndsWith("Write 'sql: |'.", StringComparison.Ordinal), $"{e.Message}\n{file}");
+                Assert.True(
+                    before[0] != '|' && e.Message.EndsWith("Write 'sql: |'.", StringComparison.Ordinal),
+                    $"{e.Message}\n{file}");
                 Assert.Contains(script.SkipLast(1), line => line.Contains("-- ", StringComparison.Ordinal));
                 rejected++;
             }

@@ -21,7 +21,8 @@ public sealed class SchemaFileCommandTests : IDisposable
         var (code, output) = await RunAsync(new SchemaCompareCommand(), next, old, "--level", "full");
         Assert.Equal(1, code);
         Assert.StartsWith($"{old} cannot read data of {next}: ", output);
-        await Assert.ThrowsAsync<CommandException>(() => RunAsync(new SchemaCompareCommand(), next, Write("broken.avsc", "{")));
+        await Assert.ThrowsAsync<CommandException>(
+            () => RunAsync(new SchemaCompareCommand(), next, Write("broken.avsc", "{")));
     }
 
     [Theory]
@@ -34,14 +35,17 @@ public sealed class SchemaFileCommandTests : IDisposable
             """{"id":1,"price":2,"tags":[],"home":{"city":"Ulm"},"note":null}""",
             """{"id":2,"price":2.5,"tags":["a",null],"lines":[{"count":1},{}],"note":"late"}""",
         ];
-        var (_, text) = await RunAsync(new SchemaDeriveCommand(), Write("samples.json", string.Join('\n', samples)), "--type", $"{format}");
+        var (_, text) = await RunAsync(
+            new SchemaDeriveCommand(), Write("samples.json", string.Join('\n', samples)), "--type", $"{format}");
         var codec = ParsedSchema.Parse(format, text).CreateJsonCodec();
 
         Assert.All(samples, Encode);
         Assert.Throws<FormatException>(() => Encode("""{"id":1.5,"price":2,"tags":[]}"""));
-        await Assert.ThrowsAsync<CommandException>(() => RunAsync(new SchemaDeriveCommand(), Write("list.json", "[1]")));
+        await Assert.ThrowsAsync<CommandException>(
+            () => RunAsync(new SchemaDeriveCommand(), Write("list.json", "[1]")));
 
-        void Encode(string json) => codec.Write(System.Text.Json.JsonElement.Parse(json), new System.Buffers.ArrayBufferWriter<byte>());
+        void Encode(string json) =>
+            codec.Write(System.Text.Json.JsonElement.Parse(json), new System.Buffers.ArrayBufferWriter<byte>());
     }
 
     private static async Task<(int Code, string Output)> RunAsync(ICommand command, params string[] arguments)

@@ -72,12 +72,14 @@ public sealed class SecretRedactionTests
     [Theory]
     [InlineData("""{"url":"Host=db;Password=a b\\","c":1}""", """{"url":"Host=db;Password=(secret)","c":1}""")]
     [InlineData("Host=db;Password=a b;Port=1\nrefused", "Host=db;Password=(secret);Port=1\nrefused")]
-    public void The_text_around_a_password_stays(string text, string shown) => Assert.Equal(shown, new Secrets().Hide(text));
+    public void The_text_around_a_password_stays(string text, string shown) =>
+        Assert.Equal(shown, new Secrets().Hide(text));
 
     [Theory]
     [InlineData("db.pass", true)]
     [InlineData("ssl.key", true)]
     [InlineData("ssl.key.location", false)]
     [InlineData("errors.bypass", false)]
-    public void A_name_can_tell_a_secret(string name, bool isSecret) => Assert.Equal(isSecret, Secrets.IsSecret(name, "hunter2"));
+    public void A_name_can_tell_a_secret(string name, bool isSecret) =>
+        Assert.Equal(isSecret, Secrets.IsSecret(name, "hunter2"));
 }

@@ -17,25 +17,31 @@ public sealed class SecureCommandTests : IDisposable
     {
         await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System), "--nodes", "[::1]");
         Assert.Contains(
-            "listeners=CLIENTS://[::1]:9092\n", (await ReadAsync("node-1.properties")).ReplaceLineEndings("\n"), StringComparison.Ordinal);
-        Assert.Contains("\nmilena.connect.files.strict=true", await ReadAsync("node-1.properties"), StringComparison.Ordinal);
+            "listeners=CLIENTS://[::1]:9092\n",
+            (await ReadAsync("node-1.properties")).ReplaceLineEndings("\n"),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "\nmilena.connect.files.strict=true", await ReadAsync("node-1.properties"), StringComparison.Ordinal);
         Assert.Contains(
             "'node'",
             (await Assert.ThrowsAsync<StartupException>(
-                () => RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System), "--admin", "node"))).Message,
+                () => RunAsync(
+                    new SecureInitCommand(NodeModules.All, TimeProvider.System), "--admin", "node"))).Message,
             StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("ca.pem", "certificate of CN=Milena cluster CA, and none that this authority has issued for a node")]
     [InlineData("client.properties", "PEM")]
-    public async Task A_file_that_is_not_the_certificate_of_a_node_keeps_all_from_being_renewed(string other, string reason)
+    public async Task A_file_that_is_not_the_certificate_of_a_node_keeps_all_from_being_renewed(
+        string other, string reason)
     {
         await RunAsync(new SecureInitCommand(NodeModules.All, TimeProvider.System));
         var first = await ReadAsync("node-1.pem");
         var second = await ReadAsync("node-2.pem");
         File.Copy(Path.Combine(_folder, other), Path.Combine(_folder, "node-2.pem"), overwrite: true);
-        var error = await Assert.ThrowsAsync<StartupException>(() => RunAsync(new SecureRenewCommand(TimeProvider.System)));
+        var error =
+            await Assert.ThrowsAsync<StartupException>(() => RunAsync(new SecureRenewCommand(TimeProvider.System)));
         Assert.Contains("node-2.pem", error.Message, StringComparison.Ordinal);
         Assert.Contains(reason, error.Message, StringComparison.Ordinal);
         Assert.Equal(first, await ReadAsync("node-1.pem"));
@@ -51,7 +57,8 @@ public sealed class SecureCommandTests : IDisposable
         var before = await ReadAsync("node-1.pem");
         var other = Path.Combine(_folder, "other");
         using var output = new StringWriter();
-        await new SecureInitCommand(NodeModules.All, TimeProvider.System).RunAsync([other], new Terminal(output, output));
+        await new SecureInitCommand(NodeModules.All, TimeProvider.System)
+            .RunAsync([other], new Terminal(output, output));
         foreach (var file in new[] { "ca.pem", "ca.key" })
         {
             File.Copy(Path.Combine(other, file), Path.Combine(_folder, file), overwrite: true);

@@ -30,14 +30,19 @@ public sealed class ServiceCertificateTests : IDisposable
     [InlineData("ssl.truststore.location", null, 0, null)]
     [InlineData("ssl.ca.location", null, 0, null)]
     [InlineData("schema.registry.ssl.truststore.location", null, 0, null)]
-    public async Task It_is_trusted_as_the_settings_of_a_client_say_or_the_reason_is_reported(string setting, string? host, int days, string? reason)
+    public async Task It_is_trusted_as_the_settings_of_a_client_say_or_the_reason_is_reported(
+        string setting, string? host, int days, string? reason)
     {
         var config = _certificates.Write(
-            "client.properties", setting.Length == 0 ? "" : $"{setting}={_certificates.Authority.Replace("\\", "\\\\", StringComparison.Ordinal)}\n");
+            "client.properties",
+            setting.Length == 0
+                ? ""
+                : $"{setting}={_certificates.Authority.Replace("\\", "\\\\", StringComparison.Ordinal)}\n");
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var server = RespondAsync(listener, host, days);
-        var run = await Run.OfAsync(["schema", "subjects", "--registry", $"https://{listener.LocalEndpoint}", "--config", config]);
+        var run = await Run.OfAsync(
+            ["schema", "subjects", "--registry", $"https://{listener.LocalEndpoint}", "--config", config]);
         await server;
         if (reason is null)
         {
@@ -63,7 +68,8 @@ public sealed class ServiceCertificateTests : IDisposable
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var server = RespondAsync(listener, null, 0);
-        (await Run.OfAsync(["schema", "subjects", "--registry", $"https://{listener.LocalEndpoint}", "--config", config])).Succeeded();
+        (await Run.OfAsync(
+            ["schema", "subjects", "--registry", $"https://{listener.LocalEndpoint}", "--config", config])).Succeeded();
         await server;
     }
 
@@ -81,7 +87,9 @@ public sealed class ServiceCertificateTests : IDisposable
             {
             }
 
-            await tls.WriteAsync(Encoding.ASCII.GetBytes("HTTP/1.1 200 OK\r\nContent-Length: 10\r\nConnection: close\r\n\r\n[\"orders\"]"));
+            await tls.WriteAsync(
+                Encoding.ASCII.GetBytes(
+                    "HTTP/1.1 200 OK\r\nContent-Length: 10\r\nConnection: close\r\n\r\n[\"orders\"]"));
         }
         catch (Exception e) when (e is IOException or AuthenticationException)
         {

@@ -4,7 +4,8 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
 
-public sealed class ServiceCommandTests(ServiceCommandTests.WithRegistry milena) : IClassFixture<ServiceCommandTests.WithRegistry>
+public sealed class ServiceCommandTests(ServiceCommandTests.WithRegistry milena)
+    : IClassFixture<ServiceCommandTests.WithRegistry>
 {
     [Fact]
     public async Task Subjects_are_listed_and_deleted()
@@ -21,10 +22,13 @@ public sealed class ServiceCommandTests(ServiceCommandTests.WithRegistry milena)
         Assert.Equal(ExitCodes.Usage, (await RunAsync("delete", subject)).ExitCode);
         (await RunAsync("delete", subject, "--permanent", "--yes")).Succeeded();
         var gone = await RunAsync("versions", subject);
-        Assert.Equal((ExitCodes.Failure, $"milena: No schema is registered under the subject '{subject}'.\n"), (gone.ExitCode, gone.Errors));
+        Assert.Equal(
+            (ExitCodes.Failure, $"milena: No schema is registered under the subject '{subject}'.\n"),
+            (gone.ExitCode, gone.Errors));
     }
 
-    private Task<Run> RunAsync(params string[] arguments) => Run.OfAsync(["schema", .. arguments, "--registry", milena.Broker.SchemaRegistryUrl!]);
+    private Task<Run> RunAsync(params string[] arguments) =>
+        Run.OfAsync(["schema", .. arguments, "--registry", milena.Broker.SchemaRegistryUrl!]);
 
     public sealed class WithRegistry() : MilenaFixture(new TestBrokerOptions { SchemaRegistry = true });
 }

@@ -7,7 +7,9 @@ public sealed class SqlDefinitionTests
 {
     [Theory]
     [InlineData("CREATE MATERIALIZED VIEW v AS SELECT a, b FROM s GROUP BY a, b;", "materialized view V: S")]
-    [InlineData("""CREATE MATERIALIZED VIEW IF NOT EXISTS public."v" AS SELECT 1 FROM public.s, "t" x, "Own";""", "materialized view V: S T Own")]
+    [InlineData(
+        """CREATE MATERIALIZED VIEW IF NOT EXISTS public."v" AS SELECT 1 FROM public.s, "t" x, "Own";""",
+        "materialized view V: S T Own")]
     [InlineData("CREATE TABLE v AS SELECT * FROM s JOIN t ON f(a, b) = c, u ORDER BY a, b LIMIT 1;", "table V: S T U")]
     public void A_statement_has_a_kind_a_name_and_sources(string statement, string expected)
     {

@@ -9,10 +9,13 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
 
-public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable
+public sealed class StandaloneWorkerTests(MilenaFixture milena)
+    : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable
 {
     private static readonly PluginHost Host = new(
-        () => [typeof(FileStreamSourceConnector).Assembly], paths => paths.Split(',', StringSplitOptions.RemoveEmptyEntries), _ => [],
+        () => [typeof(FileStreamSourceConnector).Assembly],
+        paths => paths.Split(',', StringSplitOptions.RemoveEmptyEntries),
+        _ => [],
         () => NullLoggerFactory.Instance);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-standalone-");
@@ -26,7 +29,9 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
         [
             WriteWorker(),
             Write("in.properties", $"name=in\nconnector.class=FileStreamSource\ntopic=lines\nfile={input}\n"),
-            Write("out.json", $$"""{"name": "out", "connector.class": "FileStreamSink", "topics": "lines", "file": "{{output}}"}"""),
+            Write(
+                "out.json",
+                $$"""{"name": "out", "connector.class": "FileStreamSink", "topics": "lines", "file": "{{output}}"}"""),
             Write(
                 "later.json",
                 """{"name": "later", "initial_state": "STOPPED", "config": {"connector.class": "FileStreamSink", "topics": "a", "file": "a"}}"""),
@@ -36,14 +41,17 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
         var first = await RunWorkerAsync(files, async http =>
         {
             await Wait.UntilAsync(async () => await ReadSharedAsync(output) == "1\n22\n");
-            Assert.Equal("""["in","later","out"]""", await http.GetStringAsync(new Uri("connectors", UriKind.Relative)));
+            Assert.Equal(
+                """["in","later","out"]""", await http.GetStringAsync(new Uri("connectors", UriKind.Relative)));
             await Wait.UntilAsync(async () =>
                 JsonElement.Parse(await http.GetStringAsync(new Uri("connectors/later/status", UriKind.Relative)))
                     .GetProperty("connector").GetProperty("state").GetString() == "STOPPED");
         });
         await File.AppendAllTextAsync(input, "333\n");
         var second = await RunWorkerAsync(
-            files, _ => Wait.UntilAsync(async () => (await ReadSharedAsync(output)).EndsWith("333\n", StringComparison.Ordinal)));
+            files,
+            _ => Wait.UntilAsync(
+                async () => (await ReadSharedAsync(output)).EndsWith("333\n", StringComparison.Ordinal)));
 
         Assert.Equal((0, "", 0), (first.ExitCode, first.Errors, second.ExitCode));
         Assert.Equal("1\n22\n333\n", await ReadSharedAsync(output));
@@ -68,7 +76,8 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
     public async Task A_wrong_connector_ends_the_worker_and_its_file_is_named()
     {
         var run = await RunWorkerAsync(
-            [WriteWorker(), Write("in.properties", "name=in\nconnector.class=FileStreamSource\nfile=a")], _ => Task.CompletedTask);
+            [WriteWorker(), Write("in.properties", "name=in\nconnector.class=FileStreamSource\nfile=a")],
+            _ => Task.CompletedTask);
 
         Assert.Equal(ExitCodes.Failure, run.ExitCode);
         Assert.Matches("(?s)in.properties is refused.*\"topic\"", run.Errors);
@@ -83,7 +92,8 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena) : CommandTest(mi
         using var output = new FirstLine();
         using var errors = new StringWriter();
         var command = new ConnectStandaloneCommand(Host, Host.OpenLogs) { Stopping = stop.Token };
-        var running = new CommandTree([command]).RunAsync(["connect", "standalone", .. files], new Terminal(output, errors));
+        var running = new CommandTree([command])
+            .RunAsync(["connect", "standalone", .. files], new Terminal(output, errors));
         try
         {
             if (await Task.WhenAny(running, output.Written.Task).InTime() != running)

@@ -8,7 +8,9 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>A near miss of a command, an option or a value names the right one. Each line here ends before a server is needed.</summary>
+/// <summary>
+/// A near miss of a command, an option or a value names the right one. Each line here ends before a server is needed.
+/// </summary>
 public sealed partial class SuggestionTests
 {
     private static readonly CommandList Commands = new(NodeModules.All, "1.2.3");
@@ -45,7 +47,8 @@ public sealed partial class SuggestionTests
     [InlineData("sql --output cvs", "csv")]
     [InlineData("completion bsah", "bash")]
     public async Task What_users_type_gets_the_right_suggestion(string line, string meant) =>
-        Assert.Contains($"Did you mean '{meant}'?", await GetUsageErrorAsync(line.Split(' ')), StringComparison.Ordinal);
+        Assert.Contains(
+            $"Did you mean '{meant}'?", await GetUsageErrorAsync(line.Split(' ')), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("frobnicate", "Unknown command 'frobnicate'. Try")]
@@ -64,13 +67,19 @@ public sealed partial class SuggestionTests
         {
             for (var index = 0; index < words.Length; index++)
             {
-                var known = names.Select(name => name.ElementAtOrDefault(index)).OfType<string>().Append("help").ToList();
+                var known = names.Select(name => name.ElementAtOrDefault(index))
+                    .OfType<string>()
+                    .Append("help")
+                    .ToList();
                 foreach (var typo in GenerateTypos(words[index], known))
                 {
                     // A single word behind 'sql' is a host.
                     string[] argument = words is ["sql", _] && index == 1 ? ["argument"] : [];
                     string[] typed = [.. words[..index], typo, .. words[(index + 1)..], .. argument];
-                    Assert.Contains($"Did you mean 'milena {string.Join(' ', words)}'?", await GetUsageErrorAsync(typed), StringComparison.Ordinal);
+                    Assert.Contains(
+                        $"Did you mean 'milena {string.Join(' ', words)}'?",
+                        await GetUsageErrorAsync(typed),
+                        StringComparison.Ordinal);
                 }
             }
         }
@@ -82,12 +91,16 @@ public sealed partial class SuggestionTests
         foreach (var (name, help) in Commands.Tree.Helps)
         {
             var options = OptionInHelp().Matches(help).Select(match => match.Groups[1].Value).Distinct().ToList();
-            var known = options.Concat(FindClusterCommand(name)?.Options.SelectMany(option => option.Aliases) ?? []).ToList();
+            var known = options.Concat(FindClusterCommand(name)?.Options.SelectMany(option => option.Aliases) ?? [])
+                .ToList();
             foreach (var option in options)
             {
                 foreach (var typo in GenerateTypos(option, known))
                 {
-                    Assert.Contains($"'{typo}'. Did you mean '{option}'?", await GetUsageErrorAsync([.. name.Split(' '), typo]), StringComparison.Ordinal);
+                    Assert.Contains(
+                        $"'{typo}'. Did you mean '{option}'?",
+                        await GetUsageErrorAsync([.. name.Split(' '), typo]),
+                        StringComparison.Ordinal);
                 }
             }
         }
@@ -99,14 +112,18 @@ public sealed partial class SuggestionTests
         var cases =
             from command in Commands.Tree.Helps.Select(help => FindClusterCommand(help.Name)).OfType<ClusterCommand>()
             from option in command.Options.Where(option => option.Validators.Count > 0)
-            let values = option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty).Select(item => item.Label).ToList()
+            let values = option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty)
+                .Select(item => item.Label)
+                .ToList()
             from value in values
             from typo in GenerateTypos(value, values)
             select (Value: value, Errors: command.Parse([option.Name, typo]).Errors.Select(error => error.Message));
 
         Assert.NotEmpty(cases);
         Assert.All(
-            cases, typed => Assert.Contains(typed.Errors, error => error.EndsWith($"Did you mean '{typed.Value}'?", StringComparison.Ordinal)));
+            cases,
+            typed => Assert.Contains(
+                typed.Errors, error => error.EndsWith($"Did you mean '{typed.Value}'?", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -121,7 +138,8 @@ public sealed partial class SuggestionTests
     }
 
     private static ClusterCommand? FindClusterCommand(string name) =>
-        CommandTree.GroupOf(name.Split(' ')[0])?.Parse(name, CommandTree.Parsing).CommandResult.Command as ClusterCommand;
+        CommandTree.GroupOf(name.Split(' ')[0])?.Parse(name, CommandTree.Parsing).CommandResult.Command
+        as ClusterCommand;
 
     private static async Task<string> GetUsageErrorAsync(string[] arguments)
     {
@@ -130,10 +148,13 @@ public sealed partial class SuggestionTests
         return $"{string.Join(' ', arguments)}: {errors}";
     }
 
-    /// <summary>Leaves out those that are as near to another name, and those of two letters, which are near to anything.</summary>
+    /// <summary>
+    /// Leaves out those that are as near to another name, and those of two letters, which are near to anything.
+    /// </summary>
     private IEnumerable<string> GenerateTypos(string name, List<string> known) =>
         Enumerable.Range(0, name.Trim('-').Length > 2 ? Rounds : 0).Select(_ => Typos.Of(name, _random)).Where(typo =>
-            !typo.Equals(name, StringComparison.OrdinalIgnoreCase) && !known.Exists(other => other != name && Typos.AreNear(typo, other)));
+            !typo.Equals(name, StringComparison.OrdinalIgnoreCase)
+                && !known.Exists(other => other != name && Typos.AreNear(typo, other)));
 
     [GeneratedRegex(@"^ +(?:-\w, )?(--[a-z][a-z-]*)", RegexOptions.Multiline)]
     private static partial Regex OptionInHelp();

@@ -19,7 +19,9 @@ public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena
         }
 
         var rejected = await RunAsync("topic", "empty", topic, "--before", "2");
-        Assert.Equal("milena: This deletes 2 records in 1 partition. Add --yes to do it without being asked.\n", rejected.Errors);
+        Assert.Equal(
+            "milena: This deletes 2 records in 1 partition. Add --yes to do it without being asked.\n",
+            rejected.Errors);
         (await RunAsync("topic", "empty", topic, "--before", "2", "--yes")).Succeeded();
         (await RunAsync("topic", "empty", topic, "--before", "2026-05-01T12:04Z", "--yes")).Succeeded();
         Assert.Equal(["4", "5"], (await RunAsync("consume", topic, "--from", "earliest", "--values-only")).Lines);
@@ -32,10 +34,15 @@ public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena
         Assert.Equal(
             $"Created the topic '{topic}' with 3 partitions on 1 broker.\n",
             (await RunAsync("topic", "create", topic, "--partitions", "3", "--set", "retention.ms=60000")).Succeeded());
-        (await RunAsync("topic", "alter", topic, "--partitions", "4", "--set", "cleanup.policy=compact", "--reset", "retention.ms")).Succeeded();
-        using var described = JsonDocument.Parse((await RunAsync("topic", "describe", topic, "--output", "json")).Succeeded());
+        (await RunAsync(
+            "topic", "alter", topic, "--partitions", "4", "--set", "cleanup.policy=compact", "--reset",
+            "retention.ms")).Succeeded();
+        using var described = JsonDocument.Parse(
+            (await RunAsync("topic", "describe", topic, "--output", "json")).Succeeded());
         Assert.Equal(4, described.RootElement.GetProperty("partitions").GetArrayLength());
-        Assert.Equal("""[{"setting":"cleanup.policy","value":"compact"}]""", described.RootElement.GetProperty("settings").GetRawText());
+        Assert.Equal(
+            """[{"setting":"cleanup.policy","value":"compact"}]""",
+            described.RootElement.GetProperty("settings").GetRawText());
         (await RunAsync("topic", "delete", topic, "--yes")).Succeeded();
         Assert.DoesNotContain(topic, (await RunAsync("topic", "list")).Succeeded());
     }
@@ -46,7 +53,8 @@ public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena
         var name = NewName("listed");
         (await RunAsync("topic", "create", $"{name}-a", $"{name}-b", "--partitions", "2")).Succeeded();
         var table = (await RunAsync("topic", "list", $"{name}-*")).Lines;
-        Assert.Equal(["TOPIC", "PARTITIONS", "REPLICAS", "HEALTH"], table[0].Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Equal(
+            ["TOPIC", "PARTITIONS", "REPLICAS", "HEALTH"], table[0].Split(' ', StringSplitOptions.RemoveEmptyEntries));
         Assert.Equal([$"{name}-b", "2", "1", "ok"], table[2].Split(' ', StringSplitOptions.RemoveEmptyEntries));
         Assert.Equal(
             [
@@ -63,7 +71,8 @@ public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena
         await Client.SendAsync(topic, "key", "value");
         var withoutTerminal = await RunAsync("topic", "delete", topic);
         Assert.Equal(
-            (ExitCodes.Usage, $"milena: This deletes '{topic}' with 1 record in 1 partition. Add --yes to do it without being asked.\n"),
+            (ExitCodes.Usage,
+                $"milena: This deletes '{topic}' with 1 record in 1 partition. Add --yes to do it without being asked.\n"),
             (withoutTerminal.ExitCode, withoutTerminal.Errors));
         var rejected = await RunAsync(["topic", "delete", topic], typed: "no");
         Assert.Equal((ExitCodes.Failure, ""), (rejected.ExitCode, rejected.Output));
@@ -80,11 +89,13 @@ public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena
         (await RunAsync("topic", "create", topic)).Succeeded();
         var again = await RunAsync("topic", "create", topic);
         Assert.Equal(
-            (ExitCodes.Failure, $"milena: Cannot create the topic '{topic}': Topic '{topic}' already exists.\n"), (again.ExitCode, again.Errors));
+            (ExitCodes.Failure, $"milena: Cannot create the topic '{topic}': Topic '{topic}' already exists.\n"),
+            (again.ExitCode, again.Errors));
         (await RunAsync("topic", "create", topic, "--if-not-exists")).Succeeded();
         var missing = await RunAsync("topic", "describe", $"{topic}-no");
         Assert.Equal(
-            (ExitCodes.Failure, $"milena: Cannot describe the topic '{topic}-no': there is none. 'milena topic list' shows what there is.\n"),
+            (ExitCodes.Failure,
+                $"milena: Cannot describe the topic '{topic}-no': there is none. 'milena topic list' shows what there is.\n"),
             (missing.ExitCode, missing.Errors));
     }
 
@@ -96,6 +107,9 @@ public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena
     {
         var run = await RunAsync(command);
         Assert.Equal(ExitCodes.Failure, run.ExitCode);
-        Assert.EndsWith($" 'none': there is none. 'milena {kind} list' shows what there is.\n", run.Errors, StringComparison.Ordinal);
+        Assert.EndsWith(
+            $" 'none': there is none. 'milena {kind} list' shows what there is.\n",
+            run.Errors,
+            StringComparison.Ordinal);
     }
 }

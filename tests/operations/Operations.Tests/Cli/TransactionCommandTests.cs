@@ -31,7 +31,14 @@ public sealed class TransactionCommandTests(TransactionCommandTests.TrustingBrok
                     new()
                     {
                         Name = topic,
-                        PartitionData = [new() { Index = 0, Records = new Protocol.Records(Batches.Idempotent(producer, 0, 0, transactional: true)) }]
+                        PartitionData =
+                        [
+                            new()
+                            {
+                                Index = 0,
+                                Records = new Protocol.Records(Batches.Idempotent(producer, 0, 0, transactional: true)),
+                            },
+                        ]
                     }
                 ],
             }));
@@ -43,7 +50,9 @@ public sealed class TransactionCommandTests(TransactionCommandTests.TrustingBrok
         Assert.Matches($"(?m)^{topic} +0 +{producer} ", found.Output);
 
         (await RunAsync("transaction", "abort", $"{topic}:0", "--producer", $"{producer}", "--yes")).Succeeded();
-        Assert.Equal("No transaction hangs.\n", (await RunAsync("transaction", "hanging", topic, "--older-than", "0s")).Succeeded());
+        Assert.Equal(
+            "No transaction hangs.\n",
+            (await RunAsync("transaction", "hanging", topic, "--older-than", "0s")).Succeeded());
     }
 
     [Fact]
@@ -52,16 +61,23 @@ public sealed class TransactionCommandTests(TransactionCommandTests.TrustingBrok
         var topic = NewName("paid");
         var id = NewName("shop");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
-        await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = id, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var producer = Client.CreateProducer(
+            new ProducerOptions { TransactionalId = id, TransactionTimeout = TimeSpan.FromMinutes(10) });
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, "key"u8.ToArray(), "value"u8.ToArray());
-        Assert.Matches($"(?m)^{id} +[0-9]+ +Ongoing$", (await RunAsync("transaction", "list", "--state", "Ongoing")).Succeeded());
+        Assert.Matches(
+            $"(?m)^{id} +[0-9]+ +Ongoing$", (await RunAsync("transaction", "list", "--state", "Ongoing")).Succeeded());
         Assert.Matches($"(?m)^partitions +{topic}:0$", (await RunAsync("transaction", "describe", id)).Succeeded());
-        Assert.Matches($"(?m)^{topic} +0 +[0-9]+ .* 0$", (await RunAsync("transaction", "producers", topic)).Succeeded());
-        Assert.Equal("No transaction hangs.\n", (await RunAsync("transaction", "hanging", topic, "--older-than", "0s")).Succeeded());
+        Assert.Matches(
+            $"(?m)^{topic} +0 +[0-9]+ .* 0$", (await RunAsync("transaction", "producers", topic)).Succeeded());
+        Assert.Equal(
+            "No transaction hangs.\n",
+            (await RunAsync("transaction", "hanging", topic, "--older-than", "0s")).Succeeded());
 
         (await RunAsync("transaction", "end", id, "--yes")).Succeeded();
-        Assert.Equal("There are no such transactional producers.\n", (await RunAsync("transaction", "list", "--state", "Ongoing")).Succeeded());
+        Assert.Equal(
+            "There are no such transactional producers.\n",
+            (await RunAsync("transaction", "list", "--state", "Ongoing")).Succeeded());
         await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync());
         await transaction.DisposeAsync();
     }
@@ -73,10 +89,15 @@ public sealed class TransactionCommandTests(TransactionCommandTests.TrustingBrok
         Assert.Equal((ExitCodes.Failure, ""), (none.ExitCode, none.Output));
         await Client.SendAsync("quiet", "key", "value");
         var idle = await RunAsync("transaction", "abort", "quiet:0", "--producer", "987", "--yes");
-        Assert.Equal((ExitCodes.Failure, "milena: Producer 987 has no open transaction in quiet:0.\n"), (idle.ExitCode, idle.Errors));
+        Assert.Equal(
+            (ExitCodes.Failure, "milena: Producer 987 has no open transaction in quiet:0.\n"),
+            (idle.ExitCode, idle.Errors));
     }
 
     public sealed class TrustingBroker()
         : MilenaFixture(
-            new TestBrokerOptions { Settings = new Dictionary<string, string> { ["transaction.partition.verification.enable"] = "false" } });
+            new TestBrokerOptions
+            {
+                Settings = new Dictionary<string, string> { ["transaction.partition.verification.enable"] = "false" },
+            });
 }

@@ -10,14 +10,22 @@ public sealed class UsageErrorTests
     [Theory]
     [InlineData("Unknown command 'topics'. Did you mean 'milena topic'? Try: milena --help", "topics")]
     [InlineData("A command is missing behind 'topic'. Try: milena topic --help", "topic")]
-    [InlineData("'topic drop' is no command. Did you mean 'milena topic delete'? Try: milena topic --help", "topic", "drop")]
+    [InlineData(
+        "'topic drop' is no command. Did you mean 'milena topic delete'? Try: milena topic --help", "topic", "drop")]
     [InlineData("TOPIC is missing. Try: milena topic create --help", "topic", "create")]
     [InlineData("'b' is not expected. Try: milena topic list --help", "topic", "list", "a", "b")]
     [InlineData("Unknown option '--all'. Try: milena topic list --help", "topic", "list", "--all")]
-    [InlineData("--partitions cannot be 'many'. Try: milena topic create --help", "topic", "create", "a", "--partitions", "many")]
-    [InlineData("The option --partitions needs a value. Try: milena topic create --help", "topic", "create", "a", "--partitions")]
-    [InlineData("--output is table or json, not 'xml'. Try: milena topic list --help", "topic", "list", "--output", "xml")]
-    [InlineData("KEY=VALUE is expected, such as retention.ms=86400000, not 'retention.ms'.", "topic", "create", "a", "--set", "retention.ms")]
+    [InlineData(
+        "--partitions cannot be 'many'. Try: milena topic create --help", "topic", "create", "a", "--partitions",
+        "many")]
+    [InlineData(
+        "The option --partitions needs a value. Try: milena topic create --help", "topic", "create", "a",
+        "--partitions")]
+    [InlineData(
+        "--output is table or json, not 'xml'. Try: milena topic list --help", "topic", "list", "--output", "xml")]
+    [InlineData(
+        "KEY=VALUE is expected, such as retention.ms=86400000, not 'retention.ms'.", "topic", "create", "a", "--set",
+        "retention.ms")]
     [InlineData("The file none.properties cannot be read: ", "topic", "list", "--config", "none.properties")]
     [InlineData("'http:' is no address of a broker, such as localhost:9092.", "topic", "list", "--server", "http:")]
     public async Task A_mistake_is_reported_in_a_line_with_what_to_do(string message, params string[] arguments)
@@ -66,6 +74,8 @@ public sealed class UsageErrorTests
     public async Task Each_command_has_a_help()
     {
         Assert.StartsWith("usage: milena topic COMMAND", (await Run.OfAsync(["topic", "--help"])).Succeeded());
-        Assert.StartsWith("usage: milena topic create TOPIC... [options]", (await Run.OfAsync(["topic", "create", "--help"])).Succeeded());
+        Assert.StartsWith(
+            "usage: milena topic create TOPIC... [options]",
+            (await Run.OfAsync(["topic", "create", "--help"])).Succeeded());
     }
 }

@@ -17,11 +17,14 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
     [InlineData("{\"id\":1}\r\n \r\n{\"id\":2}\r\n\r\n", 2, "--value-format", "json")]
     [InlineData("a|1\n\nb|\n\n", 2, "--separator", "|")]
     [InlineData("a\n\nb\n", 3, "--value-format", "text")]
-    public async Task Blank_lines_are_passed_over_where_they_are_no_value(string text, int count, string option, string value)
+    public async Task Blank_lines_are_passed_over_where_they_are_no_value(
+        string text, int count, string option, string value)
     {
         var topic = await NewTopicAsync();
         await File.WriteAllTextAsync(_file, text, Encoding.Unicode);
-        Assert.Equal($"Wrote {count} records to '{topic}'.\n", (await RunAsync("produce", topic, "--file", _file, option, value)).Succeeded());
+        Assert.Equal(
+            $"Wrote {count} records to '{topic}'.\n",
+            (await RunAsync("produce", topic, "--file", _file, option, value)).Succeeded());
     }
 
     [Fact]
@@ -30,7 +33,9 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
         var topic = await NewTopicAsync();
         await File.WriteAllTextAsync(_file, "{\"id\":1}\n\n{\"id\":}\n");
         var run = await RunAsync("produce", topic, "--file", _file, "--value-format", "json");
-        Assert.Equal("milena: Line 3: The text is no JSON: '}' is an invalid start of a value. Nothing was written.\n", run.Errors);
+        Assert.Equal(
+            "milena: Line 3: The text is no JSON: '}' is an invalid start of a value. Nothing was written.\n",
+            run.Errors);
         Assert.Empty((await RunAsync("consume", topic, "--from", "earliest")).Lines);
     }
 
@@ -40,14 +45,16 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
         await File.WriteAllTextAsync(_file, "Jürgen\r\n", Encoding.Latin1);
         var run = await RunAsync("user", "set", NewName("user"), "--password-file", _file);
         Assert.Equal(ExitCodes.Usage, run.ExitCode);
-        Assert.Equal($"milena: The file {_file} cannot be read: Line 1 is not in UTF-8. Save it as UTF-8.\n", run.Errors);
+        Assert.Equal(
+            $"milena: The file {_file} cannot be read: Line 1 is not in UTF-8. Save it as UTF-8.\n", run.Errors);
     }
 
     [Theory]
     [InlineData("# für Köln\nclient.id=a", 0, "^$")]
     [InlineData("# für Köln\nclient.id=a\nssl.key.password=Jürgen", 0, "Line 3 is not in UTF-8")]
     [InlineData("\nclient.id=a\nssl.key.password=se\\ucret", 2, @"Line 3: '\\u' begins no character")]
-    public async Task A_problem_in_the_settings_of_a_client_is_reported_with_its_line(string text, int exitCode, string errors)
+    public async Task A_problem_in_the_settings_of_a_client_is_reported_with_its_line(
+        string text, int exitCode, string errors)
     {
         await File.WriteAllTextAsync(_file, text, Encoding.Latin1);
         var run = await RunAsync("topic", "list", "--config", _file);
@@ -64,8 +71,14 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
         var subject = NewName("subject");
         await File.WriteAllTextAsync(_file, text);
         var terminal = new Terminal(TextWriter.Null, TextWriter.Null);
-        Assert.Equal(ExitCodes.Success, await new SchemaRegisterCommand().RunAsync([_file, "--subject", subject, "--registry", _registry], terminal));
-        Assert.Contains(type, (await Run.OfAsync(["schema", "versions", subject, "--registry", _registry])).Succeeded(), StringComparison.Ordinal);
+        Assert.Equal(
+            ExitCodes.Success,
+            await new SchemaRegisterCommand()
+                .RunAsync([_file, "--subject", subject, "--registry", _registry], terminal));
+        Assert.Contains(
+            type,
+            (await Run.OfAsync(["schema", "versions", subject, "--registry", _registry])).Succeeded(),
+            StringComparison.Ordinal);
     }
 
     private async Task<string> NewTopicAsync()

@@ -6,7 +6,9 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>A node with an authorizer, a registry, connectors, SQL and metrics, and a folder for the tests' files.</summary>
+/// <summary>
+/// A node with an authorizer, a registry, connectors, SQL and metrics, and a folder for the tests' files.
+/// </summary>
 public sealed class WholeNode : IAsyncLifetime
 {
     private ServiceNode _node = null!;
@@ -22,7 +24,10 @@ public sealed class WholeNode : IAsyncLifetime
 
     /// <summary>The options that name the brokers and all services.</summary>
     public string[] Options =>
-        ["--server", Server, "--registry", $"{_node.Registry}", "--worker", $"{_node.Connect}", "--sql", $"{_node.Sql}"];
+        [
+            "--server", Server, "--registry", $"{_node.Registry}", "--worker", $"{_node.Connect}", "--sql",
+            $"{_node.Sql}",
+        ];
 
     public Task<Run> RunAsync(params string[] arguments) => Run.OfAsync([.. arguments, .. Options]);
 

@@ -77,7 +77,8 @@ public sealed class ClusterHistoryTests
     [InlineData(false)]
     public async Task A_look_before_the_topics_or_their_leaders_are_there_makes_no_rate(bool hasTopic)
     {
-        ClusterSnapshot CreateFirstSnapshot() => hasTopic ? CreateSnapshot(Id, -1) : CreateSnapshot(Id, 0) with { Topics = [] };
+        ClusterSnapshot CreateFirstSnapshot() =>
+            hasTopic ? CreateSnapshot(Id, -1) : CreateSnapshot(Id, 0) with { Topics = [] };
 
         await using var history = new ClusterHistory(
             (before, _) => Task.FromResult(before is null ? CreateFirstSnapshot() : CreateSnapshot(Id, _end)),
@@ -127,6 +128,10 @@ public sealed class ClusterHistoryTests
     }
 
     private ClusterSnapshot CreateSnapshot(Guid id, long end) => new(
-        _time.GetUtcNow(), "cluster", 1, [], [new TopicState("orders", id, false, 1, 0, 0) { Numbers = [new PartitionNumbers(1, 0, end, end * 10)] }],
+        _time.GetUtcNow(),
+        "cluster",
+        1,
+        [],
+        [new TopicState("orders", id, false, 1, 0, 0) { Numbers = [new PartitionNumbers(1, 0, end, end * 10)] }],
         HasNumbers: true);
 }

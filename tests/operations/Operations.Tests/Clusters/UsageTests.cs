@@ -45,11 +45,15 @@ public sealed class UsageTests
         await client.SendAsync("orders", "key", "value");
 
         var facts = await Wait.UntilAsync(
-            () => new HealthReader(client.Admin).ReadAsync(), read => read.Brokers.Count(broker => broker.Report is not null) == 2);
+            () => new HealthReader(client.Admin).ReadAsync(),
+            read => read.Brokers.Count(broker => broker.Report is not null) == 2);
         Assert.All(facts.Brokers, broker => Assert.Matches(@"^\d+\.\d+", broker.Report!.Process!.Version));
-        var usage = await ClusterUsage.ReadAsync(client.Admin, [.. facts.Brokers, new BrokerFacts(3, IsFenced: true)], Wait.Token());
+        var usage = await ClusterUsage.ReadAsync(
+            client.Admin, [.. facts.Brokers, new BrokerFacts(3, IsFenced: true)], Wait.Token());
         Assert.Equal([1, 2], usage.Brokers.Where(broker => broker.Value is not null).Select(broker => broker.Key));
-        Assert.Contains(usage.Steps(usage.Length), step => step is { RecordsInPerSecond: > 0, BytesInPerSecond: > 0, MemoryBytes: > 0 });
+        Assert.Contains(
+            usage.Steps(usage.Length),
+            step => step is { RecordsInPerSecond: > 0, BytesInPerSecond: > 0, MemoryBytes: > 0 });
     }
 
     /// <summary>A broker that keeps one of its four cores busy.</summary>
@@ -59,7 +63,9 @@ public sealed class UsageTests
         for (var second = 0; second < uptime.TotalSeconds; second += 5)
         {
             var last = history.Samples[^1];
-            history = history.Add(new UsageSample(last.UptimeMs + 5000, last.RecordsIn + (5 * recordsPerSecond(second)), 0, 0, last.CpuMs + 5000, 0));
+            history = history.Add(
+                new UsageSample(
+                    last.UptimeMs + 5000, last.RecordsIn + (5 * recordsPerSecond(second)), 0, 0, last.CpuMs + 5000, 0));
         }
 
         return history;

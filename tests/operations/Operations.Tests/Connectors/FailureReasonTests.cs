@@ -5,7 +5,9 @@ namespace Milena.Operations.Tests.Connectors;
 public sealed class FailureReasonTests
 {
     [Theory]
-    [InlineData("System.IO.FileNotFoundException: Could not find file '/tmp/a'.\n   at System.IO.File.Open()", "Could not find file '/tmp/a'.")]
+    [InlineData(
+        "System.IO.FileNotFoundException: Could not find file '/tmp/a'.\n   at System.IO.File.Open()",
+        "Could not find file '/tmp/a'.")]
     [InlineData(
         "Milena.Connect.Api.ConnectException: The table cannot be read.\n ---> Npgsql.NpgsqlException (0x80004005): Failed to connect to db:5432\n   at Npgsql.Open()\n   --- End of inner exception stack trace ---\n   at Run()",
         "The table cannot be read: Failed to connect to db:5432")]
@@ -14,5 +16,6 @@ public sealed class FailureReasonTests
         "Exiting WorkerSinkTask due to unrecoverable exception: Access denied for user 'x'")]
     [InlineData("no stack at all", "no stack at all")]
     [InlineData("java.lang.NullPointerException\n\tat a.b(c.java:1)", "java.lang.NullPointerException")]
-    public void A_trace_becomes_a_sentence(string trace, string reason) => Assert.Equal(reason, FailureTrace.Summarize(trace));
+    public void A_trace_becomes_a_sentence(string trace, string reason) =>
+        Assert.Equal(reason, FailureTrace.Summarize(trace));
 }

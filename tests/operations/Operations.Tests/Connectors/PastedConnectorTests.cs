@@ -6,12 +6,21 @@ public sealed class PastedConnectorTests
 {
     [Theory]
     [InlineData("""{"name":"it's","connector.class":"C","tasks.max":"2","topics":"a,b"}""")]
-    [InlineData("""{"name":"it's","config":{"connector.class":"C","tasks.max":2,"topics":["a","b"]},"tasks":[],"type":"sink"}""")]
-    [InlineData("\ufeff```json\r\n{ // ours\r\n\u00a0\"name\":\"it's\",\"connector.class\":\"C\",\"tasks.max\":2,\"topics\":\"a,b\",}\r\n```")]
+    [InlineData(
+        """{"name":"it's","config":{"connector.class":"C","tasks.max":2,"topics":["a","b"]},"tasks":[],"type":"sink"}""")]
+    [InlineData(
+        "\ufeff```json\r\n{ // ours\r\n\u00a0\"name\":\"it's\",\"connector.class\":\"C\",\"tasks.max\":2,\"topics\":\"a,b\",}\r\n```")]
     [InlineData("{“name”:“it's”,“connector.class”:“C”,“tasks.max”:2,“topics”:“a,b”}")]
-    [InlineData("""curl ${URL}/connectors -d '{"name":"it'\''s","config":{"connector.class":"C","tasks.max":2,"topics":"a,b"}}' | jq""")]
+    [InlineData(
+        """curl ${URL}/connectors -d '{"name":"it'\''s","config":{"connector.class":"C","tasks.max":2,"topics":"a,b"}}' | jq""")]
     public void Reads_what_people_paste(string text) => Assert.Equal(
-        new Dictionary<string, string?> { ["name"] = "it's", ["connector.class"] = "C", ["tasks.max"] = "2", ["topics"] = "a,b" },
+        new Dictionary<string, string?>
+        {
+            ["name"] = "it's",
+            ["connector.class"] = "C",
+            ["tasks.max"] = "2",
+            ["topics"] = "a,b",
+        },
         PastedConnector.Parse(text).Settings);
 
     [Theory]

@@ -25,7 +25,8 @@ public sealed class AlertAdviceTests : IDisposable
 
     [Fact]
     public void Every_alert_has_a_test_that_follows_its_advice() =>
-        Assert.Empty(Checks.Health.Select(check => check.GetType()).Except(FollowsAdviceAttribute.All.SelectMany(test => test)));
+        Assert.Empty(
+            Checks.Health.Select(check => check.GetType()).Except(FollowsAdviceAttribute.All.SelectMany(test => test)));
 
     [SkippableFact]
     [FollowsAdvice(typeof(FailedConnectors), typeof(FailedQueries), typeof(DroppedRecords), typeof(LateGroups))]
@@ -39,8 +40,10 @@ public sealed class AlertAdviceTests : IDisposable
         await client.SendAsync<string, string>("orders", "a", """{"v": "one"}""");
         await client.SendAsync<string, string>("orders", "a", """{"v": "two"}""");
 
-        (await client.Admin.AlterGroupOffsetsAsync("old app", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 0 })).ThrowIfFailed();
-        await _commands.SucceedAsync($"{NodeCommands.In(await alerts.RaisedAsync<LateGroups>("If none will come back"))} --yes");
+        (await client.Admin.AlterGroupOffsetsAsync(
+            "old app", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 0 })).ThrowIfFailed();
+        await _commands.SucceedAsync(
+            $"{NodeCommands.In(await alerts.RaisedAsync<LateGroups>("If none will come back"))} --yes");
         await alerts.ClearedAsync();
 
         await _commands.SucceedAsync(
@@ -52,16 +55,22 @@ public sealed class AlertAdviceTests : IDisposable
         await alerts.ClearedAsync();
 
         await CreateQueryAsync("INT");
-        var dropping = await alerts.RaisedAsync<DroppedRecords>("drop the stream with its queries and declare the types");
-        Assert.Contains("2 records were dropped", (await _commands.RunAsync(NodeCommands.In(dropping))).Errors, StringComparison.Ordinal);
+        var dropping =
+            await alerts.RaisedAsync<DroppedRecords>("drop the stream with its queries and declare the types");
+        Assert.Contains(
+            "2 records were dropped",
+            (await _commands.RunAsync(NodeCommands.In(dropping))).Errors,
+            StringComparison.Ordinal);
         await _commands.SucceedAsync("sql -e 'DROP STREAM copied; DROP STREAM orders;'");
         await CreateQueryAsync("STRING");
-        await Wait.UntilAsync(() => _commands.RunAsync("consume COPIED --from earliest"), run => run.Output.Contains("two"));
+        await Wait.UntilAsync(
+            () => _commands.RunAsync("consume COPIED --from earliest"), run => run.Output.Contains("two"));
         await alerts.ClearedAsync();
 
         await client.Admin.DeleteTopicAsync("orders");
         var query = await alerts.RaisedAsync<FailedQueries>("It tries again by itself");
-        Assert.Contains("Create it again", await _commands.SucceedAsync(NodeCommands.In(query)), StringComparison.Ordinal);
+        Assert.Contains(
+            "Create it again", await _commands.SucceedAsync(NodeCommands.In(query)), StringComparison.Ordinal);
         await client.Admin.EnsureTopicsAsync([new NewTopic("orders")]);
         await alerts.AllClearedAsync();
 
@@ -125,7 +134,8 @@ public sealed class AlertAdviceTests : IDisposable
 
         _node.Stop();
         var silent = await alerts.RaisedAsync<SilentCluster>("See which brokers do not respond");
-        Assert.Contains(_node.Address, (await _commands.RunAsync(NodeCommands.In(silent))).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            _node.Address, (await _commands.RunAsync(NodeCommands.In(silent))).Output, StringComparison.Ordinal);
         StartWith("new");
         await alerts.ClearedAsync();
 
@@ -145,11 +155,14 @@ public sealed class AlertAdviceTests : IDisposable
         _node.Stop();
         StartWith("new");
         await alerts.AllClearedAsync();
-        Assert.Contains("tiered", await _commands.SucceedAsync("consume orders --from earliest"), StringComparison.Ordinal);
+        Assert.Contains(
+            "tiered", await _commands.SucceedAsync("consume orders --from earliest"), StringComparison.Ordinal);
 
         void StartWith(string store) => Start(
-            "remote.log.storage.system.enable=true", $"milena.tier.url={new Uri(Directory.CreateDirectory(PathOf(store)).FullName).AbsoluteUri}",
-            "remote.log.manager.task.interval.ms=200", "log.retention.check.interval.ms=200");
+            "remote.log.storage.system.enable=true",
+            $"milena.tier.url={new Uri(Directory.CreateDirectory(PathOf(store)).FullName).AbsoluteUri}",
+            "remote.log.manager.task.interval.ms=200",
+            "log.retention.check.interval.ms=200");
     }
 
     [SkippableFact]
@@ -161,8 +174,10 @@ public sealed class AlertAdviceTests : IDisposable
         [
             NodeProcess.Program, "start", "--cluster-listen", $"127.0.0.1:{FreePorts.InARow(2)}",
             "--set", $"log.dirs={_node.Data},{PathOf("disk")}", "--set", $"cordoned.log.dirs={_node.Data}",
-            "--set", $"listeners=PLAINTEXT://{_node.Address},SSL://127.0.0.1:{FreePorts.One()}", "--set", "log.retention.check.interval.ms=200",
-            "--set", $"ssl.keystore.location={_files.IssueFile("node.pem", "CN=node", DateTimeOffset.UtcNow.AddYears(-1).AddDays(5))}",
+            "--set", $"listeners=PLAINTEXT://{_node.Address},SSL://127.0.0.1:{FreePorts.One()}", "--set",
+            "log.retention.check.interval.ms=200",
+            "--set",
+            $"ssl.keystore.location={_files.IssueFile("node.pem", "CN=node", DateTimeOffset.UtcNow.AddYears(-1).AddDays(5))}",
         ];
         _node.StartCommand(command);
         await using var alerts = new AlertWatch(_node.Address);
@@ -178,7 +193,8 @@ public sealed class AlertAdviceTests : IDisposable
         Directory.Move(PathOf("unmounted"), PathOf("disk"));
         _node.StartCommand(command);
         await alerts.AllClearedAsync();
-        Assert.Contains("kept", await _commands.SucceedAsync("consume orders --from earliest"), StringComparison.Ordinal);
+        Assert.Contains(
+            "kept", await _commands.SucceedAsync("consume orders --from earliest"), StringComparison.Ordinal);
     }
 
     [SkippableFact]
@@ -192,11 +208,13 @@ public sealed class AlertAdviceTests : IDisposable
         await using var client = MilenaClient.Connect(source.Address);
         await client.SendAsync<string, string>("orders", "a", "copied");
         await _commands.SucceedAsync($"mirror start west --from {source.Address} --topics orders");
-        await Wait.UntilAsync(() => _commands.RunAsync("mirror list"), run => run.Output.Contains("in sync", StringComparison.Ordinal));
+        await Wait.UntilAsync(
+            () => _commands.RunAsync("mirror list"), run => run.Output.Contains("in sync", StringComparison.Ordinal));
 
         source.Stop();
         var stopped = await alerts.RaisedAsync<HeldUpMirrors>("bring it back, and the mirror continues by itself");
-        Assert.Contains("orders", (await _commands.RunAsync(NodeCommands.In(stopped))).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "orders", (await _commands.RunAsync(NodeCommands.In(stopped))).Output, StringComparison.Ordinal);
         source.Start();
         await alerts.ClearedAsync();
 

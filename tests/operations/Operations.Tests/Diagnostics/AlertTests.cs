@@ -12,7 +12,10 @@ namespace Milena.Operations.Tests.Diagnostics;
 public sealed class AlertTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
-    private static readonly Facts Healthy = new() { Brokers = [new(1), new(2)] }, Away = new() { Brokers = [new(1), new(2, IsFenced: true)] };
+    private static readonly Facts Healthy = new() { Brokers = [new(1), new(2)] }, Away = new()
+    {
+        Brokers = [new(1), new(2, IsFenced: true)],
+    };
 
     private readonly SettableClock _clock = new(Start);
     private readonly AlertTracker _tracker;
@@ -90,13 +93,21 @@ public sealed class AlertTests
         Assert.Empty(GetUnreportedAt(100));
 
         static Facts Certificate(double days) =>
-            new() { At = Start, Brokers = [new(1) { Report = new() { Certificates = [new("SSL", Start.AddDays(days))] } }] };
+            new()
+            {
+                At = Start,
+                Brokers = [new(1) { Report = new() { Certificates = [new("SSL", Start.AddDays(days))] } }],
+            };
     }
 
     [Fact]
     public void Last_while_the_cluster_does_not_tell()
     {
-        var full = new Facts { Brokers = [new(1) { Directories = [new("/data", HasFailed: true)] }], Groups = [new(1, new("late", []))] };
+        var full = new Facts
+        {
+            Brokers = [new(1) { Directories = [new("/data", HasFailed: true)] }],
+            Groups = [new(1, new("late", []))],
+        };
         var silent = new Facts { Brokers = [new(1, IsFenced: true)], GroupsProblem = "silence" }.Following(full);
         Assert.Equal((full.Groups, full.Brokers[0].Directories), (silent.Groups, silent.Brokers[0].Directories));
     }
@@ -106,11 +117,14 @@ public sealed class AlertTests
     {
         var failed = new Facts { Connectors = new([new("shop", Condition.Failed)]) };
         Check(0, new Facts { Connectors = new([], "silence") }.Following(failed));
-        Assert.Equal(["FailedConnectors shop", "SilentServices Connectors"], _tracker.Present.Select(alert => alert.Id));
+        Assert.Equal(
+            ["FailedConnectors shop", "SilentServices Connectors"], _tracker.Present.Select(alert => alert.Id));
 
         var served = failed with { Brokers = [new(1), new(2) { Report = new() { HasConnectors = true } }] };
         Check(10, Away.Following(Away.Following(served)));
-        Assert.Equal(["FailedConnectors shop", "SilentBrokers 2", "SilentServices Connectors"], _tracker.Present.Select(alert => alert.Id).Order());
+        Assert.Equal(
+            ["FailedConnectors shop", "SilentBrokers 2", "SilentServices Connectors"],
+            _tracker.Present.Select(alert => alert.Id).Order());
     }
 
     [Fact]
@@ -160,11 +174,17 @@ public sealed class AlertTests
     public void Of_late_groups_last_while_a_partition_has_no_leader_to_tell(string topic, string expected)
     {
         var before = new Facts { Groups = [Group("here", end: 9), Group("gone", end: 9)] };
-        var leaderless = new TopicDescription(topic, default, false, [new PartitionDescription(0, null, 0, [1], [], [], null)], null);
-        var now = new Facts { Groups = [Group("here", end: null)], Topics = [new(leaderless, new Dictionary<string, string>())] }.Following(before);
+        var leaderless = new TopicDescription(
+            topic, default, false, [new PartitionDescription(0, null, 0, [1], [], [], null)], null);
+        var now = new Facts
+        {
+            Groups = [Group("here", end: null)],
+            Topics = [new(leaderless, new Dictionary<string, string>())],
+        }.Following(before);
         Assert.Equal(expected, string.Join(", ", now.Groups.Select(group => $"{group.Lag.Group} {group.Lag.Records}")));
 
-        static GroupFacts Group(string name, long? end) => new(null, new GroupLag(name, [new PartitionLag(new TopicPartition("orders", 0), 0, end)]));
+        static GroupFacts Group(string name, long? end) =>
+            new(null, new GroupLag(name, [new PartitionLag(new TopicPartition("orders", 0), 0, end)]));
     }
 
     private void Check(int second, Facts facts)
@@ -182,7 +202,8 @@ public sealed class AlertTests
     private void AssertAndReportAlert(int second, int since, int? until)
     {
         var alert = Assert.Single(GetUnreportedAt(second));
-        Assert.Equal((Start.AddSeconds(since), until is { } end ? Start.AddSeconds(end) : null), (alert.Since, alert.Until));
+        Assert.Equal(
+            (Start.AddSeconds(since), until is { } end ? Start.AddSeconds(end) : null), (alert.Since, alert.Until));
         _tracker.MarkReported(alert);
         Assert.Empty(GetUnreportedAt(second + 100));
     }

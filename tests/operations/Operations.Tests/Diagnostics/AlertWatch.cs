@@ -6,7 +6,10 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Diagnostics;
 
-/// <summary>Marks a test that raises the alerts of these checks and carries out their advice. <see cref="AlertWatch"/> holds it to that.</summary>
+/// <summary>
+/// Marks a test that raises the alerts of these checks and carries out their advice. <see cref="AlertWatch"/> holds it
+/// to that.
+/// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class FollowsAdviceAttribute(params Type[] checks) : Attribute
 {
@@ -14,13 +17,17 @@ internal sealed class FollowsAdviceAttribute(params Type[] checks) : Attribute
     public static ILookup<string, Type> All => typeof(FollowsAdviceAttribute).Assembly.GetExportedTypes()
         .SelectMany(type => type.GetMethods())
         .Where(method => method.IsDefined(typeof(FactAttribute)))
-        .SelectMany(method => method.GetCustomAttribute<FollowsAdviceAttribute>()?.Checks ?? [], (method, check) => (method.Name, Check: check))
+        .SelectMany(
+            method => method.GetCustomAttribute<FollowsAdviceAttribute>()?.Checks ?? [],
+            (method, check) => (method.Name, Check: check))
         .ToLookup(entry => entry.Name, entry => entry.Check);
 
     public Type[] Checks => checks;
 }
 
-/// <summary>Follows the alerts of a real cluster by their ids, with the monitor that nodes use. It outlives their restarts.</summary>
+/// <summary>
+/// Follows the alerts of a real cluster by their ids, with the monitor that nodes use. It outlives their restarts.
+/// </summary>
 internal sealed class AlertWatch : IAsyncDisposable
 {
     /// <summary>Short, because a look that fails is repeated.</summary>
@@ -37,30 +44,40 @@ internal sealed class AlertWatch : IAsyncDisposable
         _unproven = [.. FollowsAdviceAttribute.All[test]];
         _client = MilenaClient.Connect(servers, new ClientOptions { CallTimeout = RequestTimeout });
         var reader = new FactsReader(_client, security: null) { Health = new(_client.Admin, timeout: RequestTimeout) };
-        _monitor = new ClusterMonitor(cancellation => reader.ReadAsync(machine: null, cancellation), _tracker, TimeSpan.Zero, TimeProvider.System);
+        _monitor = new ClusterMonitor(
+            cancellation => reader.ReadAsync(machine: null, cancellation),
+            _tracker,
+            TimeSpan.Zero,
+            TimeProvider.System);
     }
 
     /// <param name="advice">The part of the alert's text that the test carries out next.</param>
     public async Task<Finding> RaisedAsync<TCheck>(string advice)
         where TCheck : ICheck
     {
-        var alert = (await UntilAsync(alerts => alerts.Any(IsWanted), $"{typeof(TCheck).Name}: {advice}")).First(IsWanted);
+        var alert = (await UntilAsync(alerts => alerts.Any(IsWanted), $"{typeof(TCheck).Name}: {advice}"))
+            .First(IsWanted);
         _raised[alert.Id] = typeof(TCheck);
         return alert.Finding;
 
         bool IsWanted(Alert candidate) =>
-            candidate.Id.Split(' ')[0] == typeof(TCheck).Name && $"{candidate.Finding}".Contains(advice, StringComparison.Ordinal);
+            candidate.Id.Split(' ')[0] == typeof(TCheck).Name
+            && $"{candidate.Finding}".Contains(advice, StringComparison.Ordinal);
     }
 
     /// <summary>Waits until all alerts that were raised have ended.</summary>
     public async Task ClearedAsync()
     {
-        await UntilAsync(alerts => !alerts.Any(alert => _raised.ContainsKey(alert.Id)), $"the end of {string.Join(", ", _raised.Keys)}");
+        await UntilAsync(
+            alerts => !alerts.Any(alert => _raised.ContainsKey(alert.Id)),
+            $"the end of {string.Join(", ", _raised.Keys)}");
         _unproven.ExceptWith(_raised.Values);
         _raised.Clear();
     }
 
-    /// <summary>As <see cref="ClearedAsync"/>, and fails unless each check of the test's attribute has been raised.</summary>
+    /// <summary>
+    /// As <see cref="ClearedAsync"/>, and fails unless each check of the test's attribute has been raised.
+    /// </summary>
     public async Task AllClearedAsync()
     {
         await ClearedAsync();
@@ -73,13 +90,14 @@ internal sealed class AlertWatch : IAsyncDisposable
         await _client.DisposeAsync();
     }
 
-    private Task<IReadOnlyList<Alert>> UntilAsync(Func<IReadOnlyList<Alert>, bool> isExpected, string expected) => Wait.UntilAsync(
-        async () =>
-        {
-            await _monitor.CheckAsync();
-            return _tracker.Present;
-        },
-        isExpected,
-        alerts => string.Join('\n', alerts.Select(alert => $"{alert.Id}: {alert.Finding}")),
-        expected);
+    private Task<IReadOnlyList<Alert>> UntilAsync(Func<IReadOnlyList<Alert>, bool> isExpected, string expected) =>
+        Wait.UntilAsync(
+            async () =>
+            {
+                await _monitor.CheckAsync();
+                return _tracker.Present;
+            },
+            isExpected,
+            alerts => string.Join('\n', alerts.Select(alert => $"{alert.Id}: {alert.Finding}")),
+            expected);
 }

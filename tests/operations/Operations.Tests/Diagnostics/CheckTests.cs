@@ -17,8 +17,10 @@ public sealed class CheckTests
     {
         string[] released =
         [
-            "LeaderlessPartitions", "MissingReplicas", "SilentBrokers", "SilentCluster", "SilentCoordinators", "FailedDirectories",
-            "QuorumWithoutLeader", "SilentTier", "LeftRecords", "RefusedRecords", "FullDisks", "FailedConnectors", "FailedQueries",
+            "LeaderlessPartitions", "MissingReplicas", "SilentBrokers", "SilentCluster", "SilentCoordinators",
+            "FailedDirectories",
+            "QuorumWithoutLeader", "SilentTier", "LeftRecords", "RefusedRecords", "FullDisks", "FailedConnectors",
+            "FailedQueries",
             "HeldUpMirrors", "IncompleteMirrors", "SilentServices", "ExpiringCertificates", "LateGroups",
         ];
         Assert.Empty(released.Except(Checks.Health.Select(check => check.GetType().Name)));
@@ -28,22 +30,44 @@ public sealed class CheckTests
     public void Health()
     {
         AssertFinding<LeaderlessPartitions>(Danger.Serious, "t-0", Topics(Topic(leader: null)), Topics(Topic()));
-        AssertFinding<MissingReplicas>(Danger.Warning, "t-0", Topics(Topic(inSync: [1, 2], settings: ("min.insync.replicas", "2"))), Topics(Topic()));
+        AssertFinding<MissingReplicas>(
+            Danger.Warning,
+            "t-0",
+            Topics(Topic(inSync: [1, 2], settings: ("min.insync.replicas", "2"))),
+            Topics(Topic()));
         AssertFinding<MissingReplicas>(
             Danger.Serious,
             "refuse records: t-0",
             Topics(Topic(inSync: [1], settings: ("min.insync.replicas", "2"))),
             Topics(Topic(leader: null, inSync: [])));
-        AssertFinding<SilentBrokers>(Danger.Serious, "Broker 2", Brokers(new(1), new(2, IsFenced: true)), Brokers(Three));
-        AssertFinding<SilentBrokers>(Danger.Warning, "1 does not respond to clients", Brokers(new BrokerFacts(1) { IsSilent = true }), Brokers(Three));
-        AssertFinding<MissingReports>(Danger.Notice, "not looked at", Brokers(Three), Brokers(new(1) { Report = new() }, new(2)));
-        AssertFinding<SilentCluster>(Danger.Serious, "out of date: silence", new Facts { Problem = "silence" }, new Facts { GroupsProblem = "silence" });
-        AssertFinding<FailedDirectories>(Danger.Serious, "/b of broker 1", Brokers(BrokerWithDirectories(new("/a"), new("/b", HasFailed: true))), Brokers(BrokerWithDirectories(new("/a"))));
-        AssertFinding<QuorumWithoutLeader>(Danger.Serious, "no leader", new Facts { QuorumLeader = -1 }, new Facts { QuorumLeader = 1 });
+        AssertFinding<SilentBrokers>(
+            Danger.Serious, "Broker 2", Brokers(new(1), new(2, IsFenced: true)), Brokers(Three));
+        AssertFinding<SilentBrokers>(
+            Danger.Warning,
+            "1 does not respond to clients",
+            Brokers(new BrokerFacts(1) { IsSilent = true }),
+            Brokers(Three));
+        AssertFinding<MissingReports>(
+            Danger.Notice, "not looked at", Brokers(Three), Brokers(new(1) { Report = new() }, new(2)));
+        AssertFinding<SilentCluster>(
+            Danger.Serious,
+            "out of date: silence",
+            new Facts { Problem = "silence" },
+            new Facts { GroupsProblem = "silence" });
+        AssertFinding<FailedDirectories>(
+            Danger.Serious,
+            "/b of broker 1",
+            Brokers(BrokerWithDirectories(new("/a"), new("/b", HasFailed: true))),
+            Brokers(BrokerWithDirectories(new("/a"))));
+        AssertFinding<QuorumWithoutLeader>(
+            Danger.Serious, "no leader", new Facts { QuorumLeader = -1 }, new Facts { QuorumLeader = 1 });
         AssertFinding<SilentTier>(Danger.Warning, "used: t.", new Facts { WithoutTier = ["t"] }, Topics(Topic()));
-        AssertFinding<LeftRecords>(Danger.Warning, "file:///old", Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)), Brokers(Three));
-        AssertFinding<AbandonedGroups>(Danger.Notice, "g (lag 5)", Group(members: 0, read: 5), Group(members: 1, read: 5));
-        AssertFinding<AbandonedGroups>(Danger.Notice, "g (lag 1)", Group(members: 0, read: 9), Group(members: 0, read: 10));
+        AssertFinding<LeftRecords>(
+            Danger.Warning, "file:///old", Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)), Brokers(Three));
+        AssertFinding<AbandonedGroups>(
+            Danger.Notice, "g (lag 5)", Group(members: 0, read: 5), Group(members: 1, read: 5));
+        AssertFinding<AbandonedGroups>(
+            Danger.Notice, "g (lag 1)", Group(members: 0, read: 9), Group(members: 0, read: 10));
         AssertFinding<MixedVersions>(
             Danger.Warning,
             "1, 3 differ from 2",
@@ -54,21 +78,39 @@ public sealed class CheckTests
     [Fact]
     public void Work()
     {
-        AssertFinding<FailedConnectors>(Danger.Serious, "shop has failed", Connector(Condition.Failed), Connector(Condition.Running));
         AssertFinding<FailedConnectors>(
-            Danger.Serious, "is retrying since 1970-01-01 14:02 UTC: it is away.", Connector(Condition.Retrying), Connector(Condition.Paused));
-        AssertFinding<FailedConnectors>(Danger.Warning, "does not run yet", Connector(Condition.Unassigned), Connector(Condition.Stopped));
-        AssertFinding<FailedQueries>(Danger.Serious, "Q1 has failed.", Query(Condition.Failed), Query(Condition.Running));
-        AssertFinding<DroppedRecords>(Danger.Warning, "Q1 has dropped 11 of 1000 records", QueryWithDrops(11), QueryWithDrops(10));
-        AssertFinding<DroppedRecords>(Danger.Serious, "The last: field N: it is bad.", QueryWithDrops(101), QueryWithDrops(0));
-        AssertFinding<ExpiringCertificates>(Danger.Warning, "SSL of broker 1 expires on 1970-01-04 12:00 UTC", Certificate(3.5), Certificate(14));
+            Danger.Serious, "shop has failed", Connector(Condition.Failed), Connector(Condition.Running));
+        AssertFinding<FailedConnectors>(
+            Danger.Serious,
+            "is retrying since 1970-01-01 14:02 UTC: it is away.",
+            Connector(Condition.Retrying),
+            Connector(Condition.Paused));
+        AssertFinding<FailedConnectors>(
+            Danger.Warning, "does not run yet", Connector(Condition.Unassigned), Connector(Condition.Stopped));
+        AssertFinding<FailedQueries>(
+            Danger.Serious, "Q1 has failed.", Query(Condition.Failed), Query(Condition.Running));
+        AssertFinding<DroppedRecords>(
+            Danger.Warning, "Q1 has dropped 11 of 1000 records", QueryWithDrops(11), QueryWithDrops(10));
+        AssertFinding<DroppedRecords>(
+            Danger.Serious, "The last: field N: it is bad.", QueryWithDrops(101), QueryWithDrops(0));
+        AssertFinding<ExpiringCertificates>(
+            Danger.Warning, "SSL of broker 1 expires on 1970-01-04 12:00 UTC", Certificate(3.5), Certificate(14));
         AssertFinding<ExpiringCertificates>(Danger.Serious, "has expired", Certificate(-1), Certificate(20));
         var late = Group(members: 1, read: 5);
-        AssertFinding<LateGroups>(Danger.Warning, "g has a lag of more than 4", late with { Limits = new(4, null) }, late with { Limits = new(5, null) });
-        AssertFinding<LateGroups>(Danger.Warning, "beyond the end of t-0", Group(members: 1, read: 11), Group(members: 1, read: 10));
+        AssertFinding<LateGroups>(
+            Danger.Warning,
+            "g has a lag of more than 4",
+            late with { Limits = new(4, null) },
+            late with { Limits = new(5, null) });
+        AssertFinding<LateGroups>(
+            Danger.Warning, "beyond the end of t-0", Group(members: 1, read: 11), Group(members: 1, read: 10));
         AssertFinding<LateGroups>(Danger.Warning, "has missed records of t-0", Beginning(at: 7), Beginning(at: 6));
         Facts Beginning(long at) => late with { Starts = new Dictionary<TopicPartition, long> { [new("t", 0)] = at } };
-        AssertFinding<LateGroups>(Danger.Warning, "more than 15 minutes", late with { At = Start.AddMinutes(16) }, late with { At = Start.AddMinutes(15) });
+        AssertFinding<LateGroups>(
+            Danger.Warning,
+            "more than 15 minutes",
+            late with { At = Start.AddMinutes(16) },
+            late with { At = Start.AddMinutes(15) });
     }
 
     [Theory]
@@ -84,7 +126,11 @@ public sealed class CheckTests
     public void A_connector_is_as_well_as_its_worst_task(string connector, string tasks, Condition expected)
     {
         var status = new ConnectorStatus(
-            "shop", "sink", "", Job(connector), [.. tasks.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Job)]);
+            "shop",
+            "sink",
+            "",
+            Job(connector),
+            [.. tasks.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Job)]);
         Assert.Equal((expected, expected == Condition.Retrying ? "away" : null), (status.Condition, status.Reason));
 
         static JobState Job(string state) => state == "retrying"
@@ -97,7 +143,11 @@ public sealed class CheckTests
     {
         const string trace = "Milena.ConnectException: Tolerance exceeded in error handler: stage 'TASK_PUT' with class 'a.B': No table.";
         var runs = new JobState("RUNNING", "", null, new Dictionary<string, string>());
-        JobState[] tasks = [new("FAILED", "", $"{trace}\n   at Put()", runs.Notes), new("RUNNING", "", null, runs.Notes, new(Start, trace, true))];
+        JobState[] tasks =
+        [
+            new("FAILED", "", $"{trace}\n   at Put()", runs.Notes),
+            new("RUNNING", "", null, runs.Notes, new(Start, trace, true)),
+        ];
         Assert.All(tasks, task => Assert.Equal(
             "The connector shop has failed: A record fails in TASK_PUT: No table.",
             FailedConnectors.Of(ConnectorFacts.Of(new ConnectorStatus("shop", "sink", "", runs, [task])))!.Problem));
@@ -107,15 +157,25 @@ public sealed class CheckTests
     public void No_advice_deletes_the_group_of_a_connector_or_query_and_other_advice_says_what_deleting_costs()
     {
         var abandoned = Group(members: 0, read: 5);
-        foreach (var facts in new[] { abandoned, abandoned with { At = Start.AddDays(1) }, abandoned with { Limits = new(1, null) } })
+        foreach (var facts in new[]
+        {
+            abandoned,
+            abandoned with { At = Start.AddDays(1) },
+            abandoned with { Limits = new(1, null) },
+        })
         {
             Assert.Contains("reads records twice or skips them", Assert.Single(Checks.Check(facts)).Remedy);
-            var unclaimed = facts with { Groups = [facts.Groups[0] with { Lag = facts.Groups[0].Lag with { Group = "connect-shop" } }] };
+            var unclaimed = facts with
+            {
+                Groups = [facts.Groups[0] with { Lag = facts.Groups[0].Lag with { Group = "connect-shop" } }],
+            };
             Assert.DoesNotContain("delete", string.Concat(Checks.Check(unclaimed)));
             foreach (var condition in Enum.GetValues<Condition>())
             {
-                Assert.DoesNotContain("delete", string.Concat(Checks.Check(facts with { Connectors = Connector(condition).Connectors })));
-                Assert.DoesNotContain("delete", string.Concat(Checks.Check(facts with { Queries = Query(condition).Queries })));
+                Assert.DoesNotContain(
+                    "delete", string.Concat(Checks.Check(facts with { Connectors = Connector(condition).Connectors })));
+                Assert.DoesNotContain(
+                    "delete", string.Concat(Checks.Check(facts with { Queries = Query(condition).Queries })));
             }
         }
     }
@@ -131,9 +191,13 @@ public sealed class CheckTests
     public void Settings()
     {
         var single = Topics(Topic(replicas: [1]));
-        AssertFinding<SingleCopies>(Danger.Warning, "t.", single with { Brokers = Three }, single with { Brokers = Three[..2] });
+        AssertFinding<SingleCopies>(
+            Danger.Warning, "t.", single with { Brokers = Three }, single with { Brokers = Three[..2] });
         AssertFinding<NoBrokerToSpare>(
-            Danger.Warning, "t.", Topics(Topic(settings: ("min.insync.replicas", "3"))), Topics(Topic(settings: ("min.insync.replicas", "2"))));
+            Danger.Warning,
+            "t.",
+            Topics(Topic(settings: ("min.insync.replicas", "3"))),
+            Topics(Topic(settings: ("min.insync.replicas", "2"))));
         AssertFinding<UncleanElections>(
             Danger.Warning,
             "t.",
@@ -141,7 +205,11 @@ public sealed class CheckTests
             Topics(Topic(settings: ("unclean.leader.election.enable", "false"))));
         var creates = ("auto.create.topics.enable", "true");
         var rules = ("authorizer.class.name", "Standard");
-        AssertFinding<AutomaticTopics>(Danger.Notice, "has ACLs", Brokers(BrokerWithSettings(creates, rules)), Brokers(BrokerWithSettings(creates)));
+        AssertFinding<AutomaticTopics>(
+            Danger.Notice,
+            "has ACLs",
+            Brokers(BrokerWithSettings(creates, rules)),
+            Brokers(BrokerWithSettings(creates)));
     }
 
     [Theory]
@@ -155,7 +223,11 @@ public sealed class CheckTests
     public void Listeners(string listener, string map, bool isOpen)
     {
         var found = new OpenListeners()
-            .Check(Brokers(BrokerWithSettings(("listeners", $"SASL_SSL://0.0.0.0:1,{listener}"), ("listener.security.protocol.map", map)))).ToList();
+            .Check(
+                Brokers(
+                    BrokerWithSettings(
+                        ("listeners", $"SASL_SSL://0.0.0.0:1,{listener}"), ("listener.security.protocol.map", map))))
+            .ToList();
         Assert.Equal(
             isOpen ? [$"The listener {listener} of broker 1 is open to other machines and has no authentication."] : [],
             found.Select(finding => finding.Problem));
@@ -164,44 +236,69 @@ public sealed class CheckTests
     [Fact]
     public void Machines()
     {
-        AssertFinding<OpenFiles>(Danger.Serious, "1024", Machine(new(OpenFiles: 1024)), Machine(new(OpenFiles: 1 << 20)));
+        AssertFinding<OpenFiles>(
+            Danger.Serious, "1024", Machine(new(OpenFiles: 1024)), Machine(new(OpenFiles: 1 << 20)));
         AssertFinding<OpenFiles>(Danger.Warning, "65536", Machine(new(OpenFiles: 65536)), Machine(new()));
-        AssertFinding<FreeMemory>(Danger.Warning, "5", Machine(new(MemoryBytes: 100, AvailableBytes: 5)), Machine(new(MemoryBytes: 100, AvailableBytes: 50)));
-        AssertFinding<HugePages>(Danger.Notice, "huge pages", Machine(new(HugePages: "always")), Machine(new(HugePages: "madvise")));
+        AssertFinding<FreeMemory>(
+            Danger.Warning,
+            "5",
+            Machine(new(MemoryBytes: 100, AvailableBytes: 5)),
+            Machine(new(MemoryBytes: 100, AvailableBytes: 50)));
+        AssertFinding<HugePages>(
+            Danger.Notice, "huge pages", Machine(new(HugePages: "always")), Machine(new(HugePages: "madvise")));
         AssertFinding<FileSystems>(
             Danger.Serious,
             "/data lies in memory",
             Machine(new(Data: new("/data", "tmpfs", 100, 50))),
             Machine(new(Data: new("/data", "ext4", 100, 50))));
         AssertFinding<FullDisks>(
-            Danger.Serious, "/data", Machine(new(Data: new("/data", "ext4", 100, 4))), Machine(new(Data: new("/data", "ext4", 100, 50))));
+            Danger.Serious,
+            "/data",
+            Machine(new(Data: new("/data", "ext4", 100, 4))),
+            Machine(new(Data: new("/data", "ext4", 100, 50))));
         AssertFinding<FullDisks>(
-            Danger.Warning, "/a of broker 1", Brokers(BrokerWithDirectories(new("/a", false, 100, 10))), Brokers(BrokerWithDirectories(new("/a", false, 100, 50, GrowthPerHour: 0.1))));
+            Danger.Warning,
+            "/a of broker 1",
+            Brokers(BrokerWithDirectories(new("/a", false, 100, 10))),
+            Brokers(BrokerWithDirectories(new("/a", false, 100, 50, GrowthPerHour: 0.1))));
         AssertFinding<RefusedRecords>(
             Danger.Serious,
             "/a: its disk has 9 MiB",
             Brokers(BrokerWithDirectories(new("/a", FreeBytes: 9 << 20, ReservedBytes: 10 << 20))),
-            Brokers(BrokerWithDirectories(new("/a", FreeBytes: 10 << 20, ReservedBytes: 10 << 20), new("/b", FreeBytes: 0))));
-        AssertFinding<FullDisks>(Danger.Serious, "lasts 5 hours", Brokers(BrokerWithDirectories(new("/a", false, 100, 50, GrowthPerHour: 10))), Brokers(BrokerWithDirectories(new("/a"))));
+            Brokers(
+                BrokerWithDirectories(
+                    new("/a", FreeBytes: 10 << 20, ReservedBytes: 10 << 20), new("/b", FreeBytes: 0))));
+        AssertFinding<FullDisks>(
+            Danger.Serious,
+            "lasts 5 hours",
+            Brokers(BrokerWithDirectories(new("/a", false, 100, 50, GrowthPerHour: 10))),
+            Brokers(BrokerWithDirectories(new("/a"))));
     }
 
     [Fact]
     public void Damaged_records_are_named_with_their_partition_and_offsets()
     {
-        static Facts With(params DamageFacts[] damage) => Brokers(BrokerWithDirectories(new("/a")) with { Report = new NodeReport { Damage = damage } });
-        var damage = new DamageFacts("orders-0", 5, 8, "a batch with a wrong CRC", IsLost: false, HasOtherReplicas: true);
-        AssertFinding<DamagedRecords>(Danger.Warning, "cannot read the records of orders-0 at offsets 5 to 7", With(damage), With());
-        AssertFinding<DamagedRecords>(Danger.Serious, "orders-0 at offsets 5 to 7", With(damage with { HasOtherReplicas = false }), With());
-        AssertFinding<DamagedRecords>(Danger.Serious, "has lost the records", With(damage with { IsLost = true }), With());
+        static Facts With(params DamageFacts[] damage) =>
+            Brokers(BrokerWithDirectories(new("/a")) with { Report = new NodeReport { Damage = damage } });
+        var damage =
+            new DamageFacts("orders-0", 5, 8, "a batch with a wrong CRC", IsLost: false, HasOtherReplicas: true);
+        AssertFinding<DamagedRecords>(
+            Danger.Warning, "cannot read the records of orders-0 at offsets 5 to 7", With(damage), With());
+        AssertFinding<DamagedRecords>(
+            Danger.Serious, "orders-0 at offsets 5 to 7", With(damage with { HasOtherReplicas = false }), With());
+        AssertFinding<DamagedRecords>(
+            Danger.Serious, "has lost the records", With(damage with { IsLost = true }), With());
         var facts = With(damage);
         var both = facts with { Brokers = [facts.Brokers[0], facts.Brokers[0] with { Id = 99 }] };
-        Assert.Equal([Danger.Serious, Danger.Serious], new DamagedRecords().Check(both).Select(finding => finding.Danger));
+        Assert.Equal(
+            [Danger.Serious, Danger.Serious], new DamagedRecords().Check(both).Select(finding => finding.Danger));
     }
 
     [Fact]
     public void The_greatest_danger_comes_first() => Assert.Equal(
         [Danger.Serious, Danger.Warning, Danger.Notice],
-        Checks.Check(Machine(new(HugePages: "always", OpenFiles: 65536)) with { QuorumLeader = -1 }).Select(finding => finding.Danger));
+        Checks.Check(Machine(new(HugePages: "always", OpenFiles: 65536)) with { QuorumLeader = -1 })
+            .Select(finding => finding.Danger));
 
     [Theory]
     [InlineData("it was deleted before it was read, and reading went on at offset 9", "Raise the topic's retention")]
@@ -235,7 +332,11 @@ public sealed class CheckTests
         new(1) { Settings = settings.ToDictionary(setting => setting.Name, setting => setting.Value) };
 
     private static Facts Certificate(double days) =>
-        new() { At = Start, Brokers = [new(1) { Report = new() { Certificates = [new("SSL", Start.AddDays(days))] } }] };
+        new()
+        {
+            At = Start,
+            Brokers = [new(1) { Report = new() { Certificates = [new("SSL", Start.AddDays(days))] } }],
+        };
 
     private static Facts Connector(Condition condition) =>
         new() { Connectors = new([new("shop", condition, "it is away", Start.AddMinutes(842), "g")]) };
@@ -243,16 +344,29 @@ public sealed class CheckTests
     private static Facts Query(Condition condition) => new() { Queries = new([new("Q1", condition, "g")]) };
 
     private static Facts QueryWithDrops(long recent) =>
-        new() { Queries = new([new("Q1", Condition.Running) { Dropped = new(5000, recent, 1000, new("it is bad", "N")) }]) };
+        new()
+        {
+            Queries = new([new("Q1", Condition.Running) { Dropped = new(5000, recent, 1000, new("it is bad", "N")) }]),
+        };
 
     private static Facts Group(int members, long read) =>
-        new() { At = Start, Groups = [new(members, new GroupLag("g", [new PartitionLag(new TopicPartition("t", 0), read, 10, Start)]))] };
+        new()
+        {
+            At = Start,
+            Groups = [new(members, new GroupLag("g", [new PartitionLag(new TopicPartition("t", 0), read, 10, Start)]))],
+        };
 
-    private static TopicFacts Topic(int? leader = 1, int[]? replicas = null, int[]? inSync = null, params (string Name, string Value)[] settings)
+    private static TopicFacts Topic(
+        int? leader = 1, int[]? replicas = null, int[]? inSync = null, params (string Name, string Value)[] settings)
     {
         replicas ??= [1, 2, 3];
         return new(
-            new TopicDescription("t", default, false, [new PartitionDescription(0, leader, 0, replicas, inSync ?? replicas, [], null)], null),
+            new TopicDescription(
+                "t",
+                default,
+                false,
+                [new PartitionDescription(0, leader, 0, replicas, inSync ?? replicas, [], null)],
+                null),
             settings.ToDictionary(setting => setting.Name, setting => setting.Value));
     }
 }

@@ -10,7 +10,10 @@ namespace Milena.Operations.Tests.Diagnostics;
 
 public sealed class ClusterHealthTests
 {
-    private static readonly DirectoryFacts Disk = new("/a") { Replicas = [new(new("my-topic", 0), 1, 0, IsFuture: false)] };
+    private static readonly DirectoryFacts Disk = new("/a")
+    {
+        Replicas = [new(new("my-topic", 0), 1, 0, IsFuture: false)],
+    };
     private static readonly NodeReport Report = new() { QuorumLeader = 2 };
     private static readonly BrokerFacts First = new(1) { Directories = [Disk], Report = Report };
     private static readonly BrokerFacts Silent = new(1) { IsSilent = true };
@@ -26,9 +29,12 @@ public sealed class ClusterHealthTests
         (CreateFacts(First, inSync: [1]), "ok; ok; out of sync; 1 lack replicas"),
         (CreateFacts(First with { Directories = [new("/a", HasFailed: true)] }, leader: null),
             "failed directories; KafkaStorageError; ok; 1 without leader"),
-        (CreateFacts(First with { Report = Report with { FullDirectories = ["/a"] } }), "disk full; disk full; ok; 1 disk full"),
-        (CreateFacts(First with { Report = Report with { FullDirectories = ["/a"] } }, leader: 2), "disk full; disk full; ok; ok"),
-        (CreateFacts(First with { Report = Report with { Damage = [new("my-topic-0", 0, 1, "", false, true)] } }), "damaged; damaged; ok; 1 damaged"),
+        (CreateFacts(First with { Report = Report with { FullDirectories = ["/a"] } }),
+            "disk full; disk full; ok; 1 disk full"),
+        (CreateFacts(First with { Report = Report with { FullDirectories = ["/a"] } }, leader: 2),
+            "disk full; disk full; ok; ok"),
+        (CreateFacts(First with { Report = Report with { Damage = [new("my-topic-0", 0, 1, "", false, true)] } }),
+            "damaged; damaged; ok; 1 damaged"),
     ];
 
     [Fact]
@@ -52,27 +58,34 @@ public sealed class ClusterHealthTests
     {
         Assert.Equal("unknown; unknown; unknown; unknown", DescribeStates(new Facts()));
         Assert.False(new ClusterHealth(new Facts()).IsHealthy);
-        Assert.Equal("ok; unknown; ok; ok", DescribeStates(CreateFacts(First with { Report = null, AreDisksHidden = true })));
+        Assert.Equal(
+            "ok; unknown; ok; ok", DescribeStates(CreateFacts(First with { Report = null, AreDisksHidden = true })));
         Assert.Null(new GroupLag("g", [new(new("my-topic", 0), Committed: 5, End: null)]).KnownRecords);
     }
 
     [Fact]
     public void Brokers_that_respond_without_reports_or_a_quorum_to_show_are_healthy() =>
-        Assert.Equal("ok; ok; ok; ok", DescribeStates(CreateFacts(First) with { Brokers = [First with { Report = null }, new(2)], QuorumLeader = null }));
+        Assert.Equal(
+            "ok; ok; ok; ok",
+            DescribeStates(
+                CreateFacts(First) with { Brokers = [First with { Report = null }, new(2)], QuorumLeader = null }));
 
     [SkippableFact]
     public async Task Kafka_is_healthy_in_every_command()
     {
-        Skip.IfNot(TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
+        Skip.IfNot(
+            TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
         using var kafka = new KafkaProcess(KafkaProcess.LongSession);
         (await RunAsync("topic create orders")).Succeeded();
-        await Wait.UntilAsync(() => RunAsync("topic list"), run => run.Output.Contains("orders", StringComparison.Ordinal));
+        await Wait.UntilAsync(
+            () => RunAsync("topic list"), run => run.Output.Contains("orders", StringComparison.Ordinal));
         foreach (var view in StateViews.Commands.Where(view => view.Scope != Scope.Alerts))
         {
             Assert.Matches(@" ok\b|healthy +yes", (await RunAsync($"{view.Name} {view.Arguments}".Trim())).Succeeded());
         }
 
-        Task<Run> RunAsync(string command) => Run.OfAsync([.. command.Split(' '), "--server", $"127.0.0.1:{kafka.Port}"]);
+        Task<Run> RunAsync(string command) =>
+            Run.OfAsync([.. command.Split(' '), "--server", $"127.0.0.1:{kafka.Port}"]);
     }
 
     private static string DescribeStates(Facts facts)
@@ -84,7 +97,13 @@ public sealed class ClusterHealthTests
 
     private static Facts CreateFacts(BrokerFacts first, int? leader = 1, int[]? inSync = null)
     {
-        var topic = new TopicDescription("my-topic", default, false, [new(0, leader, 0, [1, 2], inSync ?? [1, 2], [], null)], null);
-        return new() { QuorumLeader = 2, Brokers = [first, new(2) { Report = Report }], Topics = [new(topic, new Dictionary<string, string>())] };
+        var topic = new TopicDescription(
+            "my-topic", default, false, [new(0, leader, 0, [1, 2], inSync ?? [1, 2], [], null)], null);
+        return new()
+        {
+            QuorumLeader = 2,
+            Brokers = [first, new(2) { Report = Report }],
+            Topics = [new(topic, new Dictionary<string, string>())],
+        };
     }
 }

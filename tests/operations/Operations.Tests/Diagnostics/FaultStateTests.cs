@@ -9,12 +9,15 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Diagnostics;
 
-/// <summary>Breaks real processes, reads all <see cref="StateViews"/>, carries out the alert's advice, and reads them again.</summary>
+/// <summary>
+/// Breaks real processes, reads all <see cref="StateViews"/>, carries out the alert's advice, and reads them again.
+/// </summary>
 [Collection(ConsoleFixture.Name)]
 [Trait("Set", "Full")]
 public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
 {
-    private static readonly string[] Settings = [.. NodeProcess.SmallCoordinators, "--set", "milena.alerts.interval-ms=1000"];
+    private static readonly string[] Settings =
+        [.. NodeProcess.SmallCoordinators, "--set", "milena.alerts.interval-ms=1000"];
 
     private readonly DirectoryInfo _disk = Directory.CreateTempSubdirectory("milena-disk-");
 
@@ -37,7 +40,8 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         second.Kill();
         third.Kill();
         await Wait.UntilAsync(
-            () => views.ProbeAsync("/health/safe-to-restart"), json => json.Contains("hears from no leader", StringComparison.Ordinal));
+            () => views.ProbeAsync("/health/safe-to-restart"),
+            json => json.Contains("hears from no leader", StringComparison.Ordinal));
         var fault = new Dictionary<Scope, string>
         {
             [Scope.Alerts] = "The metadata quorum has no leader(?s:.*)Start nodes until a majority",
@@ -54,11 +58,15 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         third.Kill();
         await views.UntilPrintedAsync("topic list single", "1 without leader");
         await views.AlertAsync("The query CSAS_FAILS_. has failed");
-        (await views.RunAsync($"{ExtractCommand(await views.AlertAsync("Broker 3 does not respond to the controller"))} --yes")).Succeeded();
+        (await views.RunAsync(
+            $"{ExtractCommand(await views.AlertAsync("Broker 3 does not respond to the controller"))} --yes")).Succeeded();
         await views.UntilPrintedAsync("status", @"brokers +2\nsilent brokers +-");
 
         Task StartAsync(params int[] ids) => Task.WhenAll(ids.Select(id => Task.Run(() => nodes[id - 1].Start(
-            [.. Settings, "--node-id", $"{id}", "--cluster-listen", addresses[id - 1], "--join", string.Join(',', addresses)]))));
+            [
+                .. Settings, "--node-id", $"{id}", "--cluster-listen", addresses[id - 1], "--join",
+                string.Join(',', addresses),
+            ]))));
     }
 
     [SkippableFact]
@@ -66,11 +74,17 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
     public async Task One_open_segment_fills_a_disk()
     {
         string[] mount =
-            ["--user", "--map-root-user", "--mount", "sh", "-c", "mount -t tmpfs -o size=32m tmpfs \"$0\" && exec \"$@\"", _disk.FullName];
-        Skip.If(!OperatingSystem.IsLinux() || ExternalProgram.Run("unshare", [.. mount, "true"]).ExitCode != 0, "Mounts are not permitted here.");
+            [
+                "--user", "--map-root-user", "--mount", "sh", "-c",
+                "mount -t tmpfs -o size=32m tmpfs \"$0\" && exec \"$@\"", _disk.FullName,
+            ];
+        Skip.If(
+            !OperatingSystem.IsLinux() || ExternalProgram.Run("unshare", [.. mount, "true"]).ExitCode != 0,
+            "Mounts are not permitted here.");
         using var node = new NodeProcess(_disk.FullName) { Launcher = ["unshare", .. mount] };
         using var views = new StateViews(browser, node);
-        node.Start([.. Settings, "--set", "log.segment.delete.delay.ms=0", "--set", "log.retention.check.interval.ms=500"]);
+        node.Start(
+            [.. Settings, "--set", "log.segment.delete.delay.ms=0", "--set", "log.retention.check.interval.ms=500"]);
         await using var client = MilenaClient.Connect(node.Address);
         await client.SendAsync<string, string>("alphabetically-first", "a", "small");
         await using var producer = client.CreateProducer(new ProducerOptions());
@@ -92,7 +106,8 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         var alert = await views.AlertAsync(fault[Scope.Alerts]);
         var largest = (await views.RunAsync(ExtractCommand(alert))).Lines[1];
         Assert.Matches("^orders .* 20 MiB$", largest);
-        (await views.RunAsync($"{Regex.Match(alert, "'milena (.*) TOPIC'").Groups[1]} {largest.Split(' ')[0]} --yes")).Succeeded();
+        (await views.RunAsync($"{Regex.Match(alert, "'milena (.*) TOPIC'").Groups[1]} {largest.Split(' ')[0]} --yes"))
+            .Succeeded();
         await views.ShowRecoveryAsync(fault);
         await alerts.AllClearedAsync();
         await producer.SendAsync("orders", "a"u8.ToArray(), value);
@@ -102,7 +117,8 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
     [FollowsAdvice(typeof(DamagedRecords))]
     public async Task A_segment_is_damaged()
     {
-        Skip.IfNot(TestProfile.IsNightly, "Starts a node three times: nightly. ClusterHealthTests has the same states.");
+        Skip.IfNot(
+            TestProfile.IsNightly, "Starts a node three times: nightly. ClusterHealthTests has the same states.");
         using var node = new NodeProcess();
         using var views = new StateViews(browser, node);
         node.Start(Settings);
@@ -118,7 +134,8 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         node.Start(Settings);
         Assert.Equal(ExitCodes.Failure, (await views.RunAsync("consume orders --from earliest")).ExitCode);
 
-        var fault = CreatePatternsForAllScopes("Broker 1 cannot read the records of orders-0", "damaged partitions +1", "damaged");
+        var fault = CreatePatternsForAllScopes(
+            "Broker 1 cannot read the records of orders-0", "damaged partitions +1", "damaged");
         await views.ShowAsync(fault);
         await using var alerts = new AlertWatch(node.Address);
         await alerts.RaisedAsync<DamagedRecords>("Stop the broker and put the segment's file back");
@@ -133,7 +150,14 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
     public void Dispose() => _disk.Delete(recursive: true);
 
     private static Dictionary<Scope, string> CreatePatternsForAllScopes(string alert, string status, string state) =>
-        new() { [Scope.Alerts] = alert, [Scope.Status] = status, [Scope.Broker] = state, [Scope.Directory] = state, [Scope.Topic] = state };
+        new()
+        {
+            [Scope.Alerts] = alert,
+            [Scope.Status] = status,
+            [Scope.Broker] = state,
+            [Scope.Directory] = state,
+            [Scope.Topic] = state,
+        };
 
     /// <summary>The command with which an alert's advice ends.</summary>
     private static string ExtractCommand(string alert) => alert.Split(": milena ")[1];
@@ -141,7 +165,8 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
     /// <summary>Starts a query whose input is only on broker 3, and one that fails.</summary>
     private static async Task StartQueriesAsync(MilenaClient client, Uri server)
     {
-        (await client.Admin.CreateTopicsAsync([new NewTopic("single") { Replicas = [[3]] }, new NewTopic("gone")])).ThrowIfFailed();
+        (await client.Admin.CreateTopicsAsync([new NewTopic("single") { Replicas = [[3]] }, new NewTopic("gone")]))
+            .ThrowIfFailed();
         using var http = new HttpClient { BaseAddress = server, Timeout = Wait.Timeout };
         using var sql = new SqlClient(http);
         await sql.ExecuteAsync("""

@@ -15,7 +15,8 @@ public sealed class MirrorDiagnosticsTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
     private static readonly MirrorPartition InStep = new(0, 10, 10, false, TimeSpan.Zero, TimeSpan.Zero, null, false);
-    private static readonly MirrorPartition Away = InStep with { Error = "No broker responds", CaughtUpAgo = TimeSpan.FromHours(1) };
+    private static readonly MirrorPartition Away =
+        InStep with { Error = "No broker responds", CaughtUpAgo = TimeSpan.FromHours(1) };
     private static readonly MirrorRound Good = new("topics", TimeSpan.Zero, null, []);
     private static readonly MirrorRound Failed = new("groups", null, "It refuses.", []);
 
@@ -32,7 +33,9 @@ public sealed class MirrorDiagnosticsTests
     [Fact]
     public void Partitions_that_have_stopped_are_named() => Assert.Equal(
         "These partitions of the mirror old get no records: b-1. b-1: No broker responds.",
-        Assert.Single(Checks.Check(CreateFacts(Mirror([Topic("a", InStep), Topic("b", InStep, Away with { Partition = 1 })])))).Problem);
+        Assert.Single(
+            Checks.Check(
+                CreateFacts(Mirror([Topic("a", InStep), Topic("b", InStep, Away with { Partition = 1 })])))).Problem);
 
     [Fact]
     public void A_topic_is_late_by_the_limits_of_groups()
@@ -48,7 +51,8 @@ public sealed class MirrorDiagnosticsTests
             firstCopy with { At = Start.AddMinutes(16) },
         ];
         Assert.All(late,
-            lagging => Assert.EndsWith("far behind its source with these topics: a.", Assert.Single(Checks.Check(lagging)).Problem));
+            lagging => Assert.EndsWith(
+                "far behind its source with these topics: a.", Assert.Single(Checks.Check(lagging)).Problem));
     }
 
     [Fact]
@@ -57,36 +61,49 @@ public sealed class MirrorDiagnosticsTests
         MirrorTopic[] switched = [Topic("a", InStep) with { State = MirrorState.Switched }];
         var note = new MirrorNote("a", "The source has writers.");
         Assert.Empty(Checks.Check(CreateFacts(Mirror(switched, Good with { Kind = "back", Notes = [note] }))));
-        var finding = Assert.Single(Checks.Check(CreateFacts(Mirror(switched, Good with { Kind = "back", Notes = [note with { IsWarning = true }] }))));
-        Assert.Equal((Danger.Serious, "The mirror old warns of a: The source has writers."), (finding.Danger, finding.Problem));
+        var finding = Assert.Single(
+            Checks.Check(
+                CreateFacts(Mirror(switched, Good with { Kind = "back", Notes = [note with { IsWarning = true }] }))));
+        Assert.Equal(
+            (Danger.Serious, "The mirror old warns of a: The source has writers."), (finding.Danger, finding.Problem));
     }
 
     [Fact]
     public void A_round_that_fails_is_a_warning_until_all_topics_are_switched()
     {
-        Assert.EndsWith("on groups: It refuses.", Assert.Single(Checks.Check(CreateFacts(Mirror([Topic("a", InStep)], Failed)))).Problem);
-        Assert.Empty(Checks.Check(CreateFacts(Mirror([Topic("a", InStep) with { State = MirrorState.Switched }], Failed))));
+        Assert.EndsWith(
+            "on groups: It refuses.",
+            Assert.Single(Checks.Check(CreateFacts(Mirror([Topic("a", InStep)], Failed)))).Problem);
+        Assert.Empty(
+            Checks.Check(CreateFacts(Mirror([Topic("a", InStep) with { State = MirrorState.Switched }], Failed))));
     }
 
     [Fact]
-    public void What_is_paused_raises_no_alert() => Assert.Empty(Checks.Check(CreateFacts(Mirror([Topic("a", Away) with { IsPaused = true }]))));
+    public void What_is_paused_raises_no_alert() =>
+        Assert.Empty(Checks.Check(CreateFacts(Mirror([Topic("a", Away) with { IsPaused = true }]))));
 
     [Fact]
     public void Brokers_that_do_not_report_resolve_nothing_and_matter_only_where_there_are_mirrors()
     {
         var silent = new Facts { Mirrors = new([], "silence") };
         Assert.Empty(Checks.Check(silent.Following(new Facts())));
-        Assert.Equal(["old stopped", "Mirrors"], Checks.Check(silent.Following(CreateFacts(Mirror([Topic("a", Away)])))).Select(finding => finding.About));
+        Assert.Equal(
+            ["old stopped", "Mirrors"],
+            Checks.Check(silent.Following(CreateFacts(Mirror([Topic("a", Away)])))).Select(finding => finding.About));
     }
 
     [Fact]
     public void A_group_that_still_reads_at_the_source_is_neither_late_nor_abandoned()
     {
-        Facts With(MirrorState state, int members) => CreateFacts(Mirror([Topic("a", InStep) with { State = state }])) with
-        {
-            At = Start.AddHours(1),
-            Groups = [new(members, new GroupLag("g", [new PartitionLag(new TopicPartition("a", 0), 1, 10, Start)]))],
-        };
+        Facts With(MirrorState state, int members) =>
+            CreateFacts(Mirror([Topic("a", InStep) with { State = state }])) with
+            {
+                At = Start.AddHours(1),
+                Groups =
+                [
+                    new(members, new GroupLag("g", [new PartitionLag(new TopicPartition("a", 0), 1, 10, Start)])),
+                ],
+            };
         Assert.Empty(Checks.Check(With(MirrorState.Following, members: 0)));
         Assert.Single(Checks.Check(With(MirrorState.Following, members: 1)));
         Assert.Single(Checks.Check(With(MirrorState.Switched, members: 0)));
@@ -100,8 +117,12 @@ public sealed class MirrorDiagnosticsTests
             Topic("in", Away), Topic("ours", InStep) with { State = MirrorState.Switched },
             Topic("out", InStep) with { State = MirrorState.Returning },
         ]);
-        var map = new FlowSnapshot([], new Dictionary<string, GroupLag>(), [], [], SqlCatalog.Empty) { Mirrors = [mirror] }.ToMap();
-        Assert.Equal(["mirror:old>topic:in", "topic:out>mirror:old"], map.Lines.Select(line => $"{line.From}>{line.To}"));
+        var map = new FlowSnapshot([], new Dictionary<string, GroupLag>(), [], [], SqlCatalog.Empty)
+        {
+            Mirrors = [mirror],
+        }.ToMap();
+        Assert.Equal(
+            ["mirror:old>topic:in", "topic:out>mirror:old"], map.Lines.Select(line => $"{line.From}>{line.To}"));
         var box = Assert.Single(map.Boxes, flowBox => flowBox.Kind == FlowKind.Mirror);
         Assert.Equal(("kafka:9092", Condition.Failed, null), (box.Source, box.Condition, box.Lag));
     }
@@ -109,9 +130,16 @@ public sealed class MirrorDiagnosticsTests
     private static Facts CreateFacts(MirrorStatus mirror) => new() { At = Start, Mirrors = new([mirror]) };
 
     private static MirrorStatus Mirror(MirrorTopic[] topics, MirrorRound? round = null) => MirrorStatus.Of(
-        new MirrorDescription("old", new Dictionary<string, string?> { ["bootstrap.servers"] = "kafka:9092" }, "id", false, topics, [round ?? Good]));
+        new MirrorDescription(
+            "old",
+            new Dictionary<string, string?> { ["bootstrap.servers"] = "kafka:9092" },
+            "id",
+            false,
+            topics,
+            [round ?? Good]));
 
     private static MirrorTopic Topic(string name, params MirrorPartition[] partitions) => new(
-        name, Guid.Empty, Guid.Empty, partitions.Length, MirrorState.Following, 0, Start, false, false, null, [], new Dictionary<string, string>(),
+        name, Guid.Empty, Guid.Empty, partitions.Length, MirrorState.Following, 0, Start, false, false, null, [],
+        new Dictionary<string, string>(),
         partitions);
 }

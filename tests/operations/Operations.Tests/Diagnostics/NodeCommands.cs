@@ -26,7 +26,9 @@ internal sealed class NodeCommands(NodeProcess node)
 
     public async Task<Run> RunAsync(string line)
     {
-        var words = Regex.Matches(line, """'(?<word>[^']*)'|"(?<word>[^"]*)"|(?<word>\S+)""").Select(match => match.Groups["word"].Value).ToList();
+        var words = Regex.Matches(line, """'(?<word>[^']*)'|"(?<word>[^"]*)"|(?<word>\S+)""")
+            .Select(match => match.Groups["word"].Value)
+            .ToList();
         string[] address = words[0] switch
         {
             "connect" => ["--worker", $"http://{node.Variables[ConnectListen]}"],
@@ -35,7 +37,8 @@ internal sealed class NodeCommands(NodeProcess node)
         };
         using var output = new StringWriter { NewLine = "\n" };
         using var errors = new StringWriter { NewLine = "\n" };
-        var exitCode = await new CommandList(NodeModules.All, "").RunAsync([.. words, .. address], new Terminal(output, errors));
+        var exitCode =
+            await new CommandList(NodeModules.All, "").RunAsync([.. words, .. address], new Terminal(output, errors));
         return new Run(exitCode, output.ToString(), errors.ToString());
     }
 

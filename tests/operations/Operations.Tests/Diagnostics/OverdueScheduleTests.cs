@@ -16,7 +16,10 @@ public sealed class OverdueScheduleTests
     [Fact]
     public void A_topic_has_one_finding_and_a_brief_delay_has_none()
     {
-        var late = new ScheduleFacts("later", 0, Pending: 9, Overdue: 3, TimeSpan.FromDays(1), Problem: null) { Stall = TimeSpan.FromMinutes(3) };
+        var late = new ScheduleFacts("later", 0, Pending: 9, Overdue: 3, TimeSpan.FromDays(1), Problem: null)
+        {
+            Stall = TimeSpan.FromMinutes(3),
+        };
 
         Assert.Empty(Check(late with { Stall = TimeSpan.FromMinutes(2) }));
         Assert.Contains("End the transaction", Assert.Single(Check(late)).Remedy, StringComparison.Ordinal);
@@ -29,7 +32,11 @@ public sealed class OverdueScheduleTests
 
         static IEnumerable<Finding> Check(params ScheduleFacts[] partitions) => new OverdueSchedules().Check(new Facts
         {
-            Brokers = [.. partitions.Select(facts => new BrokerFacts(facts.Partition) { Report = new() { StalledSchedules = [facts] } })],
+            Brokers =
+            [
+                .. partitions.Select(
+                    facts => new BrokerFacts(facts.Partition) { Report = new() { StalledSchedules = [facts] } }),
+            ],
         });
     }
 
@@ -46,22 +53,31 @@ public sealed class OverdueScheduleTests
         await client.ScheduleAsync("later", "order-7", "value", DateTimeOffset.UtcNow.AddHours(-1));
         await client.Admin.DeleteTopicAsync("orders");
         var details = await TopicDetails.LoadAsync(client.Admin, "later");
-        await Wait.UntilAsync(() => TopicSchedules.ReadAsync(client.Admin, details), schedules => schedules!.Partitions is [{ Overdue: 1 }]);
+        await Wait.UntilAsync(
+            () => TopicSchedules.ReadAsync(client.Admin, details),
+            schedules => schedules!.Partitions is [{ Overdue: 1 }]);
         Assert.DoesNotContain("overdue", (await commands.RunAsync("status")).Errors, StringComparison.Ordinal);
 
         await client.Admin.AlterConfigAsync(ConfigResource.Topic("later"), Paused, "false");
         const string problem = "The schedule topic later has 1 overdue record. The target topic orders does not exist.";
         var finding = await alerts.RaisedAsync<OverdueSchedules>($"{problem} Remove that cause");
         await Wait.UntilAsync(
-            () => commands.RunAsync("status"), run => run.ExitCode == ExitCodes.Success && run.Errors.Contains(problem, StringComparison.Ordinal));
-        await Wait.UntilAsync(() => commands.RunAsync("doctor"), run => run.Output.Contains(problem, StringComparison.Ordinal));
+            () => commands.RunAsync("status"),
+            run => run.ExitCode == ExitCodes.Success && run.Errors.Contains(problem, StringComparison.Ordinal));
+        await Wait.UntilAsync(
+            () => commands.RunAsync("doctor"), run => run.Output.Contains(problem, StringComparison.Ordinal));
         Assert.Matches("Z +0 +0 +order-7", await commands.SucceedAsync(NodeCommands.In(finding)));
 
         await client.Admin.CreateTopicAsync("orders", 1);
         await alerts.AllClearedAsync();
-        await Wait.UntilAsync(() => commands.SucceedAsync("topic schedules later"), output => output == "No record is pending.\n");
-        Assert.Contains("no schedule topic", (await commands.RunAsync("topic schedules orders")).Errors, StringComparison.Ordinal);
-        Assert.Contains("from 1 to 100000", (await commands.RunAsync("topic schedules later --max 0")).Errors, StringComparison.Ordinal);
+        await Wait.UntilAsync(
+            () => commands.SucceedAsync("topic schedules later"), output => output == "No record is pending.\n");
+        Assert.Contains(
+            "no schedule topic", (await commands.RunAsync("topic schedules orders")).Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            "from 1 to 100000",
+            (await commands.RunAsync("topic schedules later --max 0")).Errors,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -84,7 +100,8 @@ public sealed class OverdueScheduleTests
                 continue;
             }
 
-            var position = await client.ScheduleAsync("later", key, "value", DateTimeOffset.FromUnixTimeMilliseconds(dueMs));
+            var position =
+                await client.ScheduleAsync("later", key, "value", DateTimeOffset.FromUnixTimeMilliseconds(dueMs));
             model[key] = (dueMs, position.Partition, position.Offset);
         }
 
@@ -93,13 +110,20 @@ public sealed class OverdueScheduleTests
             var listed = await new PendingSchedules(client, "later", bytes).ReadAsync(count, Wait.Token());
             Assert.Equal(
                 model.OrderBy(entry => entry.Value).Take(count).Select(entry => (entry.Key, entry.Value)),
-                listed.Select(schedule => (Encoding.UTF8.GetString(schedule.Key), (schedule.DueMs, schedule.Partition, schedule.Offset))));
+                listed.Select(
+                    schedule => (Encoding.UTF8.GetString(schedule.Key),
+                        (schedule.DueMs, schedule.Partition, schedule.Offset))));
         }
     }
 
     private static async Task CreatePausedAsync(MilenaClient client, int partitions)
     {
-        var settings = new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["milena.schedule.target"] = "orders", [Paused] = "true" };
+        var settings = new Dictionary<string, string>
+        {
+            ["cleanup.policy"] = "compact",
+            ["milena.schedule.target"] = "orders",
+            [Paused] = "true",
+        };
         await client.Admin.CreateTopicAsync("orders", 1);
         await client.Admin.CreateTopicAsync("later", partitions, 1, settings);
     }

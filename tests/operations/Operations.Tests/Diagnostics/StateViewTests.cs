@@ -7,7 +7,9 @@ using Milena.WebConsole;
 
 namespace Milena.Operations.Tests.Diagnostics;
 
-/// <summary>A new command, page or probe fails here until a test of faults reads it, or it is listed as one without a state.</summary>
+/// <summary>
+/// A new command, page or probe fails here until a test of faults reads it, or it is listed as one without a state.
+/// </summary>
 public sealed class StateViewTests
 {
     [Fact]
@@ -15,22 +17,30 @@ public sealed class StateViewTests
     {
         string[] otherSubjects =
         [
-            "acl", "apply", "backup", "bench", "completion", "config", "consume", "demo", "export", "key", "log", "manual",
-            "plan", "produce", "quota", "restore", "role", "schema", "secure", "start", "transaction", "user", "version",
+            "acl", "apply", "backup", "bench", "completion", "config", "consume", "demo", "export", "key", "log",
+            "manual",
+            "plan", "produce", "quota", "restore", "role", "schema", "secure", "start", "transaction", "user",
+            "version",
         ];
         // The bundle is made of other commands, and only the quorum's leader describes the quorum.
         string[] others =
         [
-            "debug bundle", "cluster quorum", "cluster features", "cluster forget", "cluster upgrade", "partition cancel", "partition elect",
-            "partition move", "partition moves", "partition reassign", "topic alter", "topic create", "topic delete", "topic empty",
+            "debug bundle", "cluster quorum", "cluster features", "cluster forget", "cluster upgrade",
+            "partition cancel", "partition elect",
+            "partition move", "partition moves", "partition reassign", "topic alter", "topic create", "topic delete",
+            "topic empty",
             "topic schedules", "login", "logout",
-            "connect apply", "connect config", "connect delete", "connect install", "connect list", "connect pause", "connect preview",
-            "connect remove", "connect restart", "connect resume", "connect search", "connect standalone", "connect stop", "group delete",
-            "group reset", "mirror back", "mirror change", "mirror drill", "mirror pause", "mirror resume", "mirror start", "mirror stop",
+            "connect apply", "connect config", "connect delete", "connect install", "connect list", "connect pause",
+            "connect preview",
+            "connect remove", "connect restart", "connect resume", "connect search", "connect standalone",
+            "connect stop", "group delete",
+            "group reset", "mirror back", "mirror change", "mirror drill", "mirror pause", "mirror resume",
+            "mirror start", "mirror stop",
             "mirror switch", "sql migrations", "sql test",
         ];
         var all = new CommandList(NodeModules.All, "").Tree.Helps.Select(command => command.Name);
-        var read = StateViews.Commands.Select(view => view.Name).Concat(WorkStateTests.Commands.Select(view => view.Name));
+        var read = StateViews.Commands.Select(view => view.Name)
+            .Concat(WorkStateTests.Commands.Select(view => view.Name));
         AssertCovered(all.Where(name => !otherSubjects.Contains(name.Split(' ')[0])), read, others);
     }
 
@@ -38,7 +48,8 @@ public sealed class StateViewTests
     public void Every_page_is_read_during_faults_or_shows_no_state()
     {
         string[] otherSubjects = ["access", "schema", "schemas"];
-        var all = typeof(ClusterClients).Assembly.GetTypes().SelectMany(type => type.GetCustomAttributes<RouteAttribute>());
+        var all = typeof(ClusterClients).Assembly.GetTypes()
+            .SelectMany(type => type.GetCustomAttributes<RouteAttribute>());
         AssertCovered(
             all.Select(route => route.Template).Where(route => !otherSubjects.Contains(route.Split('/')[1])),
             StateViews.Pages.Select(view => view.Route).Concat(WorkStateTests.Pages.Select(view => view.Route)),
@@ -47,7 +58,10 @@ public sealed class StateViewTests
 
     [Fact]
     public void Every_probe_is_read_during_faults_or_shows_no_alerts() =>
-        AssertCovered(HealthPaths.All, StateViews.Probes, ["/health/live", "/health/startup", "/health/safe-to-restart", "/decommission", "/drain"]);
+        AssertCovered(
+            HealthPaths.All,
+            StateViews.Probes,
+            ["/health/live", "/health/startup", "/health/safe-to-restart", "/decommission", "/drain"]);
 
     private static void AssertCovered(IEnumerable<string> all, IEnumerable<string> read, string[] others) =>
         Assert.Equal(all.Order(StringComparer.Ordinal), read.Union(others).Order(StringComparer.Ordinal));

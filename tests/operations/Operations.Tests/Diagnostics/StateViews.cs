@@ -19,7 +19,9 @@ internal enum Scope
     Topic,
 }
 
-/// <summary>Reads every command, page and probe that shows the state of the cluster, of broker 1 or of the topic <c>orders</c>.</summary>
+/// <summary>
+/// Reads every command, page and probe that shows the state of the cluster, of broker 1 or of the topic <c>orders</c>.
+/// </summary>
 /// <remarks><see cref="StateViewTests"/> compares these lists with all that the program has.</remarks>
 internal sealed partial class StateViews : IDisposable
 {
@@ -66,7 +68,8 @@ internal sealed partial class StateViews : IDisposable
         Run.OfAsync([.. command.Split(' ', StringSplitOptions.RemoveEmptyEntries), "--server", _node.Address]);
 
     public Task<Run> UntilPrintedAsync(string command, string pattern) =>
-        Wait.UntilAsync(() => RunAsync(command), run => Regex.IsMatch(run.Output, pattern), run => $"{command}: {pattern}\n{run}");
+        Wait.UntilAsync(
+            () => RunAsync(command), run => Regex.IsMatch(run.Output, pattern), run => $"{command}: {pattern}\n{run}");
 
     public async Task<string> ProbeAsync(string path)
     {
@@ -78,18 +81,26 @@ internal sealed partial class StateViews : IDisposable
     public async Task<string> AlertAsync(string pattern) =>
         (await UntilPrintedAsync("doctor", pattern)).Lines.First(line => Regex.IsMatch(line, pattern));
 
-    /// <summary>Waits until each view shows the pattern for its scope, and calls nothing healthy. Views of other scopes must be healthy.</summary>
+    /// <summary>
+    /// Waits until each view shows the pattern for its scope, and calls nothing healthy. Views of other scopes must be
+    /// healthy.
+    /// </summary>
     public Task ShowAsync(Dictionary<Scope, string> fault, bool withPages = true) => WaitForAllViewsAsync(
         (scope, text) => fault.TryGetValue(scope, out var pattern)
             ? Regex.IsMatch(text, pattern) && !Healthy().IsMatch(text)
             : Healthy().IsMatch(text),
         withPages);
 
-    /// <summary>Waits until the cluster is healthy, and no view shows the fault. Pages take long to follow, and are read only nightly.</summary>
+    /// <summary>
+    /// Waits until the cluster is healthy, and no view shows the fault. Pages take long to follow, and are read only
+    /// nightly.
+    /// </summary>
     public async Task ShowRecoveryAsync(Dictionary<Scope, string> fault)
     {
         (await UntilPrintedAsync("status", "healthy +yes")).Succeeded();
-        await WaitForAllViewsAsync((scope, text) => !fault.TryGetValue(scope, out var pattern) || !Regex.IsMatch(text, pattern), TestProfile.IsNightly);
+        await WaitForAllViewsAsync(
+            (scope, text) => !fault.TryGetValue(scope, out var pattern) || !Regex.IsMatch(text, pattern),
+            TestProfile.IsNightly);
     }
 
     public void Dispose() => _http.Dispose();

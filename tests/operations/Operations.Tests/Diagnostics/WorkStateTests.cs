@@ -7,7 +7,9 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Diagnostics;
 
-/// <summary>Takes nodes away, and reads every view of connectors, queries, groups and mirrors. Only node 1 runs Connect and SQL.</summary>
+/// <summary>
+/// Takes nodes away, and reads every view of connectors, queries, groups and mirrors. Only node 1 runs Connect and SQL.
+/// </summary>
 [Collection(ConsoleFixture.Name)]
 [Trait("Set", "Full")]
 public sealed class WorkStateTests(ConsoleFixture browser)
@@ -38,7 +40,11 @@ public sealed class WorkStateTests(ConsoleFixture browser)
 
     [SkippableFact]
     [FollowsAdvice(
-        typeof(SilentBrokers), typeof(MissingReplicas), typeof(LeaderlessPartitions), typeof(QuorumWithoutLeader), typeof(SilentCoordinators),
+        typeof(SilentBrokers),
+        typeof(MissingReplicas),
+        typeof(LeaderlessPartitions),
+        typeof(QuorumWithoutLeader),
+        typeof(SilentCoordinators),
         typeof(SilentServices))]
     public async Task Work_is_not_healthy_without_its_input_coordinator_quorum_or_node()
     {
@@ -85,19 +91,28 @@ public sealed class WorkStateTests(ConsoleFixture browser)
         await alerts.AllClearedAsync();
 
         Task StartAsync(params int[] ids) => Task.WhenAll(ids.Select(id => Task.Run(() => nodes[id - 1].Start(
-            "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1", "--set", "default.replication.factor=3",
+            "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1", "--set",
+            "default.replication.factor=3",
             "--node-id", $"{id}", "--cluster-listen", addresses[id - 1], "--join", string.Join(',', addresses)))));
 
         Task UntilAsync(string line, string pattern) =>
-            Wait.UntilAsync(() => commands.RunAsync(line), run => Regex.IsMatch(run.Output + run.Errors, pattern), run => $"{line}: {run}", pattern);
+            Wait.UntilAsync(
+                () => commands.RunAsync(line),
+                run => Regex.IsMatch(run.Output + run.Errors, pattern),
+                run => $"{line}: {run}",
+                pattern);
 
         async Task ShowAsync(string state, params SubjectKind[] kinds)
         {
             var pattern = $@"(?s)\A(?!.*(RUNNING(?! +NOTICES)|Running\b|Stable)).*(?i:{state})";
             Task[] reads =
             [
-                .. Commands.Where(view => kinds.Contains(view.Kind)).Select(view => UntilAsync($"{view.Name} {view.Arguments}", pattern)),
-                ReadPagesAsync(Pages.Where(view => kinds.Contains(view.Kind)).Select(view => $"http://{console}{view.Route}{view.Query}"), pattern),
+                .. Commands.Where(view => kinds.Contains(view.Kind))
+                    .Select(view => UntilAsync($"{view.Name} {view.Arguments}", pattern)),
+                ReadPagesAsync(
+                    Pages.Where(view => kinds.Contains(view.Kind))
+                        .Select(view => $"http://{console}{view.Route}{view.Query}"),
+                    pattern),
             ];
             var errors = await Task.WhenAll(reads.Select(read => Record.ExceptionAsync(() => read)));
             Assert.True(errors.All(error => error is null), string.Join('\n', errors.Select(error => error?.Message)));
@@ -107,8 +122,10 @@ public sealed class WorkStateTests(ConsoleFixture browser)
     private static async Task StartWorkAsync(NodeProcess node, NodeCommands commands, ServiceNode source)
     {
         await using var client = MilenaClient.Connect(node.Address);
-        (await client.Admin.CreateTopicsAsync([new NewTopic("single") { Replicas = [[3]] }, new NewTopic("orders")])).ThrowIfFailed();
-        (await client.Admin.AlterGroupOffsetsAsync("billing", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 0 })).ThrowIfFailed();
+        (await client.Admin.CreateTopicsAsync([new NewTopic("single") { Replicas = [[3]] }, new NewTopic("orders")]))
+            .ThrowIfFailed();
+        (await client.Admin.AlterGroupOffsetsAsync(
+            "billing", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 0 })).ThrowIfFailed();
         await source.Client.SendAsync<string, string>("far", "a", "copied");
         await commands.SucceedAsync($"mirror start west --from {source.Address} --topics far");
         await commands.SucceedAsync(
@@ -125,7 +142,10 @@ public sealed class WorkStateTests(ConsoleFixture browser)
         foreach (var address in addresses)
         {
             await page.GotoAsync(address);
-            await Wait.UntilAsync(() => page.Locator("main").InnerTextAsync(), text => Regex.IsMatch(text, pattern), text => $"{address}: {text}");
+            await Wait.UntilAsync(
+                () => page.Locator("main").InnerTextAsync(),
+                text => Regex.IsMatch(text, pattern),
+                text => $"{address}: {text}");
         }
 
         await page.Context.CloseAsync();

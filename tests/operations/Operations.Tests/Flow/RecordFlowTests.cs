@@ -72,7 +72,12 @@ public sealed class RecordFlowTests
         FlowBox[] all = [.. Enumerable.Range(0, boxes).Select(number => new FlowBox(FlowKind.Topic, $"{number}"))];
         // Includes cycles and self-loops.
         var map = new FlowMap(
-            all, [.. Enumerable.Range(0, lines).Select(_ => new FlowLine(random.GetItems(all, 1)[0].Id, random.GetItems(all, 1)[0].Id)).Distinct()]);
+            all,
+            [
+                .. Enumerable.Range(0, lines)
+                    .Select(_ => new FlowLine(random.GetItems(all, 1)[0].Id, random.GetItems(all, 1)[0].Id))
+                    .Distinct(),
+            ]);
         var layout = FlowLayout.Of(map, WidthOf);
         Assert.Equal(boxes, layout.Boxes.Count);
         Assert.Equal(map.Lines.Count(line => line.From != line.To), layout.Lines.Count);
@@ -94,7 +99,9 @@ public sealed class RecordFlowTests
         Assert.All(layout.Lines, line =>
         {
             Assert.True(places[line.Line.From].X < places[line.Line.To].X);
-            Assert.Equal((places[line.Line.From].X + places[line.Line.From].Width, places[line.Line.To].X), (line.Points[0].X, line.Points[^1].X));
+            Assert.Equal(
+                (places[line.Line.From].X + places[line.Line.From].Width, places[line.Line.To].X),
+                (line.Points[0].X, line.Points[^1].X));
         });
     }
 
@@ -103,11 +110,22 @@ public sealed class RecordFlowTests
     {
         var survey = new FlowSnapshot([], new Dictionary<string, GroupLag>(), [], [], SqlCatalog.Empty)
         {
-            Producers = [new("checkout", 1, ["orders", "payments"]), new(null, 2, ["clicks"]), new(null, 3, ["clicks"]), new(null, null, ["logs"])],
+            Producers =
+            [
+                new("checkout", 1, ["orders", "payments"]),
+                new(null, 2, ["clicks"]),
+                new(null, 3, ["clicks"]),
+                new(null, null, ["logs"]),
+            ],
         };
         var map = survey.ToMap();
         Assert.Equal(
-            ["producer:checkout>topic:orders", "producer:checkout>topic:payments", "producer:clicks>topic:clicks", "producer:logs>topic:logs"],
+            [
+                "producer:checkout>topic:orders",
+                "producer:checkout>topic:payments",
+                "producer:clicks>topic:clicks",
+                "producer:logs>topic:logs",
+            ],
             map.Lines.Select(line => $"{line.From}>{line.To}").Order(StringComparer.Ordinal));
         Assert.Equal(
             new (string, int?)[] { ("checkout", null), ("clicks", 2), ("logs", 0) },
@@ -120,9 +138,12 @@ public sealed class RecordFlowTests
         var topic = new FlowBox(FlowKind.Topic, "orders");
         var source = new FlowBox(FlowKind.Connector, "pg-in");
         var sinks = Enumerable.Range(0, 3).Select(number => new FlowBox(FlowKind.Connector, $"pg-{number}")).ToList();
-        var map = new FlowMap([topic, source, .. sinks], [new(source.Id, topic.Id), .. sinks.Select(sink => new FlowLine(topic.Id, sink.Id))]);
+        var map = new FlowMap(
+            [topic, source, .. sinks],
+            [new(source.Id, topic.Id), .. sinks.Select(sink => new FlowLine(topic.Id, sink.Id))]);
         Assert.Equal(
-            new (string, int?)[] { ("orders", null), ("pg-in", null), ("pg-", 3) }, map.Fold(null).Boxes.Select(box => (box.Name, box.Folded)));
+            new (string, int?)[] { ("orders", null), ("pg-in", null), ("pg-", 3) },
+            map.Fold(null).Boxes.Select(box => (box.Name, box.Folded)));
     }
 
     [Fact]
@@ -136,28 +157,41 @@ public sealed class RecordFlowTests
                              Condition = (team, number) == ("shop", 7) ? Condition.Failed : Condition.Running,
                          })).ToList();
         var map = new FlowMap(
-            [.. pairs.SelectMany(pair => new[] { pair.Topic, pair.Sink })], [.. pairs.Select(pair => new FlowLine(pair.Topic.Id, pair.Sink.Id))]);
+            [.. pairs.SelectMany(pair => new[] { pair.Topic, pair.Sink })],
+            [.. pairs.Select(pair => new FlowLine(pair.Topic.Id, pair.Sink.Id))]);
 
         var folded = map.Fold(within: null);
         Assert.Equal(
-            new (string, int?, long?)[] { ("ads.", 100, null), ("ads.", 100, 1000), ("shop.", 50, null), ("shop-", 49, 490), ("shop-7", null, 10) },
+            new (string, int?, long?)[]
+            {
+                ("ads.", 100, null),
+                ("ads.", 100, 1000),
+                ("shop.", 50, null),
+                ("shop-", 49, 490),
+                ("shop-7", null, 10),
+            },
             folded.Boxes.Select(box => (box.Name, box.Folded, box.Lag)));
         Assert.Equal(3, folded.Lines.Count);
         Assert.Equal("shop-7", FlowLayout.Of(folded, WidthOf).Boxes.MinBy(box => box.Y)!.Box.Name);
-        Assert.Equal(["ads.eu.", "ads.eu-", "ads.us.", "ads.us-"], map.Within("ads.").Fold("ads.").Boxes.Select(box => box.Name));
+        Assert.Equal(
+            ["ads.eu.", "ads.eu-", "ads.us.", "ads.us-"],
+            map.Within("ads.").Fold("ads.").Boxes.Select(box => box.Name));
         Assert.Equal(50, map.Within("ads.eu.").Fold("ads.eu.").Boxes.Count(box => box.Kind == FlowKind.Topic));
     }
 
     private static FlowConnector Connector(string name, string type, string state, string topic) => new(
         ConnectorStatus.Of(
-            JsonSerializer.SerializeToNode(new { name, type, connector = new { state = "RUNNING" }, tasks = new[] { new { id = 0, state } } })!),
+            JsonSerializer.SerializeToNode(
+                new { name, type, connector = new { state = "RUNNING" }, tasks = new[] { new { id = 0, state } } })!),
         [topic]);
 
     private static double WidthOf(FlowBox box) => 50 + (8 * box.Name.Length);
 
-    private static IEnumerable<string> NamesOf(FlowMap map) => map.Boxes.OrderBy(box => box.Id, StringComparer.Ordinal).Select(box => box.Name);
+    private static IEnumerable<string> NamesOf(FlowMap map) =>
+        map.Boxes.OrderBy(box => box.Id, StringComparer.Ordinal).Select(box => box.Name);
 
-    private static CatalogSource Source(string name, string topic) => new(name, IsTable: false, topic, "KAFKA", "JSON", IsWindowed: false, [], "");
+    private static CatalogSource Source(string name, string topic) =>
+        new(name, IsTable: false, topic, "KAFKA", "JSON", IsWindowed: false, [], "");
 
     private static GroupLag Lag(string group, string topic, long records) =>
         new(group, [new PartitionLag(new TopicPartition(topic, 0), 10, 10 + records)]);

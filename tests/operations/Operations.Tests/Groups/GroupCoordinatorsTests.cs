@@ -10,11 +10,13 @@ public sealed class GroupCoordinatorsTests
     public async Task Without_a_quorum_a_group_is_read_if_its_brokers_respond()
     {
         var coordinators = new GroupCoordinators([], lacksQuorum: true) { Timeout = TimeSpan.Zero };
-        Assert.Equal("offsets", await coordinators.RequestAsync("billing", _ => Task.FromResult("offsets"), Wait.Token()));
+        Assert.Equal(
+            "offsets", await coordinators.RequestAsync("billing", _ => Task.FromResult("offsets"), Wait.Token()));
         Assert.Equal("Unknown", coordinators.StateOf("Stable"));
 
         var silence = new TaskCompletionSource<string>().Task;
-        var error = await Assert.ThrowsAsync<ClientException>(() => coordinators.RequestAsync<string>("billing", silence.WaitAsync, Wait.Token()));
+        var error = await Assert.ThrowsAsync<ClientException>(
+            () => coordinators.RequestAsync<string>("billing", silence.WaitAsync, Wait.Token()));
         Assert.Contains("unknown: the metadata quorum has no leader", error.Message, StringComparison.Ordinal);
     }
 }

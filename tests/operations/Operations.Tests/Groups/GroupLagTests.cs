@@ -17,7 +17,8 @@ public sealed class GroupLagTests(MilenaFixture milena) : IClassFixture<MilenaFi
         await Client.Admin.CreateTopicAsync("waiting", partitions: 3);
         for (var minute = 0; minute < 10; minute++)
         {
-            await Client.SendAsync("waiting", "key", "value", partition: minute % 2, timestamp: Noon.AddMinutes(minute));
+            await Client.SendAsync(
+                "waiting", "key", "value", partition: minute % 2, timestamp: Noon.AddMinutes(minute));
         }
 
         // Two groups at different places of the same partitions; the third partition is empty.
@@ -66,9 +67,17 @@ public sealed class GroupLagTests(MilenaFixture milena) : IClassFixture<MilenaFi
         Assert.Equal(12, byName.Total);
         Assert.Equal(
             [("listed-10", "Empty", 0, 2L), ("listed-11", "Empty", 0, 1)],
-            byName.Groups.Select(group => (group.Group.Id, group.Group.State, group.Members!.Value, group.Lag!.Records)));
+            byName.Groups.Select(
+                group => (group.Group.Id, group.Group.State, group.Members!.Value, group.Lag!.Records)));
         var byLag = await Client.FindGroupsAsync(
-            new GroupQuery { Text = "listed", Order = GroupOrder.Lag, IsDescending = true, Take = 3, WithTimes = true });
+            new GroupQuery
+            {
+                Text = "listed",
+                Order = GroupOrder.Lag,
+                IsDescending = true,
+                Take = 3,
+                WithTimes = true,
+            });
         Assert.Equal(["listed-00", "listed-01", "listed-02"], byLag.Groups.Select(group => group.Group.Id));
         Assert.All(byLag.Groups, group => Assert.NotNull(group.Lag!.UnreadSince));
         Assert.Equal(0, (await Client.FindGroupsAsync(new GroupQuery { Text = "listed", State = "Stable" })).Total);
@@ -85,5 +94,7 @@ public sealed class GroupLagTests(MilenaFixture milena) : IClassFixture<MilenaFi
 
     private async Task CommitOffsetsAsync(string group, params (string Topic, int Partition, long Offset)[] offsets) =>
         (await Client.Admin.AlterGroupOffsetsAsync(group,
-            offsets.ToDictionary(offset => new TopicPartition(offset.Topic, offset.Partition), offset => offset.Offset))).ThrowIfFailed();
+            offsets.ToDictionary(
+                offset => new TopicPartition(offset.Topic, offset.Partition),
+                offset => offset.Offset))).ThrowIfFailed();
 }

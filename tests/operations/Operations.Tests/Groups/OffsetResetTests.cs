@@ -17,7 +17,9 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
         await FillAsync("replayed", partitions: 2, records: 10);
         await CommitOffsetsAsync("replayers", ("replayed", 0, 9), ("replayed", 1, 2));
         var plan = await Client.PlanResetAsync("replayers", ResetTarget.At(Noon.AddMinutes(5)));
-        Assert.Equal([(9L, 5L, 4L, 0L), (2, 5, 0, 3)], plan.Steps.Select(step => (step.From!.Value, step.To, step.ReadAgain, step.PassedOver)));
+        Assert.Equal(
+            [(9L, 5L, 4L, 0L), (2, 5, 0, 3)],
+            plan.Steps.Select(step => (step.From!.Value, step.To, step.ReadAgain, step.PassedOver)));
         Assert.Equal((0, 4, 3), (plan.Members, plan.ReadAgain, plan.PassedOver));
         Assert.Equal([9, 2], await GetCommittedOffsetsAsync("replayers"));
 
@@ -30,9 +32,12 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
     {
         await FillAsync("partly", partitions: 3, records: 4);
         await CommitOffsetsAsync("parts", ("partly", 0, 2), ("partly", 1, 2));
-        (await Client.ResetAsync(await Client.PlanResetAsync("parts", ResetTarget.Latest, [new ResetScope("partly", [1, 2])]))).ThrowIfFailed();
+        (await Client.ResetAsync(
+            await Client.PlanResetAsync(
+                "parts", ResetTarget.Latest, [new ResetScope("partly", [1, 2])]))).ThrowIfFailed();
         Assert.Equal([2, 4, 4], await GetCommittedOffsetsAsync("parts"));
-        (await Client.ResetAsync(await Client.PlanResetAsync("parts", ResetTarget.Earliest, [new ResetScope("partly")]))).ThrowIfFailed();
+        (await Client.ResetAsync(
+            await Client.PlanResetAsync("parts", ResetTarget.Earliest, [new ResetScope("partly")]))).ThrowIfFailed();
         Assert.Equal([0, 0, 0], await GetCommittedOffsetsAsync("parts"));
     }
 
@@ -44,7 +49,10 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
         await consumer.CommitAsync(await consumer.NextAsync());
         var plan = await Client.PlanResetAsync("users", ResetTarget.Earliest);
         Assert.Equal(1, plan.Members);
-        Assert.Contains("has members", Assert.Single((await Client.ResetAsync(plan)).Errors.Values).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "has members",
+            Assert.Single((await Client.ResetAsync(plan)).Errors.Values).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -52,7 +60,8 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
     {
         await FillAsync("small", partitions: 1, records: 1);
         await AssertRejectedAsync("has committed no offsets", "strangers", ResetTarget.Earliest);
-        await AssertRejectedAsync("no partition 4: its last one is 0", "strangers", ResetTarget.Earliest, new ResetScope("small", [0, 4]));
+        await AssertRejectedAsync(
+            "no partition 4: its last one is 0", "strangers", ResetTarget.Earliest, new ResetScope("small", [0, 4]));
         await AssertRejectedAsync("no offset for small-0", "strangers", ResetTarget.By(-1), new ResetScope("small"));
         await AssertRejectedAsync("missing", "strangers", ResetTarget.Earliest, new ResetScope("missing"));
     }
@@ -78,7 +87,8 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
 
     private async Task AssertRejectedAsync(string reason, string group, ResetTarget target, params ResetScope[] scopes)
     {
-        var error = await Assert.ThrowsAsync<ClientException>(() => Client.PlanResetAsync(group, target, scopes.Length > 0 ? scopes : null));
+        var error = await Assert.ThrowsAsync<ClientException>(
+            () => Client.PlanResetAsync(group, target, scopes.Length > 0 ? scopes : null));
         Assert.Contains(reason, error.Message, StringComparison.Ordinal);
     }
 
@@ -88,14 +98,19 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
         await Client.Admin.CreateTopicAsync(topic, partitions);
         for (var i = 0; i < records * partitions; i++)
         {
-            await Client.SendAsync(topic, "key", "value", partition: i % partitions, timestamp: Noon.AddMinutes(i / partitions));
+            await Client.SendAsync(
+                topic, "key", "value", partition: i % partitions, timestamp: Noon.AddMinutes(i / partitions));
         }
     }
 
     private async Task CommitOffsetsAsync(string group, params (string Topic, int Partition, long Offset)[] offsets) =>
         (await Client.Admin.AlterGroupOffsetsAsync(group,
-            offsets.ToDictionary(offset => new TopicPartition(offset.Topic, offset.Partition), offset => offset.Offset))).ThrowIfFailed();
+            offsets.ToDictionary(
+                offset => new TopicPartition(offset.Topic, offset.Partition),
+                offset => offset.Offset))).ThrowIfFailed();
 
     private async Task<IEnumerable<long>> GetCommittedOffsetsAsync(string group) =>
-        (await Client.Admin.ListGroupOffsetsAsync(group)).OrderBy(pair => pair.Key.Partition).Select(pair => pair.Value.Offset);
+        (await Client.Admin.ListGroupOffsetsAsync(group))
+            .OrderBy(pair => pair.Key.Partition)
+            .Select(pair => pair.Value.Offset);
 }

@@ -30,7 +30,8 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
 
         there.Append(BuildKeyedBatch("a", null));
         await Source.Admin.AlterConfigsAsync(
-            ConfigResource.Topic(Name), [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("delete.retention.ms", "0")]);
+            ConfigResource.Topic(Name),
+            [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("delete.retention.ms", "0")]);
         WaitUntilCompactedAway(there, offset: 2);
         await Own.ResumeMirrorAsync(Name);
 
@@ -45,7 +46,9 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await CreateAsync(Name, "compact");
         await clusters.StartAsync(Name, Name);
 
-        Assert.Equal(ConfigSource.Topic, (await Own.DescribeConfigsAsync(ConfigResource.Topic(Name)))["delete.retention.ms"].Source);
+        Assert.Equal(
+            ConfigSource.Topic,
+            (await Own.DescribeConfigsAsync(ConfigResource.Topic(Name)))["delete.retention.ms"].Source);
         await Own.StopMirrorAsync(Name, deleteTopics: true);
     }
 
@@ -54,7 +57,8 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     {
         const string Name = "hides-forced";
         var there = await CreateAsync(Name, "compact");
-        await using var producer = Source.CreateProducer(new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var producer = Source.CreateProducer(
+            new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var open = await producer.BeginTransactionAsync();
         await producer.SendAsync(Name, "committed there", "1", Serdes.For<string>(), Serdes.For<string>());
         await clusters.StartAsync(Name, Name);
@@ -66,7 +70,8 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         there.Append(BuildKeyedBatch("z", "2"));
         WaitUntilCompactedAway(there, offset: 1);
 
-        Assert.Contains("aborted a transaction at offset 1", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
+        Assert.Contains(
+            "aborted a transaction at offset 1", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -96,11 +101,13 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await Source.Admin.CreateTopicAsync(input.Topic, 1);
         await Source.SendAsync(input.Topic, "apples", "1");
         there.Append(BuildKeyedBatch("pears", "1"));
-        await clusters.StartAsync(Name, $"{Name}.*", ("groups", Name), ("groups.writers", Name), ("max.bytes.per.second", "20000"));
+        await clusters.StartAsync(
+            Name, $"{Name}.*", ("groups", Name), ("groups.writers", Name), ("max.bytes.per.second", "20000"));
         await clusters.WhenCaughtUpAsync(Name);
         await Own.PauseMirrorAsync(Name, [Name]);
         there.Append(BuildKeyedBatch("apples", "1"));
-        (await Source.Admin.AlterGroupOffsetsAsync(Name, new Dictionary<TopicPartition, long> { [input] = 1 })).ThrowIfFailed();
+        (await Source.Admin.AlterGroupOffsetsAsync(Name, new Dictionary<TopicPartition, long> { [input] = 1 }))
+            .ThrowIfFailed();
         Assert.Equal(0, await OffsetAfterRoundAsync());
 
         // At the mirror's rate, the replacement needs minutes.
@@ -136,7 +143,8 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     [InlineData("compact", 0)]
     [InlineData("delete", 1)]
     [Trait("Set", "Full")]
-    public async Task A_position_waits_until_a_new_leader_of_compacted_results_has_caught_up(string policy, long offsetMeanwhile)
+    public async Task A_position_waits_until_a_new_leader_of_compacted_results_has_caught_up(
+        string policy, long offsetMeanwhile)
     {
         var name = $"successor-{policy}";
         await using var own = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3 });
@@ -157,10 +165,12 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await own.WhenLeaderHasAsync(name, leader => leader.Id.BrokerId == successor);
 
         there.Append(BuildKeyedBatch("apples", "1"));
-        (await Source.Admin.AlterGroupOffsetsAsync(name, new Dictionary<TopicPartition, long> { [input] = 1 })).ThrowIfFailed();
+        (await Source.Admin.AlterGroupOffsetsAsync(name, new Dictionary<TopicPartition, long> { [input] = 1 }))
+            .ThrowIfFailed();
         await WhenOffsetIsAsync(0);
 
-        // The new leader copies no gap, but cannot know that its predecessor has copied none. At the mirror's rate, it needs minutes to catch up.
+        // The new leader copies no gap, but cannot know that its predecessor has copied none. At the mirror's rate, it
+        // needs minutes to catch up.
         for (var filler = 0; filler < 40; filler++)
         {
             there.Append(BuildKeyedBatch($"{filler}", new string('x', 100_000)));
@@ -174,9 +184,11 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await admin.ChangeMirrorAsync(name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await WhenOffsetIsAsync(1);
 
-        Task WhenOffsetIsAsync(long expected) => own.WhenRoundsYieldAsync(name, MirrorEvents.Groups, ReadOffsetAsync, offset => offset == expected);
+        Task WhenOffsetIsAsync(long expected) =>
+            own.WhenRoundsYieldAsync(name, MirrorEvents.Groups, ReadOffsetAsync, offset => offset == expected);
 
-        async Task<long?> ReadOffsetAsync() => (await admin.ListGroupOffsetsAsync(name)).TryGetValue(input, out var stored) ? stored.Offset : null;
+        async Task<long?> ReadOffsetAsync() =>
+            (await admin.ListGroupOffsetsAsync(name)).TryGetValue(input, out var stored) ? stored.Offset : null;
     }
 
     private async Task<WireLog> CreateAsync(string topic, string policy)
@@ -212,7 +224,8 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     /// <summary>Asks for the topic to be handed back, and ends its mirror after the rejection.</summary>
     private async Task<string> GetFailbackErrorAsync(string name)
     {
-        var error = await Assert.ThrowsAsync<MirrorRejectedException>(() => Own.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout));
+        var error = await Assert.ThrowsAsync<MirrorRejectedException>(
+            () => Own.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout));
         await Own.BeginMirrorSwitchAsync(name, [name], now: true, Wait.Timeout);
         await Own.StopMirrorAsync(name);
         return error.Message;

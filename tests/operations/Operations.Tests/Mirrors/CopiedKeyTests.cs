@@ -7,7 +7,9 @@ using Milena.Support.Nodes;
 
 namespace Milena.Operations.Tests.Mirrors;
 
-/// <summary>Reads and versions by key, against a model, in the copy that a mirror or a restore makes of a topic.</summary>
+/// <summary>
+/// Reads and versions by key, against a model, in the copy that a mirror or a restore makes of a topic.
+/// </summary>
 [Collection(TwoClusters.Name)]
 [Trait("Set", "Full")]
 public sealed class CopiedKeyTests(TwoClusters clusters)
@@ -21,7 +23,8 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]
-    public async Task A_mirror_serves_the_versions_of_its_source_and_takes_appends_after_the_cutover(int seed, bool isConditionalOnly)
+    public async Task A_mirror_serves_the_versions_of_its_source_and_takes_appends_after_the_cutover(
+        int seed, bool isConditionalOnly)
     {
         var name = $"keys-mirrored-{seed}";
         var model = new KeyModel(name, seed, isConditionalOnly);
@@ -31,7 +34,8 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
         await model.WriteAsync(Source);
         await clusters.WhenCaughtUpAsync(name);
 
-        var refused = await Assert.ThrowsAsync<ClientException>(() => Own.Keys.AppendAsync(name, "key-0", KeyVersion.Any, "too early"));
+        var refused = await Assert.ThrowsAsync<ClientException>(
+            () => Own.Keys.AppendAsync(name, "key-0", KeyVersion.Any, "too early"));
         Assert.Equal(ErrorCode.PolicyViolation, refused.Code);
         await model.CheckReadsAsync(Own);
 
@@ -65,7 +69,8 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]
-    public async Task A_restored_topic_serves_the_versions_of_its_source_and_takes_appends(int seed, bool isConditionalOnly)
+    public async Task A_restored_topic_serves_the_versions_of_its_source_and_takes_appends(
+        int seed, bool isConditionalOnly)
     {
         var name = $"keys-restored-{seed}";
         var model = new KeyModel(name, seed, isConditionalOnly);
@@ -76,7 +81,8 @@ public sealed class CopiedKeyTests(TwoClusters clusters)
         {
             foreach (var (command, cluster) in new[] { ("backup", clusters.Source), ("restore", clusters.Own) })
             {
-                var run = await Run.OfAsync([command, folder.FullName, "--topics", name, "--server", cluster.BootstrapServers]);
+                var run = await Run.OfAsync(
+                    [command, folder.FullName, "--topics", name, "--server", cluster.BootstrapServers]);
                 Assert.True(run.ExitCode == 0, run.Errors);
             }
         }

@@ -29,7 +29,9 @@ public sealed class CutoverTests(TwoClusters clusters)
             () => Own.Admin.SwitchMirrorAsync("together", topics, now: false, TimeSpan.Zero));
         Assert.Contains("A transaction is open in together-b:0", error.Message, StringComparison.Ordinal);
         Assert.Matches(@"^The cutover failed at \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ\. ", error.Message);
-        Assert.All((await Own.Admin.DescribeMirrorsAsync("together"))[0].Topics, topic => Assert.Equal(MirrorState.Following, topic.State));
+        Assert.All(
+            (await Own.Admin.DescribeMirrorsAsync("together"))[0].Topics,
+            topic => Assert.Equal(MirrorState.Following, topic.State));
 
         // No caller waits for this switch, and new settings give the mirror a new supervisor.
         await Own.Admin.BeginMirrorSwitchAsync("together", topics, now: false, Wait.Timeout);
@@ -58,7 +60,8 @@ public sealed class CutoverTests(TwoClusters clusters)
         await producer.SendAsync("written", "key"u8.ToArray(), "value"u8.ToArray());
         var switching = clusters.SwitchAsync("written", "written");
         await Wait.UntilAsync(
-            async () => (await producer.SendAsync("written", "key"u8.ToArray(), "value"u8.ToArray())).Offset > 0 && switching.IsCompleted,
+            async () => (await producer.SendAsync("written", "key"u8.ToArray(), "value"u8.ToArray())).Offset > 0
+                && switching.IsCompleted,
             () => "the end of the switch");
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(() => switching);
         Assert.Contains("The source still has writers on written.", error.Message, StringComparison.Ordinal);
@@ -79,7 +82,8 @@ public sealed class CutoverTests(TwoClusters clusters)
         var switched = Assert.Single(await Own.Admin.SwitchMirrorAsync("paused", [topics[0]], now: true, Wait.Timeout));
 
         Assert.Contains("--now", switched.Note, StringComparison.Ordinal);
-        Assert.Equal([false, true], (await Own.Admin.DescribeMirrorsAsync("paused"))[0].Topics.Select(topic => topic.IsPaused));
+        Assert.Equal(
+            [false, true], (await Own.Admin.DescribeMirrorsAsync("paused"))[0].Topics.Select(topic => topic.IsPaused));
         await Own.Admin.StopMirrorAsync("paused", deleteTopics: true);
     }
 
@@ -104,12 +108,16 @@ public sealed class CutoverTests(TwoClusters clusters)
         await own.KillAsync();
         await own.RestartAsync();
 
-        var status = await own.UntilAsync("lost", mirrorStatus => mirrorStatus.Topics is [{ Description.Partitions: [{ EndOffset: 1 }] }]);
-        Assert.True(status is { Health: >= MirrorHealth.Unknown, Topics: [{ RecordsBehind: null, TimeBehind: null }] }, status.Summary);
+        var status = await own.UntilAsync(
+            "lost", mirrorStatus => mirrorStatus.Topics is [{ Description.Partitions: [{ EndOffset: 1 }] }]);
+        Assert.True(
+            status is { Health: >= MirrorHealth.Unknown, Topics: [{ RecordsBehind: null, TimeBehind: null }] },
+            status.Summary);
         var gap = Assert.Single(await own.Client.Admin.FindMirrorGapsAsync(status.Description.Topics));
         Assert.Equal((1, null, noon), (gap.EndOffset, gap.Missing, gap.Since));
 
-        var switched = Assert.Single(await own.Client.Admin.SwitchMirrorAsync("lost", ["lost"], now: true, TimeSpan.Zero));
+        var switched = Assert.Single(
+            await own.Client.Admin.SwitchMirrorAsync("lost", ["lost"], now: true, TimeSpan.Zero));
         Assert.Contains($"after {noon.UtcDateTime:u} may be missing", switched.Note, StringComparison.Ordinal);
         Assert.Equal(1, (await own.Client.SendAsync("lost", "key", "here")).Offset);
     }

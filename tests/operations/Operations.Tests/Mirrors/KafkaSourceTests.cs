@@ -16,9 +16,12 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
     [SkippableFact]
     public async Task Batches_of_Kafka_arrive_unchanged_also_after_it_has_compacted_them_and_its_producer_is_notified_of_what_to_do()
     {
-        Skip.IfNot(TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
+        Skip.IfNot(
+            TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
         using var kafka = new KafkaProcess(
-            "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=1",
+            "transaction.state.log.replication.factor=1",
+            "transaction.state.log.min.isr=1",
+            "transaction.state.log.num.partitions=1",
             "log.cleaner.backoff.ms=200");
         var servers = $"127.0.0.1:{kafka.Port}";
         await using var source = MilenaClient.Connect(servers);
@@ -32,7 +35,8 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
         }
 
         await source.Admin.DeleteRecordsAsync(new TopicPartition(Topic, 0), 5);
-        await Own.StartMirrorAsync(Topic, TwoClusters.SettingsOf(clusters.Source, Topic, ("bootstrap.servers", servers)));
+        await Own.StartMirrorAsync(
+            Topic, TwoClusters.SettingsOf(clusters.Source, Topic, ("bootstrap.servers", servers)));
         await using var producer = source.CreateProducer(new ProducerOptions { TransactionalId = Topic });
         foreach (var commits in new[] { false, true })
         {
@@ -58,13 +62,20 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
         await clusters.PauseAsync(Topic);
         await source.Admin.AlterConfigsAsync(
             ConfigResource.Topic(Topic),
-            [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("segment.ms", "1"), ConfigChange.Set("min.cleanable.dirty.ratio", "0")]);
+            [
+                ConfigChange.Set("cleanup.policy", "compact"),
+                ConfigChange.Set("segment.ms", "1"),
+                ConfigChange.Set("min.cleanable.dirty.ratio", "0"),
+            ]);
         var end = 0L;
         Wait.Until(
             () =>
             {
-                end = there.Append(Batches.Plain(records: 20, timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())) + 20;
-                return RecordBatchHeader.TryRead(there.Read(last)[0], out var header) == ErrorCode.None && header.BaseOffset > 124;
+                end = there.Append(
+                    Batches.Plain(records: 20, timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))
+                    + 20;
+                return RecordBatchHeader.TryRead(there.Read(last)[0], out var header) == ErrorCode.None
+                    && header.BaseOffset > 124;
             },
             () => "Kafka has compacted the topic");
         await Own.ResumeMirrorAsync(Topic);

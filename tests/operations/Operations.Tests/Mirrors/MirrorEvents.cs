@@ -12,18 +12,28 @@ internal static class MirrorEvents
     public const string Groups = "groups";
     public const string Access = "access";
 
-    /// <summary>Starts a round now, and waits until it has succeeded. Of a paused mirror, waits until no round runs.</summary>
+    /// <summary>
+    /// Starts a round now, and waits until it has succeeded. Of a paused mirror, waits until no round runs.
+    /// </summary>
     /// <param name="kind">What the round copies; null for a round of each kind.</param>
     public static Task RunRoundAsync(this MilenaTestBroker own, string mirror, string? kind = null) =>
         WhenRoundCompletesAsync(own, mirror, kind, skipPause: true).InTime($"a round of the mirror {mirror}");
 
-    /// <summary>Starts a round now, and reads a value after it and after each later round, until the value is the expected one.</summary>
+    /// <summary>
+    /// Starts a round now, and reads a value after it and after each later round, until the value is the expected one.
+    /// </summary>
     public static async Task<T> WhenRoundsYieldAsync<T>(
-        this MilenaTestBroker own, string mirror, string kind, Func<Task<T>> read, Func<T, bool> isExpected, Func<T, string>? describe = null,
+        this MilenaTestBroker own,
+        string mirror,
+        string kind,
+        Func<Task<T>> read,
+        Func<T, bool> isExpected,
+        Func<T, string>? describe = null,
         [CallerArgumentExpression(nameof(isExpected))] string? expected = null)
     {
         await own.RunRoundAsync(mirror, kind);
-        return await Wait.WhenAsync(() => WhenRoundCompletesAsync(own, mirror, kind, skipPause: false), read, isExpected, describe, expected);
+        return await Wait.WhenAsync(
+            () => WhenRoundCompletesAsync(own, mirror, kind, skipPause: false), read, isExpected, describe, expected);
     }
 
     /// <summary>Waits for a status that rounds of one kind bring about.</summary>
@@ -54,6 +64,9 @@ internal static class MirrorEvents
         .. status.Rounds.Select(round => $"{round.Kind}: {round.Error} {string.Join("; ", round.Notes)}"),
     ]);
 
-    private static Task<Task> WhenRoundCompletesAsync(MilenaTestBroker own, string mirror, string? kind, bool skipPause) =>
-        Task.WhenAny(own.RunningNodes().Select(node => node.Context.Get<MirrorsService>().WhenRoundCompletesAsync(mirror, kind, skipPause)));
+    private static Task<Task> WhenRoundCompletesAsync(
+        MilenaTestBroker own, string mirror, string? kind, bool skipPause) =>
+        Task.WhenAny(
+            own.RunningNodes()
+                .Select(node => node.Context.Get<MirrorsService>().WhenRoundCompletesAsync(mirror, kind, skipPause)));
 }

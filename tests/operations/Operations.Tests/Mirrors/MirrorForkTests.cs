@@ -57,7 +57,9 @@ public sealed class MirrorForkTests(TwoClusters clusters)
         await Source.Admin.AlterConfigsAsync(ConfigResource.Topic(name), [ConfigChange.Reset(Setting)]);
         await clusters.Source.WaitForMetadataAsync();
         await clusters.Own.RunRoundAsync(name, RoundKinds.Topics);
-        Assert.Equal(isForced, MirrorEvents.Describe(await clusters.Own.StatusAsync(name)).Contains(Setting, StringComparison.Ordinal));
+        Assert.Equal(
+            isForced,
+            MirrorEvents.Describe(await clusters.Own.StatusAsync(name)).Contains(Setting, StringComparison.Ordinal));
         Assert.Equal(forks, await GetForksAsync(Own, name));
         await Own.Admin.StopMirrorAsync(name, deleteTopics: true);
     }
@@ -76,5 +78,7 @@ public sealed class MirrorForkTests(TwoClusters clusters)
     }
 
     private static async Task<string?> GetForksAsync(MilenaClient client, string topic) =>
-        (await client.Admin.DescribeConfigsAsync([ConfigResource.Topic(topic)], [Setting])).Values.Single().Value[Setting].Value;
+        (await client.Admin.DescribeConfigsAsync([ConfigResource.Topic(topic)], [Setting]))
+            .Values.Single()
+            .Value[Setting].Value;
 }

@@ -15,7 +15,8 @@ public sealed class MirrorHealthTests
     {
         var minute = TimeSpan.FromMinutes(1);
         Assert.Equal((MirrorHealth.InStep, 0, TimeSpan.Zero), Judge(Level));
-        Assert.Equal((MirrorHealth.Behind, 5, minute), Judge(Level with { SourceEndOffset = 15, CaughtUpAgo = minute }));
+        Assert.Equal(
+            (MirrorHealth.Behind, 5, minute), Judge(Level with { SourceEndOffset = 15, CaughtUpAgo = minute }));
         Assert.Equal((MirrorHealth.Behind, 5, null), Judge(Level with { SourceEndOffset = 15, CaughtUpAgo = null }));
         Assert.Equal((MirrorHealth.Unknown, null, null), Judge(Level with { HeardAgo = minute }));
         Assert.Equal((MirrorHealth.Unknown, null, null), Judge(Level with { HeardAgo = null, SourceEndOffset = null }));
@@ -37,19 +38,24 @@ public sealed class MirrorHealthTests
         Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics, Fine with { Age = null }).Health);
         Assert.Equal(MirrorHealth.Unknown, CreateStatus(topics, Fine with { Age = TimeSpan.FromHours(1) }).Health);
         Assert.Equal(MirrorHealth.Failing, CreateStatus(topics, Fine with { Error = "No response." }).Health);
-        Assert.Equal(MirrorHealth.Failing, CreateStatus(topics, Fine with { Notes = [new("other", "It is not mirrored.", IsWarning: true)] }).Health);
+        Assert.Equal(
+            MirrorHealth.Failing,
+            CreateStatus(topics, Fine with { Notes = [new("other", "It is not mirrored.", IsWarning: true)] }).Health);
     }
 
     [Fact]
-    public void A_mirror_whose_patterns_match_nothing_is_not_in_sync() => Assert.Equal(MirrorHealth.Unknown, CreateStatus([], Fine).Health);
+    public void A_mirror_whose_patterns_match_nothing_is_not_in_sync() =>
+        Assert.Equal(MirrorHealth.Unknown, CreateStatus([], Fine).Health);
 
     [Fact]
     public void After_the_switch_a_lost_source_is_no_failure_and_writers_left_on_it_are()
     {
         MirrorTopic[] topics = [Topic(MirrorState.Switched)];
         MirrorNote[] warning = [new("orders", "Something is wrong.", IsWarning: true)];
-        Assert.Equal(MirrorHealth.Switched, CreateStatus(topics, Fine with { Error = "No response.", Notes = warning }).Health);
-        Assert.Equal(MirrorHealth.Failing, CreateStatus(topics, Fine, Fine with { Kind = "back", Notes = warning }).Health);
+        Assert.Equal(
+            MirrorHealth.Switched, CreateStatus(topics, Fine with { Error = "No response.", Notes = warning }).Health);
+        Assert.Equal(
+            MirrorHealth.Failing, CreateStatus(topics, Fine, Fine with { Kind = "back", Notes = warning }).Health);
     }
 
     [Theory]
@@ -60,16 +66,20 @@ public sealed class MirrorHealthTests
     [InlineData("a,_confluent-metrics", "_confluent-metrics", true)]
     [InlineData("orders", "orders-eu", false)]
     [InlineData("payments, eu-[0-9]{1,2}", "eu-12", true)]
-    public void Patterns_choose_whole_names_and_leave_internal_topics_out(string patterns, string topic, bool isTaken) =>
-        Assert.Equal(isTaken, new MirrorSettings(new Dictionary<string, string> { ["topics"] = patterns }).TakesTopic(topic));
+    public void Patterns_choose_whole_names_and_leave_internal_topics_out(
+        string patterns, string topic, bool isTaken) =>
+        Assert.Equal(
+            isTaken, new MirrorSettings(new Dictionary<string, string> { ["topics"] = patterns }).TakesTopic(topic));
 
     [Theory]
     [InlineData("shop.orders.region{0}.v1", 20_000)]
     [InlineData("shop.orders.region{0}.v[0-9]+", 1_000)]
     public void A_long_list_chooses_what_each_of_its_patterns_chooses(string pattern, int count)
     {
-        var patterns = Enumerable.Range(0, count).Select(number => pattern.Replace("{0}", $"{2 * number}", StringComparison.Ordinal));
-        var settings = new MirrorSettings(new Dictionary<string, string> { ["bootstrap.servers"] = "a:1", ["topics"] = string.Join(',', patterns) });
+        var patterns = Enumerable.Range(0, count)
+            .Select(number => pattern.Replace("{0}", $"{2 * number}", StringComparison.Ordinal));
+        var settings = new MirrorSettings(
+            new Dictionary<string, string> { ["bootstrap.servers"] = "a:1", ["topics"] = string.Join(',', patterns) });
         Assert.Null(settings.Check());
         for (var number = 0; number < 2 * count; number++)
         {
@@ -80,7 +90,8 @@ public sealed class MirrorHealthTests
     }
 
     private static MirrorStatus CreateStatus(MirrorTopic[] topics, params MirrorRound[] rounds) =>
-        MirrorStatus.Of(new MirrorDescription("old", new Dictionary<string, string?>(), "cluster", false, topics, rounds));
+        MirrorStatus.Of(
+            new MirrorDescription("old", new Dictionary<string, string?>(), "cluster", false, topics, rounds));
 
     private static MirrorTopic Topic(MirrorState state, params MirrorPartition[] reported) =>
         new("orders", Guid.Empty, Guid.Empty, 1, state, 0, default, false, false, null, [], new Dictionary<string, string>(), reported);

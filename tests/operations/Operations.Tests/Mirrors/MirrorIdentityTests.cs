@@ -41,7 +41,10 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
             Assert.Equal("new 5", await ReadAsync(offset: 8, leaderEpoch));
         }
 
-        Assert.Equal("new 8", await ReadAsync(offset: 8, (await Own.Admin.DescribeTopicsAsync(["epochs"]))["epochs"].Partitions[0].LeaderEpoch));
+        Assert.Equal(
+            "new 8",
+            await ReadAsync(
+                offset: 8, (await Own.Admin.DescribeTopicsAsync(["epochs"]))["epochs"].Partitions[0].LeaderEpoch));
 
         static async Task SendAsync(MilenaClient client, params string[] values)
         {
@@ -76,14 +79,17 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
             var log = new WireLog(own.BootstrapServers, topic);
             Assert.Equal(0, log.Append(BatchOf("local")));
             // A replica does not announce that it has its new settings.
-            Wait.Until(() => log.Produce(BatchOf("other")).ErrorCode == ErrorCode.OutOfOrderSequenceNumber, () => $"{topic} rejects the batch");
+            Wait.Until(
+                () => log.Produce(BatchOf("other")).ErrorCode == ErrorCode.OutOfOrderSequenceNumber,
+                () => $"{topic} rejects the batch");
             Assert.Equal(0, log.Append(BatchOf("local")));
         }
 
         static byte[] BatchOf(string value)
         {
             using var builder = new RecordBatchBuilder { ProducerId = 0, ProducerEpoch = 0, BaseSequence = 0 };
-            builder.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), "key"u8.ToArray(), Encoding.UTF8.GetBytes(value));
+            builder.Add(
+                DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), "key"u8.ToArray(), Encoding.UTF8.GetBytes(value));
             return builder.Build();
         }
     }
@@ -91,7 +97,8 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
     [Fact]
     public async Task Producer_ids_and_schema_ids_are_none_of_a_cluster_that_counts_even_after_the_mirror_is_stopped()
     {
-        await using var own = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["local"], SchemaRegistry = true });
+        await using var own =
+            await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["local"], SchemaRegistry = true });
         using var registry = new HttpClient { BaseAddress = new Uri(own.SchemaRegistryUrl), Timeout = Wait.Timeout };
         Assert.Equal(1, await RegisterAsync("int"));
         var before = await ProduceAsync();
@@ -119,12 +126,17 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
             await using var transaction = await producer.BeginTransactionAsync();
             await producer.SendAsync("local", "key"u8.ToArray(), "transactional"u8.ToArray());
             await transaction.CommitAsync();
-            return [.. (await client.Admin.DescribeProducersAsync([new("local", 0)]))[new("local", 0)].Select(state => state.ProducerId)];
+            return
+            [
+                .. (await client.Admin.DescribeProducersAsync([new("local", 0)]))[new("local", 0)].Select(
+                    state => state.ProducerId),
+            ];
         }
 
         async Task<int> RegisterAsync(string type)
         {
-            using var response = await registry.PostAsJsonAsync($"subjects/{type}/versions", new JsonObject { ["schema"] = $"\"{type}\"" });
+            using var response = await registry.PostAsJsonAsync(
+                $"subjects/{type}/versions", new JsonObject { ["schema"] = $"\"{type}\"" });
             return (int)(await response.Content.ReadFromJsonAsync<JsonObject>())!["id"]!;
         }
     }

@@ -14,7 +14,8 @@ public sealed class MirroredAccessTests
     private const string Cluster = "kafka-cluster";
 
     private static readonly AclRule Reads = new(AclResourceType.Topic, "orders", "User:ann", AclOperation.Read);
-    private static readonly AclRule Fence = new(AclResourceType.Topic, "orders", "User:*", AclOperation.Write, AclPermission.Deny);
+    private static readonly AclRule Fence =
+        new(AclResourceType.Topic, "orders", "User:*", AclOperation.Write, AclPermission.Deny);
 
     [Fact]
     public async Task What_was_copied_follows_the_source_and_what_was_made_here_stays_also_after_a_restart()
@@ -26,7 +27,11 @@ public sealed class MirroredAccessTests
         var both = Reads with { Principal = "User:bob" };
         var revoked = Reads with { Principal = "User:eve" };
         var added = Reads with { Host = "10.0.0.7" };
-        AclRule[] held = [Reads with { ResourceName = "private" }, new(AclResourceType.Cluster, Cluster, "User:ann", AclOperation.Alter)];
+        AclRule[] held =
+        [
+            Reads with { ResourceName = "private" },
+            new(AclResourceType.Cluster, Cluster, "User:ann", AclOperation.Alter),
+        ];
         (await own.CreateAclsAsync([both])).ThrowIfFailed();
         (await source.CreateAclsAsync([Reads, both, revoked, .. held])).ThrowIfFailed();
         await source.SetScramPasswordAsync("ann", "first", iterations: 4096);
@@ -35,14 +40,19 @@ public sealed class MirroredAccessTests
         await LimitAsync(source, "bob", 1e6);
         await CommitAsync(source, 5);
         await own.StartMirrorAsync(
-            "old", TwoClusters.SettingsOf(sourceBroker, "orders", [("access", "true"), ("groups", "*"), .. Login("admin", "source-secret")]));
+            "old",
+            TwoClusters.SettingsOf(
+                sourceBroker, "orders", [("access", "true"), ("groups", "*"), .. Login("admin", "source-secret")]));
         await ownBroker.WhenReportedAsync("old", RoundKinds.Topics, report => report.Topics.Count == 1);
 
-        // A round that meets the topic while it is created takes it for this cluster's own, and leaves its rules to the next.
+        // A round that meets the topic while it is created takes it for this cluster's own, and leaves its rules to the
+        // next.
         await ownBroker.RunRoundAsync("old");
         Assert.Equal(3, (await own.DescribeScramUsersAsync()).Count);
         Assert.Single(await own.ListGroupOffsetsAsync("app"));
-        Assert.Equal([Reads, both, revoked], [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
+        Assert.Equal(
+            [Reads, both, revoked],
+            [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
 
         await own.DeleteRuleAsync(revoked);
         await LimitAsync(own, "bob", 2e6);
@@ -59,7 +69,9 @@ public sealed class MirroredAccessTests
 
         await ownBroker.RunRoundAsync("old");
         var status = await ownBroker.StatusAsync("old");
-        Assert.Equal([added, both], [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
+        Assert.Equal(
+            [added, both],
+            [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
         var quota = Assert.Single(await own.DescribeQuotasAsync());
         Assert.Equal(("bob", 2e6), (quota.Key.User, quota.Value.Single().Value));
         Assert.Equal(["admin", "ann"], (await own.DescribeScramUsersAsync()).Keys.Order(StringComparer.Ordinal));
@@ -71,11 +83,13 @@ public sealed class MirroredAccessTests
         {
             var settings = Login(user, password).ToDictionary();
             await using var client = MilenaClient.Connect(
-                ownBroker.BootstrapServers, new ClientOptions { Security = SecurityOptions.From(settings.GetValueOrDefault) });
+                ownBroker.BootstrapServers,
+                new ClientOptions { Security = SecurityOptions.From(settings.GetValueOrDefault) });
             Assert.Single((await client.Admin.DescribeClusterAsync()).Brokers);
         }
 
-        // Writers are shut out of the source before the switch and readers after it. Neither happens here, also not on the way back.
+        // Writers are shut out of the source before the switch and readers after it. Neither happens here, also not on
+        // the way back.
         var last = new AclRule(AclResourceType.Group, "last", "User:ann", AclOperation.Read);
         (await source.CreateAclsAsync([Fence])).ThrowIfFailed();
         await own.SwitchMirrorAsync("old", ["orders"], now: false, Wait.Timeout);
@@ -87,19 +101,25 @@ public sealed class MirroredAccessTests
 
         // A login that may change users, and is no broker, does not get their keys.
         (await source.CreateAclsAsync([new(AclResourceType.Topic, "*", "User:ann", AclOperation.All)])).ThrowIfFailed();
-        await own.ChangeMirrorAsync("old", Login("ann", "second").ToDictionary(entry => entry.Name, string? (entry) => entry.Value));
-        // Ann may not read quotas. Until a round has run with her login, one with the administrator's could still copy a new user.
-        await ownBroker.WhenReportedAsync("old", MirrorEvents.Access, status => status.Rounds.SelectMany(round => round.Notes).Any(
-            note => note is { Subject: "quotas", IsWarning: true }));
+        await own.ChangeMirrorAsync(
+            "old", Login("ann", "second").ToDictionary(entry => entry.Name, string? (entry) => entry.Value));
+        // Ann may not read quotas. Until a round has run with her login, one with the administrator's could still copy
+        // a new user.
+        await ownBroker.WhenReportedAsync(
+            "old", MirrorEvents.Access, status => status.Rounds.SelectMany(round => round.Notes).Any(
+                note => note is { Subject: "quotas", IsWarning: true }));
         await source.SetScramPasswordAsync("joe", "first", iterations: 4096);
-        await ownBroker.WhenReportedAsync("old", MirrorEvents.Access, status => status.Rounds.SelectMany(round => round.Notes).Any(
-            note => note is { Subject: "user joe", IsWarning: true } && note.Text.Contains("ClusterAction", StringComparison.Ordinal)));
+        await ownBroker.WhenReportedAsync(
+            "old", MirrorEvents.Access, status => status.Rounds.SelectMany(round => round.Notes).Any(
+                note => note is { Subject: "user joe", IsWarning: true }
+                    && note.Text.Contains("ClusterAction", StringComparison.Ordinal)));
 
         static Task LimitAsync(AdminClient admin, string user, double? rate) =>
             admin.AlterQuotasAsync(new(user), new Dictionary<string, double?> { ["producer_byte_rate"] = rate });
 
         static async Task CommitAsync(AdminClient admin, long offset) =>
-            (await admin.AlterGroupOffsetsAsync("app", new Dictionary<TopicPartition, long> { [new("orders", 0)] = offset })).ThrowIfFailed();
+            (await admin.AlterGroupOffsetsAsync(
+                "app", new Dictionary<TopicPartition, long> { [new("orders", 0)] = offset })).ThrowIfFailed();
     }
 
     [Fact]
@@ -131,7 +151,8 @@ public sealed class MirroredAccessTests
     {
         var guard = new RuleGuard([], [Reads], new HashSet<AclRule>(), isOpen: false) { SwitchedTopics = ["orders"] };
         Assert.NotNull(guard.WhyToKeep(Reads));
-        Assert.NotNull(guard.WhyNotToAdd(Reads with { Operation = AclOperation.Write, Permission = AclPermission.Deny }));
+        Assert.NotNull(
+            guard.WhyNotToAdd(Reads with { Operation = AclOperation.Write, Permission = AclPermission.Deny }));
     }
 
     [Fact]
@@ -157,20 +178,22 @@ public sealed class MirroredAccessTests
     [
         ("security.protocol", "SASL_PLAINTEXT"),
         ("sasl.mechanism", "SCRAM-SHA-512"),
-        ("sasl.jaas.config", $"org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{user}\" password=\"{password}\";"),
+        ("sasl.jaas.config",
+            $"org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{user}\" password=\"{password}\";"),
     ];
 
-    private static Task<MilenaTestBroker> StartAsync(string password, string topic) => MilenaTestBroker.StartAsync(new TestBrokerOptions
-    {
-        Topics = [topic],
-        Settings = new Dictionary<string, string>
+    private static Task<MilenaTestBroker> StartAsync(string password, string topic) =>
+        MilenaTestBroker.StartAsync(new TestBrokerOptions
         {
-            ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT",
-            ["milena.add-scram"] = $"SCRAM-SHA-512=[name=admin,password={password}]",
-            ["sasl.mechanism.inter.broker.protocol"] = "SCRAM-SHA-512",
-            ["sasl.jaas.config"] = Login("admin", password)[2].Value,
-            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            ["super.users"] = "User:admin;User:ANONYMOUS",
-        },
-    });
+            Topics = [topic],
+            Settings = new Dictionary<string, string>
+            {
+                ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT",
+                ["milena.add-scram"] = $"SCRAM-SHA-512=[name=admin,password={password}]",
+                ["sasl.mechanism.inter.broker.protocol"] = "SCRAM-SHA-512",
+                ["sasl.jaas.config"] = Login("admin", password)[2].Value,
+                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ["super.users"] = "User:admin;User:ANONYMOUS",
+            },
+        });
 }

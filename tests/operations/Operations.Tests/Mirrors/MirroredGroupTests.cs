@@ -12,7 +12,11 @@ namespace Milena.Operations.Tests.Mirrors;
 [Collection(TwoClusters.Name)]
 public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 {
-    private static readonly ConsumerOptions Members = new() { GroupProtocol = GroupProtocol.Consumer, OffsetReset = OffsetReset.Latest };
+    private static readonly ConsumerOptions Members = new()
+    {
+        GroupProtocol = GroupProtocol.Consumer,
+        OffsetReset = OffsetReset.Latest,
+    };
 
     private readonly CancellationToken _timeout = Wait.Token();
     private string? _mirror;
@@ -23,7 +27,8 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public Task DisposeAsync() => _mirror is null ? Task.CompletedTask : Own.Admin.StopMirrorAsync(_mirror, deleteTopics: true);
+    public Task DisposeAsync() =>
+        _mirror is null ? Task.CompletedTask : Own.Admin.StopMirrorAsync(_mirror, deleteTopics: true);
 
     [Fact]
     public async Task Offsets_and_resets_come_along_until_the_group_moves_on_here()
@@ -59,11 +64,15 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await using var consumer = Own.CreateConsumer<string, string>(["g-other"], name, Members);
         var first = consumer.NextAsync(_timeout).AsTask();
         await Wait.WhenAsync(
-            clusters.Own.NextChangeAsync, async () => (await Own.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (name, "Stable")));
+            clusters.Own.NextChangeAsync,
+            async () => (await Own.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (name, "Stable")));
 
         await CommitAsync(Source, name, name, new(13));
         consumer.Subscribe(["g-other", name]);
-        await Wait.WhenAsync(clusters.Own.NextChangeAsync, () => GetCommittedOffsetAsync(Own, name, name), offset => offset == new CommittedOffset(13));
+        await Wait.WhenAsync(
+            clusters.Own.NextChangeAsync,
+            () => GetCommittedOffsetAsync(Own, name, name),
+            offset => offset == new CommittedOffset(13));
         await Own.Admin.ResumeMirrorAsync(name);
         Assert.Equal(13, (await first).Offset);
     }
@@ -106,11 +115,13 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
     {
         var name = await StartAsync("g-pending");
         await CommitAsync(Source, name, name, new(2));
-        await using var producer = Source.CreateProducer(new() { TransactionalId = name, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var producer = Source.CreateProducer(
+            new() { TransactionalId = name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var transaction = await producer.BeginTransactionAsync();
         await transaction.AddOffsetsAsync(new ConsumerGroupMetadata(name, -1, "", null), CreateOffsets(name, new(6)));
         Recorded<ApiKey> requests = [];
-        await using var client = MilenaClient.Connect(new WatchedTransport { Asking = (key, _) => requests.Add(key) }, clusters.Own.BootstrapServers);
+        await using var client = MilenaClient.Connect(
+            new WatchedTransport { Asking = (key, _) => requests.Add(key) }, clusters.Own.BootstrapServers);
         await using var consumer = client.CreateConsumer<string, string>(name);
         var asked = consumer.CommittedAsync([new(name, 0)], _timeout);
         await requests.WhenAsync(keys => keys.Count(key => key == ApiKey.OffsetFetch) >= 2);
@@ -155,7 +166,9 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await WhenCopiedAsync(Own, name, new(5), $"{name}-here");
         await CommitAsync(Own, $"{name}-here", name, new(30));
         await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
-        Assert.Equal((new(10), new(10)), (await GetCommittedOffsetAsync(Own, name, name), await GetCommittedOffsetAsync(Own, $"{name}-here", name)));
+        Assert.Equal(
+            (new(10), new(10)),
+            (await GetCommittedOffsetAsync(Own, name, name), await GetCommittedOffsetAsync(Own, $"{name}-here", name)));
     }
 
     [Fact]
@@ -174,7 +187,10 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await CommitAsync(Own, $"{name}-here", name, new(16));
         await Own.Admin.ReturnMirrorTopicsAsync(name, [name], finish: false);
         await clusters.Own.RunRoundAsync(name);
-        Assert.Equal((10, 4), ((await GetCommittedOffsetAsync(Own, name, name)).Offset, (await GetCommittedOffsetAsync(Source, $"{name}-here", name)).Offset));
+        Assert.Equal(
+            (10, 4),
+            ((await GetCommittedOffsetAsync(Own, name, name)).Offset,
+                (await GetCommittedOffsetAsync(Source, $"{name}-here", name)).Offset));
         await Own.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
     }
 
@@ -198,7 +214,9 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await Source.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.isolation.level", "read_committed");
         await StartAtAsync(Source, 3);
         await clusters.Own.RunRoundAsync(name);
-        Assert.Equal("read_committed", (await Own.Admin.DescribeConfigsAsync(ConfigResource.Group(name)))["share.isolation.level"].Value);
+        Assert.Equal(
+            "read_committed",
+            (await Own.Admin.DescribeConfigsAsync(ConfigResource.Group(name)))["share.isolation.level"].Value);
         await clusters.Own.WhenRoundsYieldAsync(name, MirrorEvents.Groups, StartOffsetAsync, start => start == 3);
 
         await clusters.PauseAsync(name);
@@ -214,9 +232,11 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(10, await StartOffsetAsync());
 
         async Task StartAtAsync(MilenaClient cluster, long offset) =>
-            (await cluster.Admin.AlterShareOffsetsAsync(name, new Dictionary<TopicPartition, long> { [new(name, 0)] = offset })).ThrowIfFailed();
+            (await cluster.Admin.AlterShareOffsetsAsync(
+                name, new Dictionary<TopicPartition, long> { [new(name, 0)] = offset })).ThrowIfFailed();
 
-        async Task<long> StartOffsetAsync() => (await Own.Admin.ListShareOffsetsAsync([name]))[name].GetValueOrDefault(new(name, 0)).Offset;
+        async Task<long> StartOffsetAsync() =>
+            (await Own.Admin.ListShareOffsetsAsync([name]))[name].GetValueOrDefault(new(name, 0)).Offset;
     }
 
     [Fact]
@@ -226,7 +246,8 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = [Name] });
         await SendAsync(source.Client, Name, 3);
         await CommitAsync(source.Client, Name, Name, new(2));
-        await Own.Admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(source, Name, ("groups", $"{Name}.*"), ("groups.wait.ms", "1")));
+        await Own.Admin.StartMirrorAsync(
+            Name, TwoClusters.SettingsOf(source, Name, ("groups", $"{Name}.*"), ("groups.wait.ms", "1")));
         await WhenCopiedAsync(Own, Name, new(2));
         await clusters.Own.WhenCopiedAsync(Name, end: 3);
         await CommitAsync(source.Client, $"{Name}-ahead", Name, new(9));
@@ -240,14 +261,17 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     private static bool HasWarning(MirrorStatus status, string words) =>
-        status.Rounds.SelectMany(round => round.Notes).Any(note => note.IsWarning && note.Text.Contains(words, StringComparison.Ordinal));
+        status.Rounds.SelectMany(round => round.Notes)
+            .Any(note => note.IsWarning && note.Text.Contains(words, StringComparison.Ordinal));
 
-    private static Dictionary<TopicPartition, CommittedOffset> CreateOffsets(string topic, CommittedOffset offset) => new() { [new(topic, 0)] = offset };
+    private static Dictionary<TopicPartition, CommittedOffset> CreateOffsets(string topic, CommittedOffset offset) =>
+        new() { [new(topic, 0)] = offset };
 
     private static async Task CommitAsync(MilenaClient cluster, string group, string topic, CommittedOffset offset) =>
         (await cluster.Admin.AlterGroupOffsetsAsync(group, CreateOffsets(topic, offset))).ThrowIfFailed();
 
-    private static async Task<CommittedOffset> GetCommittedOffsetAsync(MilenaClient cluster, string group, string topic) =>
+    private static async Task<CommittedOffset> GetCommittedOffsetAsync(
+        MilenaClient cluster, string group, string topic) =>
         (await cluster.Admin.ListGroupOffsetsAsync(group)).GetValueOrDefault(new(topic, 0));
 
     private static async Task SendAsync(MilenaClient cluster, string topic, int count)
@@ -258,9 +282,14 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         }
     }
 
-    private Task<CommittedOffset> WhenCopiedAsync(MilenaClient cluster, string name, CommittedOffset expected, string? group = null) =>
+    private Task<CommittedOffset> WhenCopiedAsync(
+        MilenaClient cluster, string name, CommittedOffset expected, string? group = null) =>
         clusters.Own.WhenRoundsYieldAsync(
-            name, MirrorEvents.Groups, () => GetCommittedOffsetAsync(cluster, group ?? name, name), found => found == expected, expected: $"{expected}");
+            name,
+            MirrorEvents.Groups,
+            () => GetCommittedOffsetAsync(cluster, group ?? name, name),
+            found => found == expected,
+            expected: $"{expected}");
 
     private async Task<string> StartAsync(string name)
     {

@@ -32,7 +32,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         }
 
         there.Append(Batches.Plain(valueBytes: 5 << 20, timestampMs: Now));
-        await Source.AlterConfigsAsync(ConfigResource.Topic("bytes"), [ConfigChange.Set("max.message.bytes", "100000")]);
+        await Source.AlterConfigsAsync(
+            ConfigResource.Topic("bytes"), [ConfigChange.Set("max.message.bytes", "100000")]);
         await clusters.StartAsync("bytes", "bytes");
         await using var producer = CreateProducer("bytes");
         await (await BeginAndSendAsync(producer, "bytes")).AbortAsync();
@@ -56,15 +57,18 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await clusters.StartAsync("closed", "closed");
         await clusters.WhenCaughtUpAsync("closed");
 
-        var error = await Assert.ThrowsAsync<ClientException>(() => clusters.Own.Client.SendAsync("closed", "k", "v").AsTask());
+        var error =
+            await Assert.ThrowsAsync<ClientException>(() => clusters.Own.Client.SendAsync("closed", "k", "v").AsTask());
         Assert.Equal(ErrorCode.PolicyViolation, error.Code);
         Assert.Contains("milena mirror switch closed closed", error.Message, StringComparison.Ordinal);
-        error = await Assert.ThrowsAsync<ClientException>(() => Own.DeleteRecordsAsync(new TopicPartition("closed", 0), 1));
+        error = await Assert.ThrowsAsync<ClientException>(
+            () => Own.DeleteRecordsAsync(new TopicPartition("closed", 0), 1));
         Assert.Equal(ErrorCode.PolicyViolation, error.Code);
         using var wire = new WireClient("127.0.0.1", System.Net.IPEndPoint.Parse(clusters.Own.BootstrapServers).Port);
         var adding = new AddPartitionsToTxnRequest { V3AndBelowTopics = [new() { Name = "closed", Partitions = [0] }] };
         var added = (AddPartitionsToTxnResponse)wire.Ask(ApiKey.AddPartitionsToTxn, 3, adding)!;
-        Assert.Equal(ErrorCode.PolicyViolation, added.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode);
+        Assert.Equal(
+            ErrorCode.PolicyViolation, added.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode);
         Assert.Equal(ErrorCode.None, here.Fetch(50).ErrorCode);
 
         await clusters.SwitchAsync("closed", "closed");
@@ -117,7 +121,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await clusters.WhenCaughtUpAsync("passed");
         Assert.Equal(passed.Digest(4), passedHere.Digest(4));
         Assert.Equal(other.Digest(2), otherHere.Digest(2));
-        var notices = (await Own.DescribeMirrorsAsync("passed"))[0].Topics.OrderBy(topic => topic.Name).Select(topic => topic.Partitions[0].Notice);
+        var notices = (await Own.DescribeMirrorsAsync("passed"))[0].Topics.OrderBy(topic => topic.Name)
+            .Select(topic => topic.Partitions[0].Notice);
         Assert.Equal(["The source has deleted the offsets 1 to 3 before they were copied.", null], notices);
         await Own.StopMirrorAsync("passed", deleteTopics: true);
     }
@@ -125,7 +130,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     [Fact]
     public async Task After_a_purge_of_the_source_every_replica_forgets_the_transaction_whose_marker_was_missed()
     {
-        await using var own = await MilenaTestBroker.StartAsync(new() { Nodes = 3, Settings = Settings(("default.replication.factor", "3")) });
+        await using var own = await MilenaTestBroker.StartAsync(
+            new() { Nodes = 3, Settings = Settings(("default.replication.factor", "3")) });
         var (there, _) = await CreateAsync("purged");
         var admin = own.Client.Admin;
         var here = new WireLog(own.BootstrapServers, "purged");
@@ -179,7 +185,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await clusters.PauseAsync(name);
         old.StandBefore(clusters.Own.BootstrapServers);
         await Own.ResumeMirrorAsync(name);
-        await clusters.Own.UntilAsync(name, status => TwoClusters.HasError(status, "The cluster at the source's address has the id"));
+        await clusters.Own.UntilAsync(
+            name, status => TwoClusters.HasError(status, "The cluster at the source's address has the id"));
         await Own.StopMirrorAsync(name, deleteTopics: true);
     }
 
@@ -226,7 +233,10 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         foreach (var (topic, log) in new[] { ("keys-kept", kept), ("keys-lost", lost) })
         {
             await source.Client.Admin.CreateTopicAsync(topic, 1, configs: Settings(
-                ("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0"), ("delete.retention.ms", "0")));
+                ("cleanup.policy", "compact"),
+                ("segment.ms", "1"),
+                ("min.cleanable.dirty.ratio", "0"),
+                ("delete.retention.ms", "0")));
             log.Append(BuildKeyedBatch(("a", "1"), ("b", "1")));
         }
 
@@ -243,7 +253,9 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
                 end = kept.Append(BuildKeyedBatch(("z", "1"))) + 1;
                 lost.Append(BuildKeyedBatch(("z", "1")));
                 return Array.TrueForAll(
-                    [kept, lost], log => RecordBatchHeader.TryRead(log.Read(2)[0], out var header) == default && header.RecordCount == 1);
+                    [kept, lost],
+                    log => RecordBatchHeader.TryRead(log.Read(2)[0], out var header) == default
+                        && header.RecordCount == 1);
             },
             () => "the source has compacted both topics");
         await Own.ResumeMirrorAsync("keys");
@@ -257,10 +269,12 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     [Theory]
     [InlineData("hidden-same", "1", null)]
     [InlineData("hidden-other", "other", "it has others at offset 0")]
-    public async Task A_source_that_has_compacted_the_last_batch_away_is_compared_by_its_earlier_ones(string name, string value, string? error)
+    public async Task A_source_that_has_compacted_the_last_batch_away_is_compared_by_its_earlier_ones(
+        string name, string value, string? error)
     {
         using var old = new OldBroker(clusters.Source.BootstrapServers);
-        (string, string)[] compacted = [("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0")];
+        (string, string)[] compacted =
+            [("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0")];
         var (there, here) = await CreateAsync(name, compacted);
         var first = BuildKeyedBatch(("a", "1"));
         there.Append(first);
@@ -276,7 +290,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
             () =>
             {
                 there.Append(BuildKeyedBatch(("z", "1")));
-                return RecordBatchHeader.TryRead(there.Read(1)[0], out var header) == ErrorCode.None && header.BaseOffset > 1;
+                return RecordBatchHeader.TryRead(there.Read(1)[0], out var header) == ErrorCode.None
+                    && header.BaseOffset > 1;
             },
             () => "the source has removed the batch at offset 1");
         await Own.ResumeMirrorAsync(name);
@@ -290,7 +305,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     public async Task Each_new_leader_goes_on_and_none_takes_our_producers_for_those_of_the_source()
     {
         const long Producer = 5;
-        await using var own = await MilenaTestBroker.StartAsync(new() { Nodes = 3, Settings = Settings(("default.replication.factor", "3")) });
+        await using var own = await MilenaTestBroker.StartAsync(
+            new() { Nodes = 3, Settings = Settings(("default.replication.factor", "3")) });
         var (there, _) = await CreateAsync("led");
         var admin = own.Client.Admin;
         var here = new WireLog(own.BootstrapServers, "led");
@@ -323,7 +339,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         }
     }
 
-    private static Dictionary<string, string> Settings(params (string Name, string Value)[] settings) => settings.ToDictionary();
+    private static Dictionary<string, string> Settings(params (string Name, string Value)[] settings) =>
+        settings.ToDictionary();
 
     /// <summary>Each batch is later than the one before, by more than a <c>segment.ms</c> of 1.</summary>
     private static byte[] BuildKeyedBatch(params (string Key, string? Value)[] records)
@@ -345,12 +362,15 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         return transaction;
     }
 
-    private async Task<(WireLog There, WireLog Here)> CreateAsync(string topic, params (string Name, string Value)[] settings)
+    private async Task<(WireLog There, WireLog Here)> CreateAsync(
+        string topic, params (string Name, string Value)[] settings)
     {
         await Source.CreateTopicAsync(topic, 1, configs: Settings(settings));
-        return (new WireLog(clusters.Source.BootstrapServers, topic), new WireLog(clusters.Own.BootstrapServers, topic));
+        return (new WireLog(clusters.Source.BootstrapServers, topic),
+            new WireLog(clusters.Own.BootstrapServers, topic));
     }
 
     private Producer CreateProducer(string transactionalId) =>
-        clusters.Source.Client.CreateProducer(new() { TransactionalId = transactionalId, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        clusters.Source.Client.CreateProducer(
+            new() { TransactionalId = transactionalId, TransactionTimeout = TimeSpan.FromMinutes(10) });
 }

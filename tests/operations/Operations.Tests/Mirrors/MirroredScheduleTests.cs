@@ -34,7 +34,9 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
         await FillAsync("timers");
         await BackUpAndRestoreAsync("timers", new() { [Paused] = "false" });
 
-        await Wait.UntilAsync(() => ReadSchedulesAsync("timers-later"), schedules => schedules.Partitions is [{ Pending: 1, Problem: null }]);
+        await Wait.UntilAsync(
+            () => ReadSchedulesAsync("timers-later"),
+            schedules => schedules.Partitions is [{ Pending: 1, Problem: null }]);
         await AssertContinuesAsync("timers");
     }
 
@@ -45,7 +47,8 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
 
         await BackUpAndRestoreAsync("bells-later", new() { [Paused] = "false" });
 
-        await Wait.UntilAsync(() => ReadSchedulesAsync("bells-later"), schedules => schedules.Partitions is [{ Pending: 2 }]);
+        await Wait.UntilAsync(
+            () => ReadSchedulesAsync("bells-later"), schedules => schedules.Partitions is [{ Pending: 2 }]);
         await Own.Admin.CreateTopicAsync("bells", 1);
         Assert.Equal(["due"], await ReadKeysAsync(Own, "bells", 1));
     }
@@ -55,18 +58,25 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
     {
         await FillAsync("chimes");
         await Source.SendAsync("chimes", new string('k', 5000), "value");
-        await Source.SendAsync("chimes-later", "keyless", "value", [new("milena.deliver.after", "1d"u8.ToArray()), new("milena.deliver.key", null)]);
+        await Source.SendAsync(
+            "chimes-later",
+            "keyless",
+            "value",
+            [new("milena.deliver.after", "1d"u8.ToArray()), new("milena.deliver.key", null)]);
         await Source.Admin.AlterConfigAsync(ConfigResource.Topic("chimes"), "cleanup.policy", "compact");
         await Source.Admin.AlterConfigAsync(ConfigResource.Topic("chimes"), "milena.key.index", "true");
         await Wait.UntilAsync(
-            () => Source.Admin.DescribeConfigsAsync(ConfigResource.Topic("chimes")), settings => settings["milena.key.index"].Value == "true");
+            () => Source.Admin.DescribeConfigsAsync(ConfigResource.Topic("chimes")),
+            settings => settings["milena.key.index"].Value == "true");
 
         await BackUpAndRestoreAsync("chimes", []);
 
         Assert.Equal(5000, (await ReadKeysAsync(Own, "chimes", 2))[1].Length);
-        await Wait.UntilAsync(() => ReadSchedulesAsync("chimes-later"), schedules => schedules.Partitions is [{ Pending: 3 }]);
         await Wait.UntilAsync(
-            () => Own.Admin.DescribeConfigsAsync(ConfigResource.Topic("chimes")), settings => settings["milena.key.index"].Value == "true");
+            () => ReadSchedulesAsync("chimes-later"), schedules => schedules.Partitions is [{ Pending: 3 }]);
+        await Wait.UntilAsync(
+            () => Own.Admin.DescribeConfigsAsync(ConfigResource.Topic("chimes")),
+            settings => settings["milena.key.index"].Value == "true");
     }
 
     /// <summary>Backs up the source's topics with a prefix, and restores them in the other cluster.</summary>
@@ -76,7 +86,8 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
         try
         {
             var store = new FolderStore(folder.FullName);
-            await new ClusterBackup(Source, store).RunAsync(topic => topic.StartsWith(prefix, StringComparison.Ordinal));
+            await new ClusterBackup(Source, store)
+                .RunAsync(topic => topic.StartsWith(prefix, StringComparison.Ordinal));
             await new ClusterRestore(Own, store).RunAsync(new RestoreOptions(_ => true, settings, TopicsOnly: true));
         }
         finally
@@ -85,14 +96,22 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
         }
     }
 
-    /// <summary>Leaves a paused schedule topic at the source with a delivered, a cancelled, a due and a waiting schedule.</summary>
+    /// <summary>
+    /// Leaves a paused schedule topic at the source with a delivered, a cancelled, a due and a waiting schedule.
+    /// </summary>
     private async Task FillAsync(string target)
     {
         var topic = $"{target}-later";
         var now = DateTimeOffset.UtcNow;
         await Source.Admin.CreateTopicAsync(target, 1);
         await Source.Admin.CreateTopicAsync(
-            topic, 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["milena.schedule.target"] = target });
+            topic,
+            1,
+            configs: new Dictionary<string, string>
+            {
+                ["cleanup.policy"] = "compact",
+                ["milena.schedule.target"] = target,
+            });
         await Source.ScheduleAsync(topic, "delivered", "value", now);
         await ReadKeysAsync(Source, target, 1);
         await Source.Admin.AlterConfigAsync(ConfigResource.Topic(topic), Paused, "true");
@@ -114,7 +133,8 @@ public sealed class MirroredScheduleTests(TwoClusters clusters)
 
     private static async Task<List<string>> ReadKeysAsync(MilenaClient client, string topic, int count)
     {
-        await using var consumer = client.CreateConsumer<string, string>([topic], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = client.CreateConsumer<string, string>(
+            [topic], group: null, new ConsumerOptions { ReadCommitted = true });
         return (await consumer.Take(count).ToListAsync(Wait.Token())).ConvertAll(record => record.Key!);
     }
 }

@@ -16,7 +16,9 @@ public sealed class MirroredTopicTests(TwoClusters clusters)
     {
         var topic = ConfigResource.Topic("grown-a");
         await Source.CreateTopicAsync(
-            topic.Name, 2, configs: new Dictionary<string, string> { ["segment.ms"] = "5000000", ["min.insync.replicas"] = "2" });
+            topic.Name,
+            2,
+            configs: new Dictionary<string, string> { ["segment.ms"] = "5000000", ["min.insync.replicas"] = "2" });
         await Source.CreateTopicAsync("grown-not", 1);
         await Source.CreateTopicAsync("overgrown-a", 1);
         await clusters.StartAsync("grown", "grown-.*", ("topics.exclude", ".*-not"));
@@ -26,20 +28,25 @@ public sealed class MirroredTopicTests(TwoClusters clusters)
         Assert.Contains("belongs to the mirror 'grown'", error.Message, StringComparison.Ordinal);
 
         await Source.CreatePartitionsAsync(topic.Name, 3);
-        await Source.AlterConfigsAsync(topic, [ConfigChange.Reset("segment.ms"), ConfigChange.Set("retention.ms", "-1")]);
+        await Source.AlterConfigsAsync(
+            topic, [ConfigChange.Reset("segment.ms"), ConfigChange.Set("retention.ms", "-1")]);
         await Source.CreateTopicAsync("grown-b", 1);
         var status = await clusters.Own.WhenReportedAsync(
             "grown", RoundKinds.Topics, mirrorStatus => mirrorStatus.Topics is [{ Description.PartitionCount: 3 }, _]
                 && mirrorStatus.Rounds[0].Notes.Count > 0);
         Assert.Equal(["grown-a", "grown-b"], status.Topics.Select(topicStatus => topicStatus.Name));
-        Assert.Contains("min.insync.replicas=2 is not copied", status.Rounds[0].Notes.Single().Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "min.insync.replicas=2 is not copied", status.Rounds[0].Notes.Single().Text, StringComparison.Ordinal);
         settings = await Own.DescribeConfigsAsync(topic);
         Assert.Equal("-1", settings["retention.ms"].Value);
         Assert.True(settings["segment.ms"].IsDefault);
 
-        Assert.Equal(ErrorCode.InvalidRequest, (await Assert.ThrowsAsync<ClientException>(() => Own.StopMirrorAsync("grown"))).Code);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            (await Assert.ThrowsAsync<ClientException>(() => Own.StopMirrorAsync("grown"))).Code);
         Assert.Equal(["grown-a", "grown-b"], await Own.StopMirrorAsync("grown", deleteTopics: true));
-        Assert.DoesNotContain(await Own.ListTopicsAsync(), listing => listing.Name.StartsWith("grown", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            await Own.ListTopicsAsync(), listing => listing.Name.StartsWith("grown", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -47,9 +54,18 @@ public sealed class MirroredTopicTests(TwoClusters clusters)
     {
         await Source.CreateTopicAsync("taken", 1);
         await Own.CreateTopicAsync("taken", 1);
-        Assert.Contains("this very cluster", await RejectionAsync(TwoClusters.SettingsOf(clusters.Own, "none")), StringComparison.Ordinal);
-        Assert.Contains("regular expressions", await RejectionAsync(TwoClusters.SettingsOf(clusters.Source, "a)|(b")), StringComparison.Ordinal);
-        Assert.Contains("same names: taken.", await RejectionAsync(TwoClusters.SettingsOf(clusters.Source, "taken")), StringComparison.Ordinal);
+        Assert.Contains(
+            "this very cluster",
+            await RejectionAsync(TwoClusters.SettingsOf(clusters.Own, "none")),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "regular expressions",
+            await RejectionAsync(TwoClusters.SettingsOf(clusters.Source, "a)|(b")),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "same names: taken.",
+            await RejectionAsync(TwoClusters.SettingsOf(clusters.Source, "taken")),
+            StringComparison.Ordinal);
         Assert.DoesNotContain(await Own.DescribeMirrorsAsync(), mirror => mirror.Name == "refused");
 
         async Task<string> RejectionAsync(Dictionary<string, string> settings) =>
@@ -78,10 +94,12 @@ public sealed class MirroredTopicTests(TwoClusters clusters)
         await Own.DeleteTopicAsync("again-a");
         status = await clusters.Own.WhenReportedAsync(
             "again", RoundKinds.Topics,
-            mirrorStatus => mirrorStatus.Rounds[0].Notes.Any(note => note.Text.Contains("deleted here", StringComparison.Ordinal)));
+            mirrorStatus =>
+                mirrorStatus.Rounds[0].Notes.Any(note => note.Text.Contains("deleted here", StringComparison.Ordinal)));
         Assert.Empty(status.Topics);
         await Own.ResumeMirrorAsync("again", ["again-a"]);
-        status = await clusters.Own.WhenReportedAsync("again", RoundKinds.Topics, mirrorStatus => mirrorStatus.Topics.Count == 1);
+        status = await clusters.Own.WhenReportedAsync(
+            "again", RoundKinds.Topics, mirrorStatus => mirrorStatus.Topics.Count == 1);
         Assert.Equal(second.Id, status.Topics[0].Description.SourceTopicId);
         await Own.StopMirrorAsync("again", deleteTopics: true);
     }

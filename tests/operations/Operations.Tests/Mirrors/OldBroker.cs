@@ -58,7 +58,10 @@ internal sealed class OldBroker : IDisposable
         await broker.ConnectAsync(target, _closed.Token);
         var clientStream = client.GetStream();
         var brokerStream = broker.GetStream();
-        await Task.WhenAny(clientStream.CopyToAsync(brokerStream, _closed.Token), ForwardResponsesAsync(brokerStream, clientStream, target), moved);
+        await Task.WhenAny(
+            clientStream.CopyToAsync(brokerStream, _closed.Token),
+            ForwardResponsesAsync(brokerStream, clientStream, target),
+            moved);
     }
 
     private async Task ForwardResponsesAsync(Stream from, Stream to, IPEndPoint target)
@@ -90,9 +93,12 @@ internal sealed class OldBroker : IDisposable
         }
     }
 
-    private static byte[] EncodeAdvertisedAddress(IPEndPoint address) => [.. "127.0.0.1"u8, 0, 0, (byte)(address.Port >> 8), (byte)address.Port];
+    private static byte[] EncodeAdvertisedAddress(IPEndPoint address) =>
+        [.. "127.0.0.1"u8, 0, 0, (byte)(address.Port >> 8), (byte)address.Port];
 
-    /// <summary>ApiVersions 3: correlation id, error, a count of one byte, then for each API its key, two versions and no tags.</summary>
+    /// <summary>
+    /// ApiVersions 3: correlation id, error, a count of one byte, then for each API its key, two versions and no tags.
+    /// </summary>
     private static void LowerVersions(Span<byte> response)
     {
         const int CountPosition = 6;

@@ -24,7 +24,9 @@ internal static class PartitionEvents
         using var watch = new ReplicaWatch(topic, partition);
         await Wait.WhenAsync(
             () => Task.WhenAny(watch.NextChange(), broker.NextChangeAsync()),
-            () => broker.RunningNodes().Select(watch.FindOn).Any(replica => replica is { Leadership.IsLeader: true } && isExpected(replica)),
+            () => broker.RunningNodes()
+                .Select(watch.FindOn)
+                .Any(replica => replica is { Leadership.IsLeader: true } && isExpected(replica)),
             expected: $"{topic}-{partition} has {expected}");
     }
 
@@ -47,7 +49,9 @@ internal static class PartitionEvents
                 directory.LeadershipChanged += OnLeadershipChanged;
             }
 
-            var replica = node.Metadata.Current.FindTopic(topic) is { } found ? directory.Find(found.Id, partition) : null;
+            var replica = node.Metadata.Current.FindTopic(topic) is { } found
+                ? directory.Find(found.Id, partition)
+                : null;
             if (replica is not null && _replicas.Add(replica))
             {
                 replica.Waiters.Add(this);

@@ -10,7 +10,9 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests.Mirrors;
 
-/// <summary>A restored topic with a key index has the offsets and versions of its source, whatever gaps the log has.</summary>
+/// <summary>
+/// A restored topic with a key index has the offsets and versions of its source, whatever gaps the log has.
+/// </summary>
 [Collection(TwoClusters.Name)]
 [Trait("Set", "Full")]
 public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
@@ -49,19 +51,24 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Versions_and_group_offsets_survive_compaction_deletions_and_aborted_transactions(int seed, string policy)
+    public async Task Versions_and_group_offsets_survive_compaction_deletions_and_aborted_transactions(
+        int seed, string policy)
     {
         var topic = $"gaps-restored-{seed}";
         var random = new Random(seed);
         var isCompacted = policy != "delete";
         var settings = CreateKeyIndexSettings(
-            ("cleanup.policy", isCompacted ? "compact,delete" : policy), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0"));
+            ("cleanup.policy", isCompacted ? "compact,delete" : policy),
+            ("segment.ms", "1"),
+            ("min.cleanable.dirty.ratio", "0"));
         await Source.Admin.CreateTopicAsync(topic, Partitions, configs: settings);
-        await Source.Keys.AppendRecordsAsync<string, string>(topic, "hot", KeyVersion.None, [new("replaced"), new("kept")]);
+        await Source.Keys.AppendRecordsAsync<string, string>(
+            topic, "hot", KeyVersion.None, [new("replaced"), new("kept")]);
         // A later timestamp closes the segment, which can then be compacted.
         await Source.SendAsync(topic, "hot", "last", timestamp: DateTimeOffset.UtcNow.AddSeconds(1));
         await WriteAsync(topic, random);
-        await Wait.UntilAsync(() => ReadKeyRecordsAsync(Source, topic, "hot"), records => !isCompacted || records.Count < 3);
+        await Wait.UntilAsync(
+            () => ReadKeyRecordsAsync(Source, topic, "hot"), records => !isCompacted || records.Count < 3);
         await BackUpAsync(topic);
         await WriteAsync(topic, random);
         var places = new Dictionary<TopicPartition, CommittedOffset>();
@@ -69,7 +76,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         {
             var start = random.NextInt64(end.Offset!.Value + 1);
             await Source.Admin.DeleteRecordsAsync(new TopicPartition(topic, number), start);
-            places[new TopicPartition(topic, number)] = new CommittedOffset(random.NextInt64(start, end.Offset.Value + 1), "note");
+            places[new TopicPartition(topic, number)] = new CommittedOffset(
+                random.NextInt64(start, end.Offset.Value + 1), "note");
         }
 
         (await Source.Admin.AlterGroupOffsetsAsync(topic, places)).ThrowIfFailed();
@@ -96,7 +104,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         const long Start = 5_000_000_000;
         long[] offsets = [Start + 7, Start + 60_000, Start + 70_000, Start + 3_000_000_000, Start + 3_000_000_001];
         var partition = new TopicPartition(Topic, 0);
-        var settings = CreateKeyIndexSettings((KeyIndexes.ConditionalOnlySetting, "true"), ("compression.type", "gzip"));
+        var settings = CreateKeyIndexSettings(
+            (KeyIndexes.ConditionalOnlySetting, "true"), ("compression.type", "gzip"));
         await Source.Admin.CreateTopicAsync(Topic, 1, configs: settings);
         using (var writer = new OffsetKeepingWriter(Source, partition, end: 0, maxBatchBytes: 1000))
         {
@@ -126,7 +135,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         Assert.Equal(offsets.Length, (await RestoreAsync(client, All)).Records);
 
         var expected = await DescribeAsync(Source, Topic);
-        Assert.Equal(LongAgo.ToUnixTimeMilliseconds(), BatchAt(clusters.Source, partition, offsets[3] - 1).MaxTimestamp);
+        Assert.Equal(
+            LongAgo.ToUnixTimeMilliseconds(), BatchAt(clusters.Source, partition, offsets[3] - 1).MaxTimestamp);
         Assert.Equal(2, BatchAt(clusters.Source, partition, offsets[^1] + 9).RecordCount);
         Assert.Equal(offsets[3], (await cluster.Client.Keys.ReadLatestAsync<string, string>(Topic, Keys[0])).Version);
         Assert.Equal(expected, await DescribeAsync(cluster.Client, Topic));
@@ -186,7 +196,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         await BackUpAsync(Topic);
         var transport = new WatchedTransport
         {
-            Responded = (key, _) => key == ApiKey.InitProducerId ? Task.FromException(new InvalidOperationException()) : Task.CompletedTask,
+            Responded = (key, _) =>
+                key == ApiKey.InitProducerId ? Task.FromException(new InvalidOperationException()) : Task.CompletedTask,
         };
         await using var client = MilenaClient.Connect(transport, clusters.Own.BootstrapServers);
         await Assert.ThrowsAsync<InvalidOperationException>(() => RestoreAsync(client, All));
@@ -196,7 +207,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
 
         Assert.Contains("interrupted", Assert.Single(result.Notes), StringComparison.Ordinal);
         await clusters.Own.WaitForMetadataAsync(Wait.Token());
-        Assert.Equal("20000", (await Own.Admin.DescribeConfigsAsync(ConfigResource.Topic(Topic)))["max.message.bytes"].Value);
+        Assert.Equal(
+            "20000", (await Own.Admin.DescribeConfigsAsync(ConfigResource.Topic(Topic)))["max.message.bytes"].Value);
         Assert.Equal(await DescribeAsync(Source, Topic), await DescribeAsync(Own, Topic));
     }
 
@@ -218,7 +230,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         using (var store = new FolderStore(_folder.FullName))
         {
             var manifest = (await BackupManifest.FindAsync(store))!;
-            var topic = manifest.Topics[0] with { Partitions = [manifest.Topics[0].Partitions[0] with { Start = null }] };
+            var topic =
+                manifest.Topics[0] with { Partitions = [manifest.Topics[0].Partitions[0] with { Start = null }] };
             await (manifest with { Topics = [topic] }).WriteAsync(store, Wait.Token());
         }
 
@@ -293,7 +306,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
 
     private static async Task<List<string>> ReadKeyRecordsAsync(MilenaClient client, string topic, string key) =>
         await client.Keys.ReadAsync<string, string>(topic, key)
-            .Select(record => $"{record.Offset} {record.Timestamp.ToUnixTimeMilliseconds()} {record.Value}").ToListAsync();
+            .Select(record => $"{record.Offset} {record.Timestamp.ToUnixTimeMilliseconds()} {record.Value}")
+            .ToListAsync();
 
     /// <summary>The first and the end offset of each partition, and the version and records of each key.</summary>
     /// <param name="onlyLatest">For a compacted topic, whose other records go at any time.</param>
@@ -303,7 +317,8 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         foreach (var spec in new[] { OffsetSpec.Earliest, OffsetSpec.Latest })
         {
             var offsets = await client.Admin.ListOffsetsAsync(topic, spec);
-            lines.AddRange(offsets.OrderBy(found => found.Key).Select(found => $"partition {found.Key}: {found.Value.Offset}"));
+            lines.AddRange(
+                offsets.OrderBy(found => found.Key).Select(found => $"partition {found.Key}: {found.Value.Offset}"));
         }
 
         foreach (var key in Keys)
@@ -316,15 +331,19 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         return lines;
     }
 
-    /// <summary>Writes appends, tombstones and transactions. The last transaction is aborted, so the log ends in a gap.</summary>
+    /// <summary>
+    /// Writes appends, tombstones and transactions. The last transaction is aborted, so the log ends in a gap.
+    /// </summary>
     private async Task WriteAsync(string topic, Random random)
     {
-        await using var producer = Source.CreateProducer(new() { TransactionalId = topic, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var producer = Source.CreateProducer(
+            new() { TransactionalId = topic, TransactionTimeout = TimeSpan.FromMinutes(10) });
         for (var left = 20; left >= 0; left--)
         {
             if (left > 0 && random.Next(4) > 0)
             {
-                await Source.Keys.AppendAsync(topic, NextKey(), KeyVersion.Any, random.Next(6) == 0 ? null : $"{random.Next()}");
+                await Source.Keys.AppendAsync(
+                    topic, NextKey(), KeyVersion.Any, random.Next(6) == 0 ? null : $"{random.Next()}");
                 continue;
             }
 
@@ -337,13 +356,16 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         // The last markers are written after the response.
         for (var partition = 0; partition < Partitions; partition++)
         {
-            await clusters.Source.WhenLeaderHasAsync(topic, leader => leader.LastStableOffset == leader.HighWatermark, partition);
+            await clusters.Source.WhenLeaderHasAsync(
+                topic, leader => leader.LastStableOffset == leader.HighWatermark, partition);
         }
 
         string NextKey() => Keys[random.Next(random.Next(Keys.Length - 4) + 1)];
     }
 
-    /// <summary>Leaves a backup with one record of each of three keys. The source had deleted two of them before its last run.</summary>
+    /// <summary>
+    /// Leaves a backup with one record of each of three keys. The source had deleted two of them before its last run.
+    /// </summary>
     private async Task FillAndDeleteAsync(string topic)
     {
         await Source.Admin.CreateTopicAsync(topic, 1, configs: CreateKeyIndexSettings());

@@ -6,7 +6,8 @@ namespace Milena.Operations.Tests.Mirrors;
 
 public sealed class RoundNotesTests
 {
-    private static readonly MirrorNote[] Notes = [new("orders", "Advice."), new("broken", "A warning.", IsWarning: true)];
+    private static readonly MirrorNote[] Notes =
+        [new("orders", "Advice."), new("broken", "A warning.", IsWarning: true)];
 
     [Theory]
     [InlineData("statements", MirrorState.Following, null, true, "broken,failover")]
@@ -17,7 +18,8 @@ public sealed class RoundNotesTests
     public void After_a_failover_the_next_step_replaces_advice_that_no_round_has_renewed(
         string kind, MirrorState seen, string? error, bool isForced, string expected)
     {
-        var notes = RoundNotes.Update(new(kind, null, error, Notes), [Topic(seen)], [Topic(MirrorState.Switched) with { IsForced = isForced }]);
+        var notes = RoundNotes.Update(
+            new(kind, null, error, Notes), [Topic(seen)], [Topic(MirrorState.Switched) with { IsForced = isForced }]);
 
         Assert.Equal(expected, string.Join(',', notes.Select(note => note.Subject)));
     }

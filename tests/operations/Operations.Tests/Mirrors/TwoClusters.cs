@@ -19,9 +19,15 @@ public sealed class TwoClusters : IAsyncLifetime
     public MilenaTestBroker Own { get; private set; } = null!;
 
     /// <summary>The settings of a mirror of <paramref name="source"/>, with a short wait for writers.</summary>
-    public static Dictionary<string, string> SettingsOf(MilenaTestBroker source, string topics, params (string Name, string Value)[] more)
+    public static Dictionary<string, string> SettingsOf(
+        MilenaTestBroker source, string topics, params (string Name, string Value)[] more)
     {
-        var all = new Dictionary<string, string> { ["bootstrap.servers"] = source.BootstrapServers, ["topics"] = topics, ["switch.quiet.ms"] = "1" };
+        var all = new Dictionary<string, string>
+        {
+            ["bootstrap.servers"] = source.BootstrapServers,
+            ["topics"] = topics,
+            ["switch.quiet.ms"] = "1",
+        };
         Array.ForEach(more, setting => all[setting.Name] = setting.Value);
         return all;
     }
@@ -53,10 +59,14 @@ public sealed class TwoClusters : IAsyncLifetime
     public async Task StartAsync(string mirror, string topics, params (string Name, string Value)[] settings)
     {
         var chosen = await Own.Client.Admin.StartMirrorAsync(mirror, SettingsOf(Source, topics, settings));
-        await Own.WhenReportedAsync(mirror, RoundKinds.Topics, status => !chosen.Except(status.Topics.Select(topic => topic.Name)).Any());
+        await Own.WhenReportedAsync(
+            mirror, RoundKinds.Topics, status => !chosen.Except(status.Topics.Select(topic => topic.Name)).Any());
     }
 
-    /// <summary>Pauses a mirror, and waits for the end of its rounds. One that had begun before would still see changes of the source.</summary>
+    /// <summary>
+    /// Pauses a mirror, and waits for the end of its rounds. One that had begun before would still see changes of the
+    /// source.
+    /// </summary>
     public async Task PauseAsync(string mirror)
     {
         await Own.Client.Admin.PauseMirrorAsync(mirror);
@@ -66,7 +76,8 @@ public sealed class TwoClusters : IAsyncLifetime
     /// <summary>Waits until the topics that follow have all that the source has now.</summary>
     public async Task WhenCaughtUpAsync(string mirror)
     {
-        foreach (var topic in (await Own.StatusAsync(mirror)).Topics.Where(topic => topic.State == MirrorState.Following))
+        foreach (var topic in (await Own.StatusAsync(mirror)).Topics.Where(
+            topic => topic.State == MirrorState.Following))
         {
             foreach (var (partition, end) in await Source.Client.Admin.ListOffsetsAsync(topic.Name, OffsetSpec.Latest))
             {
@@ -77,12 +88,19 @@ public sealed class TwoClusters : IAsyncLifetime
 
     /// <summary>Waits until a partition has stopped following for good, which its leader logs as an error.</summary>
     public Task WhenStoppedAsync(string mirror, string reason) =>
-        Wait.WhenAsync(_errors.NextChange, () => Own.StatusAsync(mirror), status => HasError(status, reason), MirrorEvents.Describe, reason);
+        Wait.WhenAsync(
+            _errors.NextChange,
+            () => Own.StatusAsync(mirror),
+            status => HasError(status, reason),
+            MirrorEvents.Describe,
+            reason);
 
-    public static bool HasError(MirrorStatus status, string text) => status.Description.Topics.SelectMany(topic => topic.Partitions)
-        .Any(partition => partition.Error?.Contains(text, StringComparison.Ordinal) == true);
+    public static bool HasError(MirrorStatus status, string text) =>
+        status.Description.Topics.SelectMany(topic => topic.Partitions)
+            .Any(partition => partition.Error?.Contains(text, StringComparison.Ordinal) == true);
 
-    public Task SwitchAsync(string mirror, params string[] topics) => Own.Client.Admin.SwitchMirrorAsync(mirror, topics, now: false, Wait.Timeout);
+    public Task SwitchAsync(string mirror, params string[] topics) =>
+        Own.Client.Admin.SwitchMirrorAsync(mirror, topics, now: false, Wait.Timeout);
 }
 
 [CollectionDefinition(TwoClusters.Name)]

@@ -10,7 +10,10 @@ public sealed class ConditionTests
         42,
         new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero),
         new ShownPart(PartFormat.Text, "1007", 4),
-        new ShownPart(PartFormat.Json, """{"total":120.5,"Customer":{"country":"CH","name":"O'Hara"},"items":[{"sku":"W-1"},{"sku":"W-2"}],"note":null,"offset":7,"id":9007199254740993,"paid":true,"at":"2026-05-01T10:00:00+02:00"}""", 100),
+        new ShownPart(
+            PartFormat.Json,
+            """{"total":120.5,"Customer":{"country":"CH","name":"O'Hara"},"items":[{"sku":"W-1"},{"sku":"W-2"}],"note":null,"offset":7,"id":9007199254740993,"paid":true,"at":"2026-05-01T10:00:00+02:00"}""",
+            100),
         [new ShownHeader("source", "webshop")],
         104);
 
@@ -48,11 +51,15 @@ public sealed class ConditionTests
     [InlineData("123456789012345678901234567890123456.78", "value > 123456789012345678901234567890123456.77")]
     [InlineData("123456789012345678901234567890123456.78", "value + 0.01 = 123456789012345678901234567890123456.79")]
     [InlineData("0.10000000000000000000000000000000000001", "value != 0.1 and value * 10 > 1 and ceil(value) = 1")]
-    [InlineData("-2.5", "round(value) = -3 and floor(value) = -3 and ceil(value) = -2 and abs(value) = 25e-1 and value % 2 = -.5")]
+    [InlineData(
+        "-2.5",
+        "round(value) = -3 and floor(value) = -3 and ceil(value) = -2 and abs(value) = 25e-1 and value % 2 = -.5")]
     [InlineData("1E+3", "value / 8 || '' = '125' and value / 3 > 333.33333333333333333333333333333333")]
     [InlineData("1e999999", "value > 1 and value * 2 is null")]
     public void Numbers_keep_all_their_digits(string value, string condition) =>
-        Assert.True(RecordCondition.Parse(condition).Holds(Order with { Value = new ShownPart(PartFormat.Text, value, value.Length) }));
+        Assert.True(
+            RecordCondition.Parse(condition)
+                .Holds(Order with { Value = new ShownPart(PartFormat.Text, value, value.Length) }));
 
     [Theory]
     [InlineData("total > 200")]
@@ -84,7 +91,10 @@ public sealed class ConditionTests
     [InlineData("soundex(key) = 'a'", "no function soundex")]
     [InlineData("lower(key, 5) = 'a'", "LOWER has 1 argument, and not 2")]
     public void Mistakes_are_named_with_their_place(string condition, string problem) =>
-        Assert.Contains(problem, Assert.Throws<FormatException>(() => RecordCondition.Parse(condition)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            problem,
+            Assert.Throws<FormatException>(() => RecordCondition.Parse(condition)).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public void Parentheses_cannot_exhaust_the_stack() =>

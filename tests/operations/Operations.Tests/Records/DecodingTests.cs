@@ -75,19 +75,28 @@ public sealed class DecodingTests
             PartFormat.Avro,
             registry.Schema);
         var value = (await DecodeAsync(registry, bytes)).Value!;
-        Assert.Equal("""{"customer":"Zoë 😭 \\uD83D","placed":"2026-05-01T12:00:00Z","day":"2026-05-01","total":-12.34,"tags":{"a":1}}""", value.Text);
-        Assert.Equal((PartFormat.Avro, 7, "shop.Order", null), (value.Format, value.SchemaId, value.SchemaName, value.Problem));
+        Assert.Equal(
+            """{"customer":"Zoë 😭 \\uD83D","placed":"2026-05-01T12:00:00Z","day":"2026-05-01","total":-12.34,"tags":{"a":1}}""",
+            value.Text);
+        Assert.Equal(
+            (PartFormat.Avro, 7, "shop.Order", null), (value.Format, value.SchemaId, value.SchemaName, value.Problem));
     }
 
     [Fact]
     public async Task Protobuf_and_JSON_Schema_are_read_by_their_ids()
     {
-        var protobuf = new OneSchema(SchemaFormat.Protobuf, """syntax = "proto3"; message Order { string name = 1; int32 count = 2; }""");
+        var protobuf = new OneSchema(
+            SchemaFormat.Protobuf, """syntax = "proto3"; message Order { string name = 1; int32 count = 2; }""");
         var json = new OneSchema(SchemaFormat.Json, """{"type":"object","properties":{"a":{"type":"integer"}}}""");
         Assert.Equal(
             """{"name":"x","count":2}""",
-            (await DecodeAsync(protobuf, RecordWriter.Encode("""{"name":"x","count":2}""", PartFormat.Protobuf, protobuf.Schema))).Value!.Text);
-        Assert.Equal("""{"a":1}""", (await DecodeAsync(json, RecordWriter.Encode("""{"a":1}""", PartFormat.JsonSchema, json.Schema))).Value!.Text);
+            (await DecodeAsync(
+                protobuf,
+                RecordWriter.Encode("""{"name":"x","count":2}""", PartFormat.Protobuf, protobuf.Schema))).Value!.Text);
+        Assert.Equal(
+            """{"a":1}""",
+            (await DecodeAsync(json, RecordWriter.Encode("""{"a":1}""", PartFormat.JsonSchema, json.Schema)))
+                .Value!.Text);
     }
 
     [Fact]
@@ -98,9 +107,13 @@ public sealed class DecodingTests
             message Order { confluent.type.Decimal total = 1; repeated confluent.type.Decimal prices = 2; }
             """);
         const string shown = """{"total":-12.34,"prices":[0,123456789012345678901234567890.10]}""";
-        var bytes = RecordWriter.Encode("""{"total":{"value":"+y4=","scale":2},"prices":[{}]}""", PartFormat.Protobuf, registry.Schema);
+        var bytes = RecordWriter.Encode(
+            """{"total":{"value":"+y4=","scale":2},"prices":[{}]}""", PartFormat.Protobuf, registry.Schema);
         Assert.Equal("""{"total":-12.34,"prices":[0]}""", (await DecodeAsync(registry, bytes)).Value!.Text);
-        Assert.Equal(shown, (await DecodeAsync(registry, RecordWriter.Encode(shown, PartFormat.Protobuf, registry.Schema))).Value!.Text);
+        Assert.Equal(
+            shown,
+            (await DecodeAsync(registry, RecordWriter.Encode(shown, PartFormat.Protobuf, registry.Schema)))
+                .Value!.Text);
     }
 
     [Theory]
@@ -119,7 +132,8 @@ public sealed class DecodingTests
     [Fact]
     public async Task Data_that_does_not_fit_its_schema_is_shown_as_bytes_with_the_reason()
     {
-        var registry = new OneSchema(SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"a","type":"string"}]}""");
+        var registry = new OneSchema(
+            SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"a","type":"string"}]}""");
         var damaged = (await DecodeAsync(registry, [0, 0, 0, 0, 7, 200])).Value!;
         Assert.Equal((PartFormat.Hex, "0000000007c8", 7), (damaged.Format, damaged.Text, damaged.SchemaId));
         Assert.StartsWith("The data does not fit schema 7", damaged.Problem, StringComparison.Ordinal);
@@ -127,7 +141,10 @@ public sealed class DecodingTests
         var unknown = (await DecodeAsync(registry, [0, 0, 0, 0, 8, 200])).Value!;
         Assert.Equal((false, true), (damaged.LacksSchema, unknown.LacksSchema));
         Assert.Contains("Schema 8 not found", unknown.Problem, StringComparison.Ordinal);
-        Assert.Contains("no schema registry", (await DecodeAsync(null, [0, 0, 0, 0, 8, 200])).Value!.Problem, StringComparison.Ordinal);
+        Assert.Contains(
+            "no schema registry",
+            (await DecodeAsync(null, [0, 0, 0, 0, 8, 200])).Value!.Problem,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -136,20 +153,32 @@ public sealed class DecodingTests
         """{"keytype":"SCHEMA","subject":"a-value","version":2,"magic":1}""",
         """{"subject":"a-value","version":2,"id":5,"deleted":false}""",
         "a-value version 2 is schema 5")]
-    [InlineData("connect-status", "status-connector-files", """{"state":"RUNNING","worker_id":"a"}""", "connector-files is running")]
+    [InlineData(
+        "connect-status",
+        "status-connector-files",
+        """{"state":"RUNNING","worker_id":"a"}""",
+        "connector-files is running")]
     [InlineData("connect-configs", "connector-files", null, "connector files is deleted")]
-    [InlineData("connect-offsets", """["files",{"file":"a.txt"}]""", """{"line":7}""", """files has read up to {"line":7} of {"file":"a.txt"}""")]
+    [InlineData(
+        "connect-offsets",
+        """["files",{"file":"a.txt"}]""",
+        """{"line":7}""",
+        """files has read up to {"line":7} of {"file":"a.txt"}""")]
     [InlineData("_schemas", "[1]", "no json", null)]
     [InlineData("orders", """["files",{}]""", "1", null)]
-    public async Task Records_of_services_are_reported_in_words(string topic, string key, string? value, string? meaning)
+    public async Task Records_of_services_are_reported_in_words(
+        string topic, string key, string? value, string? meaning)
     {
         var record = await new RecordDecoder(null).DecodeAsync(
-            Raw(topic, Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value)), PartFormat.Automatic, PartFormat.Automatic,
+            Raw(topic, Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value)),
+            PartFormat.Automatic,
+            PartFormat.Automatic,
             default);
         Assert.Equal(meaning, record.Meaning);
     }
 
-    private static async Task<ShownRecord> DecodeAsync(ISchemaRegistry? registry, byte[] value, PartFormat format = PartFormat.Automatic) =>
+    private static async Task<ShownRecord> DecodeAsync(
+        ISchemaRegistry? registry, byte[] value, PartFormat format = PartFormat.Automatic) =>
         await new RecordDecoder(registry).DecodeAsync(Raw("topic", null, value), PartFormat.Automatic, format, default);
 
     private static RawRecord Raw(string topic, byte[]? key, byte[]? value) =>

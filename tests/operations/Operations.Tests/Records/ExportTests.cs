@@ -17,7 +17,8 @@ public sealed class ExportTests
     [InlineData("a=1", "\"a=1\"")]
     [InlineData("say \"hi\", then", "\"say \"\"hi\"\", then\"")]
     [InlineData(null, "")]
-    public void No_cell_becomes_a_formula(string? text, string cell) => Assert.Equal(cell, RecordExport.FormatCsvCell(text));
+    public void No_cell_becomes_a_formula(string? text, string cell) =>
+        Assert.Equal(cell, RecordExport.FormatCsvCell(text));
 
     [Fact]
     public void A_record_is_one_line_of_JSON_in_which_objects_stay_objects()
@@ -26,6 +27,7 @@ public sealed class ExportTests
             "orders", 1, 2, new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero), null,
             new ShownPart(PartFormat.Json, "{\n \"a\": \"ö\\n\" }", 10), [new ShownHeader("h", null)], 10);
         Assert.Equal(
-            """{"topic":"orders","partition":1,"offset":2,"time":"2026-05-01T12:00:00.000Z","key":null,"value":{"a":"ö\n"},"headers":[{"name":"h","value":null}]}""", RecordExport.JsonLine(record));
+            """{"topic":"orders","partition":1,"offset":2,"time":"2026-05-01T12:00:00.000Z","key":null,"value":{"a":"ö\n"},"headers":[{"name":"h","value":null}]}""",
+            RecordExport.JsonLine(record));
     }
 }

@@ -20,7 +20,8 @@ public sealed class KeyWindowTests
     public async Task A_window_is_split_from_its_key_and_exports_keep_all_bytes(string hex, string key, string window)
     {
         var record = await DecodeAsync(hex);
-        Assert.Contains($"\"key\":\"{hex}\",\"windowKey\":\"{key}\",\"window\":\"{window}\"", RecordExport.JsonLine(record));
+        Assert.Contains(
+            $"\"key\":\"{hex}\",\"windowKey\":\"{key}\",\"window\":\"{window}\"", RecordExport.JsonLine(record));
         Assert.Contains($"\"{hex}\"", RecordExport.CsvLine(record));
     }
 
@@ -40,7 +41,9 @@ public sealed class KeyWindowTests
     {
         const string json = """{"city":"Lima"}""";
         var registry = new OneSchema(format, schema);
-        var hex = Convert.ToHexString(RecordWriter.Encode(json, RecordWriter.FormatOf(registry.Schema), registry.Schema)!) + Start;
+        var hex = Convert.ToHexString(
+            RecordWriter.Encode(json, RecordWriter.FormatOf(registry.Schema), registry.Schema)!)
+            + Start;
         var key = (await DecodeAsync(hex, registry: registry)).Key!;
         Assert.Equal(json, key.Text);
         Assert.NotNull(key.Window);
@@ -60,7 +63,9 @@ public sealed class KeyWindowTests
     private static async Task<ShownRecord> DecodeAsync(
         string hex, PartFormat format = default, ISchemaRegistry? registry = null, MaskRules? masks = null)
     {
-        var record = new ConsumedRecord<byte[], byte[]>("counts-changelog", 0, 0, default, Convert.FromHexString(hex), null, []);
-        return await new RecordDecoder(registry, masks, readsWindows: true).DecodeAsync(new RawRecord(record), format, PartFormat.Automatic, default);
+        var record =
+            new ConsumedRecord<byte[], byte[]>("counts-changelog", 0, 0, default, Convert.FromHexString(hex), null, []);
+        return await new RecordDecoder(registry, masks, readsWindows: true)
+            .DecodeAsync(new RawRecord(record), format, PartFormat.Automatic, default);
     }
 }

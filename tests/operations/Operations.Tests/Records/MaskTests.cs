@@ -26,7 +26,10 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
 
     [Theory]
     [InlineData("t:email", """{"a":[{"EMail":"x"}],"b":1}""", """{"a":[{"EMail":"•••"}],"b":1}""")]
-    [InlineData("t*:card.holder_name", """{"card":{"holderName":{"a":1}},"holderName":2}""", """{"card":{"holderName":"•••"},"holderName":2}""")]
+    [InlineData(
+        "t*:card.holder_name",
+        """{"card":{"holderName":{"a":1}},"holderName":2}""",
+        """{"card":{"holderName":"•••"},"holderName":2}""")]
     [InlineData("t:card.number", """{"card.number":1}""", """{"card.number":"•••"}""")]
     [InlineData("t:value.id", """{"id":1,"a":{"id":2}}""", """{"id":"•••","a":{"id":2}}""")]
     [InlineData("t:email", """{"\u0065mail":"x","email":"y"}""", """{"email":"•••","email":"•••"}""")]
@@ -36,8 +39,10 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
     [InlineData("t:value", """{"a":1}""", "•••")]
     [InlineData("t:key", "plain", "plain")]
     [InlineData("other:email", """{"email":"x"}""", """{"email":"x"}""")]
-    public async Task A_rule_of_a_topic_masks_its_field_or_all_that_may_hold_it(string rule, string value, string shown) =>
-        Assert.Equal(shown, (await ShowAsync(new MaskRules([], [rule]), null, Encoding.UTF8.GetBytes(value))).Value!.Text);
+    public async Task A_rule_of_a_topic_masks_its_field_or_all_that_may_hold_it(
+        string rule, string value, string shown) =>
+        Assert.Equal(
+            shown, (await ShowAsync(new MaskRules([], [rule]), null, Encoding.UTF8.GetBytes(value))).Value!.Text);
 
     [Theory]
     [InlineData("t:email", "ada", "•••", "shop")]
@@ -56,7 +61,8 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
     [InlineData("orders:items[*].price")]
     [InlineData("orders:$.email")]
     [InlineData("orders:email;users:name")]
-    public void A_rule_that_would_match_nothing_is_refused(string rule) => Assert.Throws<FormatException>(() => new MaskRules([], [rule]));
+    public void A_rule_that_would_match_nothing_is_refused(string rule) =>
+        Assert.Throws<FormatException>(() => new MaskRules([], [rule]));
 
     [Theory]
     [InlineData(SchemaFormat.Avro, Avro, AvroTag, null)]
@@ -70,7 +76,8 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
          "definitions":{"Buyer":{"type":"object","properties":{"name":{"type":"string"TAG}}}}}
         """, AvroTag, null)]
     [InlineData(SchemaFormat.Json, """{"type":"object"}""", "", "$.buyers[*].name")]
-    public async Task A_tag_masks_its_field_in_every_format_that_is_chosen(SchemaFormat format, string schema, string tag, string? path)
+    public async Task A_tag_masks_its_field_in_every_format_that_is_chosen(
+        SchemaFormat format, string schema, string tag, string? path)
     {
         using var registry = Connect(new Registry(format, schema.Replace("TAG", tag, StringComparison.Ordinal), path));
         var registered = await registry.GetAsync(7);
@@ -81,7 +88,9 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
         }
 
         Assert.Equal(Order, (await ShowAsync(new MaskRules(["OTHER"], []), registry, bytes)).Value!.Text);
-        Assert.Equal(PartFormat.Hex, (await ShowAsync(new MaskRules(["OTHER"], []), registry, bytes, PartFormat.Hex)).Value!.Format);
+        Assert.Equal(
+            PartFormat.Hex,
+            (await ShowAsync(new MaskRules(["OTHER"], []), registry, bytes, PartFormat.Hex)).Value!.Format);
     }
 
     [Fact]
@@ -98,10 +107,11 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
     [Fact]
     public async Task A_tag_of_the_newest_version_masks_records_of_older_versions_and_without_a_schema()
     {
-        using var registry = Connect(new Registry(SchemaFormat.Avro, Avro.Replace("TAG", "", StringComparison.Ordinal), null)
-        {
-            Newest = Avro.Replace("TAG", AvroTag, StringComparison.Ordinal),
-        });
+        using var registry = Connect(
+            new Registry(SchemaFormat.Avro, Avro.Replace("TAG", "", StringComparison.Ordinal), null)
+            {
+                Newest = Avro.Replace("TAG", AvroTag, StringComparison.Ordinal),
+            });
         var bytes = RecordWriter.Encode(Order, PartFormat.Avro, await registry.GetAsync(7), isShown: true);
         Assert.Equal(MaskedOrder, (await ShowAsync(Tagged, registry, bytes)).Value!.Text);
         Assert.Equal(MaskedOrder, (await ShowAsync(Tagged, registry, Encoding.UTF8.GetBytes(Order))).Value!.Text);
@@ -110,7 +120,8 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
     [Fact]
     public async Task Data_whose_tags_cannot_be_known_is_masked_whole_and_not_quoted()
     {
-        using var away = new SchemaRegistryClient($"http://127.0.0.1:{Support.FreePorts.One()}", new SchemaRegistryOptions { Retries = 0 });
+        using var away = new SchemaRegistryClient(
+            $"http://127.0.0.1:{Support.FreePorts.One()}", new SchemaRegistryOptions { Retries = 0 });
         var registry = new OneSchema(SchemaFormat.Json, """{"type":"object","additionalProperties":false}""");
         var data = """{"secret":1}"""u8.ToArray();
         foreach (var (asked, bytes) in new (ISchemaRegistry?, byte[])[]
@@ -139,24 +150,35 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
             (await tail.NextAsync()).Records[0],
             await reader.StreamAsync(query with { Start = RecordStart.Oldest }, follow: false).FirstAsync(),
         ];
-        Assert.All(shown, record => Assert.Equal(("•••", """{"email":"•••","n":1}"""), (record.Key!.Text, record.Value!.Text)));
+        Assert.All(
+            shown,
+            record => Assert.Equal(("•••", """{"email":"•••","n":1}"""), (record.Key!.Text, record.Value!.Text)));
         var statistics = await TopicStatistics.TakeAsync(reader, "people");
         Assert.Equal((2, null, 0), (statistics.Records, statistics.DistinctKeys, statistics.FrequentKeys.Count));
 
         RecordFilter[] guesses =
-            [new(Key: "sec"), new(Value: "sec"), new(Value: "736563"), new(Condition: RecordCondition.Parse("email like 's%' or length(key) = 6"))];
+            [
+                new(Key: "sec"),
+                new(Value: "sec"),
+                new(Value: "736563"),
+                new(Condition: RecordCondition.Parse("email like 's%' or length(key) = 6")),
+            ];
         foreach (var filter in guesses)
         {
-            Assert.Empty((await reader.SearchAsync(query with { Filter = filter, ValueFormat = PartFormat.Hex })).Records);
+            Assert.Empty(
+                (await reader.SearchAsync(query with { Filter = filter, ValueFormat = PartFormat.Hex })).Records);
         }
     }
 
-    private static SchemaRegistryClient Connect(Registry registry) => new("http://127.0.0.1", new SchemaRegistryOptions { Handler = registry });
+    private static SchemaRegistryClient Connect(Registry registry) =>
+        new("http://127.0.0.1", new SchemaRegistryOptions { Handler = registry });
 
-    private static async Task<ShownRecord> ShowAsync(MaskRules rules, ISchemaRegistry? registry, byte[] value, PartFormat format = default) =>
+    private static async Task<ShownRecord> ShowAsync(
+        MaskRules rules, ISchemaRegistry? registry, byte[] value, PartFormat format = default) =>
         await new RecordDecoder(registry, rules).DecodeAsync(
             new RawRecord(new ConsumedRecord<byte[], byte[]>(
-                "t", 0, 0, default, "ada"u8.ToArray(), value, [new("email", "x"u8.ToArray()), new("source", "shop"u8.ToArray())])),
+                "t", 0, 0, default, "ada"u8.ToArray(), value,
+                [new("email", "x"u8.ToArray()), new("source", "shop"u8.ToArray())])),
             PartFormat.Automatic,
             format,
             default);
@@ -168,7 +190,8 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
         /// <summary>The newest schema of the subject t-value; null if there is no such subject.</summary>
         public string? Newest { get; init; }
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             var schema = request.RequestUri!.AbsolutePath switch
             {
@@ -180,7 +203,8 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
             object body = schema is null
                 ? new { error_code = 40401, message = "Subject not found." }
                 : new { id = 7, schema, schemaType = $"{format}".ToUpperInvariant(), metadata };
-            return Task.FromResult(new HttpResponseMessage(schema is null ? System.Net.HttpStatusCode.NotFound : System.Net.HttpStatusCode.OK)
+            return Task.FromResult(new HttpResponseMessage(
+                schema is null ? System.Net.HttpStatusCode.NotFound : System.Net.HttpStatusCode.OK)
             {
                 Content = new StringContent(JsonSerializer.Serialize(body), Encoding.UTF8, "application/json"),
             });

@@ -7,7 +7,8 @@ internal sealed class OneSchema(SchemaFormat format, string text) : ISchemaRegis
 {
     public RegisteredSchema Schema { get; } = new(7, null, "topic-value", 1, ParsedSchema.Parse(format, text));
 
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default)
+    public ValueTask<RegisteredSchema> GetAsync(
+        int id, string? subject = null, CancellationToken cancellation = default)
     {
         if (id != Schema.Id)
         {
@@ -17,9 +18,11 @@ internal sealed class OneSchema(SchemaFormat format, string text) : ISchemaRegis
         return new(Schema);
     }
 
-    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => throw new NotSupportedException();
+    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
+        throw new NotSupportedException();
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default)
+    public ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version = null, CancellationToken cancellation = default)
     {
         if (subject != Schema.Subject)
         {

@@ -24,12 +24,18 @@ public sealed class PartitionFileTests : IDisposable
         second[^1] ^= 1;
         await File.WriteAllBytesAsync(_file, [.. first, .. second, .. second[..70]]);
         Assert.Equal(
-            [null, "The checksum is wrong: the batch is damaged.", $"The batch has {second.Length} bytes, and the file only 70 more."],
+            [
+                null,
+                "The checksum is wrong: the batch is damaged.",
+                $"The batch has {second.Length} bytes, and the file only 70 more.",
+            ],
             await LogFile.ReadAsync(_file).Select(batch => batch.Problem).ToListAsync());
 
         await File.WriteAllTextAsync(_file, new string('x', 500));
         Assert.Contains(
-            "no batch of the current format", Assert.Single(await LogFile.ReadAsync(_file).ToListAsync()).Problem, StringComparison.Ordinal);
+            "no batch of the current format",
+            Assert.Single(await LogFile.ReadAsync(_file).ToListAsync()).Problem,
+            StringComparison.Ordinal);
     }
 
     public void Dispose() => File.Delete(_file);

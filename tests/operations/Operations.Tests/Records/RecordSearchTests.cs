@@ -39,9 +39,11 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
         var reader = new TopicReader(Client, registry: null) { Memory = memory };
         var threads = new ReportingThreads();
 
-        Assert.Equal(Numbers(99, 90), Values(await reader.SearchAsync(Query("budget") with { MaxRecords = 10 }, threads)));
+        Assert.Equal(
+            Numbers(99, 90), Values(await reader.SearchAsync(Query("budget") with { MaxRecords = 10 }, threads)));
         Assert.Equal("milena.service", Assert.Single(threads));
-        await Assert.ThrowsAsync<MemoryLimitException>(() => reader.SearchAsync(Query("budget") with { MaxRecords = 100 }));
+        await Assert.ThrowsAsync<MemoryLimitException>(
+            () => reader.SearchAsync(Query("budget") with { MaxRecords = 100 }));
         Assert.Equal(0, memory.ReservedBytes);
     }
 
@@ -60,18 +62,22 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     {
         await FillAsync("from", partitions: 1, count: 20);
         var atOffset = await Reader.SearchAsync(Query("from") with { Start = RecordStart.Offset, Offset = 17 });
-        var atTime = await Reader.SearchAsync(Query("from") with { Start = RecordStart.Time, Time = Noon.AddSeconds(18) });
+        var atTime =
+            await Reader.SearchAsync(Query("from") with { Start = RecordStart.Time, Time = Noon.AddSeconds(18) });
         Assert.Equal(Numbers(17, 19), Values(atOffset));
         Assert.Equal(SearchEnd.Complete, atOffset.End);
         Assert.Equal(Numbers(18, 19), Values(atTime));
-        Assert.Empty((await Reader.SearchAsync(Query("from") with { Start = RecordStart.Time, Time = Noon.AddDays(1) })).Records);
+        Assert.Empty(
+            (await Reader.SearchAsync(Query("from") with { Start = RecordStart.Time, Time = Noon.AddDays(1) }))
+                .Records);
     }
 
     [Fact]
     public async Task A_filter_finds_one_among_thousands_and_the_search_tells_how_many_it_has_read()
     {
         await FillAsync("many", partitions: 3, count: 5000);
-        var page = await Reader.SearchAsync(Query("many") with { Filter = new RecordFilter(Condition: RecordCondition.Parse("n = 4")) });
+        var page = await Reader.SearchAsync(
+            Query("many") with { Filter = new RecordFilter(Condition: RecordCondition.Parse("n = 4")) });
         Assert.Equal(["4"], Values(page));
         Assert.Equal((5000, SearchEnd.Complete), (page.Progress.Records, page.End));
     }
@@ -90,7 +96,9 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
 
         var rest = await Reader.SearchAsync(query with { From = first.Next });
         Assert.Equal((SearchEnd.Complete, 1), (rest.End, rest.Progress.Share));
-        Assert.Equal(Enumerable.Range(0, 10).Select(i => (500 * i) + 7), Values(first).Concat(Values(rest)).Select(int.Parse).Order());
+        Assert.Equal(
+            Enumerable.Range(0, 10).Select(i => (500 * i) + 7),
+            Values(first).Concat(Values(rest)).Select(int.Parse).Order());
     }
 
     [Fact]
@@ -100,7 +108,8 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
         var query = Where("room", "n >= 0") with { MaxRecords = 20 };
         var first = await Reader.SearchAsync(query);
         Assert.Equal(SearchEnd.Enough, first.End);
-        Assert.Equal(Numbers(29, 0), Values(first).Concat(Values(await Reader.SearchAsync(query with { From = first.Next }))));
+        Assert.Equal(
+            Numbers(29, 0), Values(first).Concat(Values(await Reader.SearchAsync(query with { From = first.Next }))));
     }
 
     [Fact]
@@ -119,11 +128,13 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     [InlineData("number", "rowtime > 1777636800000 + 398000", "399", 2)]
     [InlineData("either", "partition = 9 or n = 3", "3", 400)]
     [InlineData("negated", "not offset > 0", "0 1 2 3", 400)]
-    public async Task Partitions_offsets_and_times_of_a_condition_spare_reading(string topic, string condition, string found, int read)
+    public async Task Partitions_offsets_and_times_of_a_condition_spare_reading(
+        string topic, string condition, string found, int read)
     {
         await FillAsync(topic, partitions: 4, count: 400);
         var page = await Reader.SearchAsync(Where(topic, condition) with { Start = RecordStart.Oldest });
-        Assert.Equal((found, read, SearchGuess.None), (string.Join(' ', Values(page)), page.Progress.Records, page.Guess));
+        Assert.Equal(
+            (found, read, SearchGuess.None), (string.Join(' ', Values(page)), page.Progress.Records, page.Guess));
     }
 
     [Fact]
@@ -131,7 +142,8 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     {
         await FillAsync("keys", partitions: 8, count: 80);
         var usual = (await Client.SendAsync("keys", "ada", "{\"n\":100}")).Partition;
-        var other = Enumerable.Range(0, 8).First(number => number != usual && number != Partitioners.Consistent("keys", "ada"u8, true, 8));
+        var other = Enumerable.Range(0, 8)
+            .First(number => number != usual && number != Partitioners.Consistent("keys", "ada"u8, true, 8));
         await Client.SendAsync("keys", "ada", "{\"n\":101}", partition: other);
 
         var guessed = await Reader.SearchAsync(Where("keys", "key = 'ada'") with { MayGuess = true });
@@ -150,7 +162,9 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
         await Client.SendAsync("late", "key", "{\"n\":100}", timestamp: Noon.AddSeconds(10));
         var query = Where("late", "timestamp between '2026-05-01 12:00:10' and '2026-05-01 12:00:11'");
         var guessed = await Reader.SearchAsync(query with { MayGuess = true });
-        Assert.Equal(("11 10", 2, SearchGuess.Time), (string.Join(' ', Values(guessed)), guessed.Progress.Records, guessed.Guess));
+        Assert.Equal(
+            ("11 10", 2, SearchGuess.Time),
+            (string.Join(' ', Values(guessed)), guessed.Progress.Records, guessed.Guess));
         Assert.Equal(["100", "11", "10"], Values(await Reader.SearchAsync(query)));
     }
 
@@ -158,7 +172,8 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     public async Task A_partition_that_the_topic_does_not_have_is_named()
     {
         await FillAsync("two", partitions: 2, count: 1);
-        var error = await Assert.ThrowsAsync<ArgumentException>(() => Reader.SearchAsync(Query("two") with { Partitions = [1, 7] }));
+        var error = await Assert.ThrowsAsync<ArgumentException>(
+            () => Reader.SearchAsync(Query("two") with { Partitions = [1, 7] }));
         Assert.Contains("no partition 7", error.Message, StringComparison.Ordinal);
     }
 
@@ -201,7 +216,8 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
         var query = Query("stream") with { Start = RecordStart.Oldest, MaxRecords = int.MaxValue };
         Assert.Equal(30, await Reader.StreamAsync(query, follow: false).CountAsync());
 
-        await using var following = Reader.StreamAsync(query with { MaxRecords = 31 }, follow: true).GetAsyncEnumerator();
+        await using var following = Reader.StreamAsync(query with { MaxRecords = 31 }, follow: true)
+            .GetAsyncEnumerator();
         for (var i = 0; i < 30; i++)
         {
             Assert.True(await following.MoveNextAsync());
@@ -219,7 +235,8 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
         await FillAsync("read", partitions: 1, count: 3);
         await Client.Admin.AlterGroupOffsetsAsync(
             "words", new Dictionary<Milena.Model.TopicPartition, CommittedOffset> { [new("read", 0)] = new(2) });
-        var page = await Reader.SearchAsync(Query("__consumer_offsets") with { Filter = new RecordFilter(Key: "\"words\"") });
+        var page =
+            await Reader.SearchAsync(Query("__consumer_offsets") with { Filter = new RecordFilter(Key: "\"words\"") });
         Assert.Contains("group words has read read-0 up to offset 2", page.Records.Select(record => record.Meaning));
     }
 
@@ -228,7 +245,8 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     private static RecordQuery Where(string topic, string condition) =>
         new(topic) { Filter = new RecordFilter(Condition: RecordCondition.Parse(condition)) };
 
-    private static IEnumerable<string> Values(RecordPage page) => page.Records.Select(record => record.Value!.Text[5..^1]);
+    private static IEnumerable<string> Values(RecordPage page) =>
+        page.Records.Select(record => record.Value!.Text[5..^1]);
 
     private static IEnumerable<string> Numbers(int from, int to) =>
         Enumerable.Range(0, Math.Abs(to - from) + 1).Select(step => $"{from + (to > from ? step : -step)}");
@@ -239,7 +257,8 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
         await Client.Admin.CreateTopicAsync(topic, partitions);
         for (var i = 0; i < count; i++)
         {
-            await Client.PostAsync(topic, $"key-{i}", $"{{\"n\":{i}}}", partition: i % partitions, timestamp: Noon.AddSeconds(i));
+            await Client.PostAsync(
+                topic, $"key-{i}", $"{{\"n\":{i}}}", partition: i % partitions, timestamp: Noon.AddSeconds(i));
         }
 
         await Client.Producer.FlushAsync();

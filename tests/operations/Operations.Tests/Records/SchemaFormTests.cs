@@ -31,8 +31,10 @@ public sealed class SchemaFormTests
         var bytes = RecordWriter.Encode(form, registry.Schema);
         Assert.NotNull(bytes);
         var record = await new RecordDecoder(registry).DecodeAsync(
-            new RawRecord(new Milena.Client.ConsumedRecord<byte[], byte[]>("topic", 0, 0, default, null, bytes, [])), PartFormat.Automatic,
-            PartFormat.Automatic, default);
+            new RawRecord(new Milena.Client.ConsumedRecord<byte[], byte[]>("topic", 0, 0, default, null, bytes, [])),
+            PartFormat.Automatic,
+            PartFormat.Automatic,
+            default);
         Assert.Equal(
             """{"id":12,"customer":"=x","status":"PAID","placed":"2026-05-01T12:00:00Z","total":12.50,"items":[{"sku":"W-1","count":1}]}""",
             record.Value!.Text);
@@ -65,12 +67,16 @@ public sealed class SchemaFormTests
     [Fact]
     public void Optional_fields_of_Protobuf_and_JSON_Schema_are_left_out_where_they_are_empty()
     {
-        var protobuf = new OneSchema(SchemaFormat.Protobuf, """syntax = "proto3"; message A { string name = 1; A next = 2; repeated int32 counts = 3; Kind kind = 4; enum Kind { NONE = 0; SOME = 1; } }""").Schema;
+        var protobuf = new OneSchema(
+            SchemaFormat.Protobuf,
+            """syntax = "proto3"; message A { string name = 1; A next = 2; repeated int32 counts = 3; Kind kind = 4; enum Kind { NONE = 0; SOME = 1; } }""").Schema;
         var form = new FormValue(SchemaField.Of(protobuf.Schema));
         Assert.Equal([0, 0, 0, 0, 7, 0], RecordWriter.Encode(form, protobuf));
         Assert.Equal(["NONE", "SOME"], form.Parts[3].Field.Choices);
 
-        var json = new OneSchema(SchemaFormat.Json, """{"type":"object","required":["a"],"properties":{"a":{"type":"integer"},"b":{"type":"string","minLength":3},"c":{"enum":["x","y"]}}}""").Schema;
+        var json = new OneSchema(
+            SchemaFormat.Json,
+            """{"type":"object","required":["a"],"properties":{"a":{"type":"integer"},"b":{"type":"string","minLength":3},"c":{"enum":["x","y"]}}}""").Schema;
         form = new FormValue(SchemaField.Of(json.Schema));
         form.Parts[0].Text = "5";
         form.Parts[1].Text = "ab";
@@ -81,8 +87,12 @@ public sealed class SchemaFormTests
     }
 
     [Theory]
-    [InlineData(SchemaFormat.Avro, """{"type":"record","name":"A","fields":[{"name":"a","type":"A"},{"name":"b","type":"A"}]}""")]
-    [InlineData(SchemaFormat.Json, """{"type":"object","required":["a","b"],"properties":{"a":{"$ref":"#"},"b":{"$ref":"#"}}}""")]
+    [InlineData(
+        SchemaFormat.Avro,
+        """{"type":"record","name":"A","fields":[{"name":"a","type":"A"},{"name":"b","type":"A"}]}""")]
+    [InlineData(
+        SchemaFormat.Json,
+        """{"type":"object","required":["a","b"],"properties":{"a":{"$ref":"#"},"b":{"$ref":"#"}}}""")]
     public void A_type_that_holds_itself_makes_a_form_of_bounded_size(SchemaFormat format, string text)
     {
         var form = new FormValue(SchemaField.Of(ParsedSchema.Parse(format, text)));

@@ -66,15 +66,20 @@ public sealed class SchemaOutlineTests
     [Fact]
     public void A_schema_with_exponentially_many_fields_is_cut()
     {
-        var messages = Enumerable.Range(0, 60).Select(level => $"message M{level} {{ M{level + 1} a = 1; M{level + 1} b = 2; }}");
-        var outline = new SchemaOutline(ParsedSchema.Parse(SchemaFormat.Protobuf, $"syntax = 'proto3'; {string.Concat(messages)} message M60 {{}}"));
+        var messages = Enumerable.Range(0, 60)
+            .Select(level => $"message M{level} {{ M{level + 1} a = 1; M{level + 1} b = 2; }}");
+        var outline = new SchemaOutline(
+            ParsedSchema.Parse(
+                SchemaFormat.Protobuf, $"syntax = 'proto3'; {string.Concat(messages)} message M60 {{}}"));
         Assert.True(outline.IsCut);
         Assert.Equal(SchemaOutline.MaxFields, outline.Fields.Count);
         Assert.Equal(SchemaOutline.MaxDepth - 1, outline.Fields.Max(field => field.Depth));
     }
 
-    private static void AssertFields(SchemaFormat format, string text, ReferencedSchema reference, params string[] expected) =>
-        Assert.Equal(expected, new SchemaOutline(ParsedSchema.Parse(format, text, [reference])).Fields.Select(Describe));
+    private static void AssertFields(
+        SchemaFormat format, string text, ReferencedSchema reference, params string[] expected) =>
+        Assert.Equal(
+            expected, new SchemaOutline(ParsedSchema.Parse(format, text, [reference])).Fields.Select(Describe));
 
     private static string Describe(OutlineField field)
     {

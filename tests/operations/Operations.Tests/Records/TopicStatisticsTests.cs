@@ -7,8 +7,10 @@ public sealed class TopicStatisticsTests
     [Fact]
     public void Tell_sizes_keys_formats_and_partitions()
     {
-        var statistics = TopicStatistics.Of([Record(0, "a", 10), Record(0, "b", 30), Record(1, "a", 20), Record(1, null, null)], isAll: true);
-        Assert.Equal((4, 1, 1, 2), (statistics.Records, statistics.WithoutKey, statistics.Tombstones, statistics.DistinctKeys));
+        var statistics = TopicStatistics.Of(
+            [Record(0, "a", 10), Record(0, "b", 30), Record(1, "a", 20), Record(1, null, null)], isAll: true);
+        Assert.Equal(
+            (4, 1, 1, 2), (statistics.Records, statistics.WithoutKey, statistics.Tombstones, statistics.DistinctKeys));
         Assert.Equal(new SizeStatistics(20, 20, 30), statistics.Values);
         Assert.Equal([new("a", 2)], statistics.FrequentKeys);
         Assert.Equal([new("Text", 3)], statistics.Formats);

@@ -12,7 +12,9 @@ internal static class CommandPage
         var commands = new CommandList(NodeModules.All, "").Tree.Helps.ToList();
         var page = new ReferencePage("Commands")
             .Text("Each command prints its section with `--help`. Without a command, the program runs a node.")
-            .Table(["Command", "Subcommands"], commands.Select(command => command.Name).GroupBy(name => name.Split(' ')[0]).Select(CreateRow));
+            .Table(
+                ["Command", "Subcommands"],
+                commands.Select(command => command.Name).GroupBy(name => name.Split(' ')[0]).Select(CreateRow));
         foreach (var (name, help) in commands)
         {
             var lines = help.ReplaceLineEndings("\n").Trim().Split('\n').Select(line => line.TrimEnd());
@@ -25,8 +27,10 @@ internal static class CommandPage
     private static string[] CreateRow(IGrouping<string, string> group) =>
     [
         group.Contains(group.Key) ? LinkTo(group.Key, group.Key) : group.Key,
-        string.Join(", ", group.Where(name => name != group.Key).Select(name => LinkTo(name, name[(group.Key.Length + 1)..]))),
+        string.Join(
+            ", ", group.Where(name => name != group.Key).Select(name => LinkTo(name, name[(group.Key.Length + 1)..]))),
     ];
 
-    private static string LinkTo(string command, string text) => $"[{text}](#{CommandTree.Program}-{command.Replace(' ', '-')})";
+    private static string LinkTo(string command, string text) =>
+        $"[{text}](#{CommandTree.Program}-{command.Replace(' ', '-')})";
 }

@@ -10,7 +10,10 @@ using static Milena.Operations.Tests.Reference.ReferencePage;
 
 namespace Milena.Operations.Tests.Reference;
 
-/// <summary>The page of metrics, from the HELP and TYPE lines that a node serves. They do not depend on its data, as labels would.</summary>
+/// <summary>
+/// The page of metrics, from the HELP and TYPE lines that a node serves. They do not depend on its data, as labels
+/// would.
+/// </summary>
 internal static partial class MetricPage
 {
     /// <summary>A metric belongs to the first section that has its prefix.</summary>
@@ -52,7 +55,9 @@ internal static partial class MetricPage
             () => node.GetStringAsync(new Uri("metrics", UriKind.Relative)),
             text => text.Contains("# TYPE kafka_consumergroup_lag ", StringComparison.Ordinal));
         var metrics = Head().Matches(served + RenderConnectMetrics())
-            .Select(head => (Name: head.Groups["name"].Value, Type: head.Groups["type"].Value, Help: head.Groups["help"].Value))
+            .Select(
+                head => (Name: head.Groups["name"].Value, Type: head.Groups["type"].Value,
+                    Help: head.Groups["help"].Value))
             // These are ASP.NET's, and change with the installed runtime.
             .Where(metric => !metric.Name.StartsWith("http_server_", StringComparison.Ordinal))
             .DistinctBy(metric => metric.Name)
@@ -68,17 +73,23 @@ internal static partial class MetricPage
         foreach (var section in Sections)
         {
             page.Heading(section.Title).Text(section.Note).Table(
-                ["Metric", "Type", "Description"], metrics[section].Select(metric => new[] { Code(metric.Name), metric.Type, Escape(metric.Help) }));
+                ["Metric", "Type", "Description"],
+                metrics[section].Select(metric => new[] { Code(metric.Name), metric.Type, Escape(metric.Help) }));
         }
 
         return page;
     }
 
     private static Section FindSection(string metric) =>
-        Array.Find(Sections, section => section.Prefixes.Any(prefix => metric.StartsWith(prefix, StringComparison.Ordinal)))
-        ?? throw new InvalidOperationException($"No section of {nameof(MetricPage)} has a prefix of the metric {metric}.");
+        Array.Find(
+            Sections, section => section.Prefixes.Any(prefix => metric.StartsWith(prefix, StringComparison.Ordinal)))
+        ?? throw new InvalidOperationException(
+            $"No section of {nameof(MetricPage)} has a prefix of the metric {metric}.");
 
-    /// <summary>A node serves a worker's instrument only after its first event. So a copy of each gets one, and is written as a node would.</summary>
+    /// <summary>
+    /// A node serves a worker's instrument only after its first event. So a copy of each gets one, and is written as a
+    /// node would.
+    /// </summary>
     private static string RenderConnectMetrics()
     {
         RuntimeHelpers.RunClassConstructor(typeof(ConnectMetrics).TypeHandle);

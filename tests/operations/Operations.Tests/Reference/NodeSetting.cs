@@ -2,7 +2,9 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Reference;
 
-/// <summary>A line of <c>NodeSettings.table</c>. The program never shows these texts, so they are not part of it.</summary>
+/// <summary>
+/// A line of <c>NodeSettings.table</c>. The program never shows these texts, so they are not part of it.
+/// </summary>
 /// <param name="Default">In Markdown, like <paramref name="Description"/>.</param>
 internal sealed record NodeSetting(string Name, string Default, string Description)
 {

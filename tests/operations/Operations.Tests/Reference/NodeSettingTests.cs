@@ -12,11 +12,16 @@ public sealed class NodeSettingTests
     public void Each_setting_of_a_node_has_a_line_and_no_other()
     {
         var modules = NodeModules.All;
-        var keys = NodeKeys.All.Concat(modules.SelectMany(module => module.Keys.Concat(module.Aliases.Select(alias => alias.Key))))
+        var keys = NodeKeys.All.Concat(
+            modules.SelectMany(module => module.Keys.Concat(module.Aliases.Select(alias => alias.Key))))
             .Where(key => SettingTable.Broker.Find(key) is null)
             .Distinct();
-        Assert.Equal(keys.Order(StringComparer.Ordinal), NodeSetting.All.Where(setting => !setting.IsOfSql).Select(setting => setting.Name));
-        Assert.All(NodeSetting.All.Where(setting => setting.IsOfSql), setting => Assert.Null(SqlOptions.CheckKey(setting.Name)));
+        Assert.Equal(
+            keys.Order(StringComparer.Ordinal),
+            NodeSetting.All.Where(setting => !setting.IsOfSql).Select(setting => setting.Name));
+        Assert.All(
+            NodeSetting.All.Where(setting => setting.IsOfSql),
+            setting => Assert.Null(SqlOptions.CheckKey(setting.Name)));
     }
 
     [Fact]
@@ -36,13 +41,20 @@ public sealed class NodeSettingTests
     /// <summary>What a node makes of the settings, as text.</summary>
     private static string Read(string[] settings)
     {
-        var commandLine = CommandLine.Parse(NodeModules.All, [.. settings.SelectMany(setting => new[] { "--set", setting })]);
+        var commandLine = CommandLine.Parse(
+            NodeModules.All, [.. settings.SelectMany(setting => new[] { "--set", setting })]);
         var node = NodeConfiguration.Load(commandLine, []);
         var given = new GivenSettings(commandLine, []);
         object?[] parts =
         [
-            node, node.Logging, node.Repair, .. node.Listeners, .. node.Addresses.Keys, .. node.Http.Authentication,
-            .. node.Kafka.SetNames.Order(StringComparer.Ordinal), .. NodeModules.All.Select(module => module.ReadSettings(given)),
+            node,
+            node.Logging,
+            node.Repair,
+            .. node.Listeners,
+            .. node.Addresses.Keys,
+            .. node.Http.Authentication,
+            .. node.Kafka.SetNames.Order(StringComparer.Ordinal),
+            .. NodeModules.All.Select(module => module.ReadSettings(given)),
         ];
         return string.Join('\n', parts);
     }

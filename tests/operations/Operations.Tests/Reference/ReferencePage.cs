@@ -6,17 +6,22 @@ namespace Milena.Operations.Tests.Reference;
 internal sealed class ReferencePage
 {
     public const string UpdateVariable = "UPDATE_REFERENCE";
-    public const string UpdateCommand = $"{UpdateVariable}=1 dotnet test tests/operations/Operations.Tests --filter {nameof(ReferencePageTests)}";
+    public const string UpdateCommand =
+        $"{UpdateVariable}=1 dotnet test tests/operations/Operations.Tests --filter {nameof(ReferencePageTests)}";
 
     private readonly StringBuilder _text = new();
 
-    public ReferencePage(string title) => _text.Append("<!-- Generated. To rewrite it: " + UpdateCommand + " -->\n# ").Append(title).Append('\n');
+    public ReferencePage(string title) =>
+        _text.Append("<!-- Generated. To rewrite it: " + UpdateCommand + " -->\n# ").Append(title).Append('\n');
 
     public static string Code(string text) => $"`{text}`";
 
     /// <summary>Keeps Markdown from taking signs in a text of the program for emphasis or HTML.</summary>
-    public static string Escape(string text) => text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("*", @"\*", StringComparison.Ordinal)
-        .Replace("<", @"\<", StringComparison.Ordinal).Replace("__", @"\_\_", StringComparison.Ordinal).Replace("$", @"\$", StringComparison.Ordinal);
+    public static string Escape(string text) =>
+        text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("*", @"\*", StringComparison.Ordinal)
+            .Replace("<", @"\<", StringComparison.Ordinal)
+            .Replace("__", @"\_\_", StringComparison.Ordinal)
+            .Replace("$", @"\$", StringComparison.Ordinal);
 
     public ReferencePage Heading(string text) => Text($"## {text}");
 
@@ -27,7 +32,8 @@ internal sealed class ReferencePage
     }
 
     public ReferencePage Table(string[] columns, IEnumerable<string[]> rows) =>
-        Text(string.Join('\n', [FormatRow(columns), $"|{string.Concat(columns.Select(_ => "---|"))}", .. rows.Select(FormatRow)]));
+        Text(string.Join(
+            '\n', [FormatRow(columns), $"|{string.Concat(columns.Select(_ => "---|"))}", .. rows.Select(FormatRow)]));
 
     public override string ToString() => _text.ToString();
 

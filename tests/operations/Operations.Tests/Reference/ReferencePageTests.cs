@@ -2,14 +2,19 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Reference;
 
-/// <summary>The generated pages in <c>docs/reference</c>. With <see cref="ReferencePage.UpdateVariable"/>, these tests rewrite them.</summary>
+/// <summary>
+/// The generated pages in <c>docs/reference</c>. With <see cref="ReferencePage.UpdateVariable"/>, these tests rewrite
+/// them.
+/// </summary>
 public sealed class ReferencePageTests
 {
     [Fact]
-    public void The_page_of_node_and_broker_settings_is_current() => AssertCurrent("settings.md", SettingPages.OfNodes());
+    public void The_page_of_node_and_broker_settings_is_current() =>
+        AssertCurrent("settings.md", SettingPages.OfNodes());
 
     [Fact]
-    public void The_page_of_topic_and_group_settings_is_current() => AssertCurrent("topic-settings.md", SettingPages.OfTopics());
+    public void The_page_of_topic_and_group_settings_is_current() =>
+        AssertCurrent("topic-settings.md", SettingPages.OfTopics());
 
     [Fact]
     public void The_page_of_commands_is_current() => AssertCurrent("commands.md", CommandPage.Create());
@@ -39,7 +44,8 @@ public sealed class ReferencePageTests
         AssertCurrent("metrics.md", await MetricPage.CreateAsync(http));
     }
 
-    private static HttpClient ClientOf(string address) => new() { BaseAddress = new Uri($"http://{address}/"), Timeout = Wait.Timeout };
+    private static HttpClient ClientOf(string address) =>
+        new() { BaseAddress = new Uri($"http://{address}/"), Timeout = Wait.Timeout };
 
     private static void AssertCurrent(string file, ReferencePage page)
     {
@@ -51,7 +57,9 @@ public sealed class ReferencePageTests
 
         var stored = File.ReadAllText(path).Split('\n');
         var generated = page.ToString().Split('\n');
-        var changes = stored.Except(generated).Select(line => $"- {line}").Concat(generated.Except(stored).Select(line => $"+ {line}"));
+        var changes = stored.Except(generated)
+            .Select(line => $"- {line}")
+            .Concat(generated.Except(stored).Select(line => $"+ {line}"));
         Assert.True(
             stored.SequenceEqual(generated),
             $"docs/reference/{file} is stale. Rewrite it with: {ReferencePage.UpdateCommand}\n{string.Join('\n', changes.Take(20))}");

@@ -6,7 +6,9 @@ using static Milena.Operations.Tests.Reference.ReferencePage;
 
 namespace Milena.Operations.Tests.Reference;
 
-/// <summary>The pages of settings, from the broker's tables, the modules' ports and <see cref="NodeSetting"/>.</summary>
+/// <summary>
+/// The pages of settings, from the broker's tables, the modules' ports and <see cref="NodeSetting"/>.
+/// </summary>
 internal static partial class SettingPages
 {
     private static readonly string[] NodeColumns = ["Setting", "Default", "Description"];
@@ -15,7 +17,8 @@ internal static partial class SettingPages
     {
         var ports = NodeModules.All.SelectMany(module => module.Ports).Select(CreatePortSetting);
         var own = NodeSetting.All.Concat(ports).OrderBy(setting => setting.Name, StringComparer.Ordinal).ToList();
-        var byEffect = Sorted(SettingTable.Broker.All).ToLookup(setting => !SettingsWithoutEffect.Contains(setting.Name));
+        var byEffect = Sorted(SettingTable.Broker.All)
+            .ToLookup(setting => !SettingsWithoutEffect.Contains(setting.Name));
         string[] columns = ["Setting", "Default", "Values", "Dynamic", "Description"];
         return new ReferencePage("Node and broker settings")
             .Text("""
@@ -24,8 +27,12 @@ internal static partial class SettingPages
                 [Topics and groups](topic-settings.md) have their own page.
                 """)
             .Heading("Node settings")
-            .Text("They are read at startup. The most common ones are also options of [`milena start`](commands.md#milena-start).")
-            .Table(NodeColumns, own.Where(setting => setting.Name.StartsWith("milena.", StringComparison.Ordinal)).Select(CreateNodeRow))
+            .Text(
+                "They are read at startup. The most common ones are also options of [`milena start`](commands.md#milena-start).")
+            .Table(
+                NodeColumns,
+                own.Where(setting => setting.Name.StartsWith("milena.", StringComparison.Ordinal))
+                    .Select(CreateNodeRow))
             .Heading("Broker settings")
             .Text("""
                 Each of these has an effect. `milena config set` changes a dynamic one without a restart. `ssl.*`, `sasl.*` and
@@ -37,17 +44,23 @@ internal static partial class SettingPages
             .Text("These are set with `milena config set`, and never in a node's configuration.")
             .Table(columns, Sorted(DynamicBrokerSettings.RunTimeOnly).Select(CreateBrokerRow))
             .Heading("Broker settings without effect")
-            .Text("A node checks their values, and logs that it ignores them. It also ignores connection limits with a listener's prefix.")
+            .Text(
+                "A node checks their values, and logs that it ignores them. It also ignores connection limits with a listener's prefix.")
             .Table(["Setting", "Default", "Effect"], byEffect[false].Select(RowWithoutEffect))
             .Heading("REST proxy settings")
-            .Table(NodeColumns, own.Where(setting => setting.Name.StartsWith("kafka.rest.", StringComparison.Ordinal)).Select(CreateNodeRow))
+            .Table(
+                NodeColumns,
+                own.Where(setting => setting.Name.StartsWith("kafka.rest.", StringComparison.Ordinal))
+                    .Select(CreateNodeRow))
             .Heading("Connect settings")
             .Text("Keys that begin with `connect.` are [the worker's settings](../connect/settings.md).")
             .Heading("SQL settings")
-            .Text("Keys that begin with `ksql.` are [the SQL server's settings](../sql/server.md). These also apply to statements:")
+            .Text(
+                "Keys that begin with `ksql.` are [the SQL server's settings](../sql/server.md). These also apply to statements:")
             .Table(NodeColumns, own.Where(setting => setting.IsOfSql).Select(CreateNodeRow))
             .Heading("Akka settings")
-            .Text("Keys that begin with `akka.` override [the node's settings for Akka.NET](../../src/broker/Host/Actors/reference.conf).");
+            .Text(
+                "Keys that begin with `akka.` override [the node's settings for Akka.NET](../../src/broker/Host/Actors/reference.conf).");
     }
 
     public static ReferencePage OfTopics() => new ReferencePage("Topic and group settings")
@@ -60,12 +73,16 @@ internal static partial class SettingPages
         .Heading("Group settings")
         .Table(["Setting", "Default", "Values", "Inherits", "Description"], CreateInheritingRows(SettingTable.Group))
         .Heading("Client metrics settings")
-        .Text("These belong to a subscription to [the metrics of clients](../operate/monitoring.md), and are set with `kafka-client-metrics`.")
+        .Text(
+            "These belong to a subscription to [the metrics of clients](../operate/monitoring.md), and are set with `kafka-client-metrics`.")
         .Table(
             ["Setting", "Default", "Values", "Description"],
             Sorted(SettingTable.ClientMetrics.All).Select(setting => new[]
             {
-                Code(setting.Name), FormatValue(setting.Default), FormatValidValues(setting), FormatDescription(Describe(SettingTable.ClientMetrics, setting)),
+                Code(setting.Name),
+                FormatValue(setting.Default),
+                FormatValidValues(setting),
+                FormatDescription(Describe(SettingTable.ClientMetrics, setting)),
             }));
 
     private static IEnumerable<SettingDefinition> Sorted(IEnumerable<SettingDefinition> settings) =>
@@ -74,33 +91,51 @@ internal static partial class SettingPages
     private static NodeSetting CreatePortSetting(ServicePort port) =>
         new(port.Setting, $"{Code($"{port.DefaultAddress}")}{port.DefaultCondition}", $"Where {port.Help}; `none` turns it off.");
 
-    private static string[] CreateNodeRow(NodeSetting setting) => [Code(setting.Name), setting.Default, setting.Description];
+    private static string[] CreateNodeRow(NodeSetting setting) =>
+        [Code(setting.Name), setting.Default, setting.Description];
 
     private static string[] CreateBrokerRow(SettingDefinition setting)
     {
         var description = Describe(SettingTable.Broker, setting);
         var reported = setting.Default is null ? "" : $" ({FormatValue(setting.Default)})";
         var @default = description.UnsetValue is { } value ? Code(value) + reported : FormatValue(setting.Default);
-        return [Code(setting.Name), @default, FormatValidValues(setting), DescribeDynamicScope(setting.Name), FormatDescription(description)];
+        return
+        [
+            Code(setting.Name),
+            @default,
+            FormatValidValues(setting),
+            DescribeDynamicScope(setting.Name),
+            FormatDescription(description),
+        ];
     }
 
-    private static string[] RowWithoutEffect(SettingDefinition setting) => [Code(setting.Name), FormatValue(setting.Default), "none"];
+    private static string[] RowWithoutEffect(SettingDefinition setting) =>
+        [Code(setting.Name), FormatValue(setting.Default), "none"];
 
-    private static IEnumerable<string[]> CreateInheritingRows(SettingTable table) => Sorted(table.All).Select(setting => new[]
-    {
-        Code(setting.Name), FormatValue(setting.Default), FormatValidValues(setting), string.Join(", ", setting.BrokerSynonyms.Select(Code)),
-        FormatDescription(Describe(table, setting)),
-    });
+    private static IEnumerable<string[]> CreateInheritingRows(SettingTable table) =>
+        Sorted(table.All).Select(setting => new[]
+        {
+            Code(setting.Name),
+            FormatValue(setting.Default),
+            FormatValidValues(setting),
+            string.Join(", ", setting.BrokerSynonyms.Select(Code)),
+            FormatDescription(Describe(table, setting)),
+        });
 
     private static SettingDescription Describe(SettingTable table, SettingDefinition setting) =>
-        SettingDescriptions.Find(table, setting.Name) ?? throw new InvalidOperationException($"Descriptions.table lacks {setting.Name}.");
+        SettingDescriptions.Find(table, setting.Name)
+        ?? throw new InvalidOperationException($"Descriptions.table lacks {setting.Name}.");
 
     private static string DescribeDynamicScope(string name) => name switch
     {
         _ when DynamicBrokerSettings.NeedsListenerPrefix(name) => "per listener",
-        _ when !DynamicBrokerSettings.Contains(name) || SettingsWithoutEffect.ExplainAtRunTime(name, isOfOneBroker: false) is not null => "no",
+        _
+            when !DynamicBrokerSettings.Contains(name)
+                || SettingsWithoutEffect.ExplainAtRunTime(name, isOfOneBroker: false) is not null => "no",
         _ when DynamicBrokerSettings.IsOfOneBroker(name) => "per broker",
-        _ when DynamicBrokerSettings.IsOfAllBrokers(name) || SettingsWithoutEffect.ExplainAtRunTime(name, isOfOneBroker: true) is not null =>
+        _
+            when DynamicBrokerSettings.IsOfAllBrokers(name)
+                || SettingsWithoutEffect.ExplainAtRunTime(name, isOfOneBroker: true) is not null =>
             "for all brokers",
         _ => "yes",
     };
@@ -112,7 +147,8 @@ internal static partial class SettingPages
         var type = setting.Type.ToString().ToLowerInvariant();
         if (setting.Valid.Split(' ') is ["in" or "in-any-case", var members])
         {
-            return (setting.Type == SettingType.List ? "list of " : "") + string.Join(", ", members.Split(',').Select(Code));
+            return (setting.Type == SettingType.List ? "list of " : "")
+                + string.Join(", ", members.Split(',').Select(Code));
         }
 
         return setting.Valid.Split("..") switch
@@ -124,7 +160,9 @@ internal static partial class SettingPages
         };
     }
 
-    /// <summary>Descriptions are plain text, because clients get them too. Here the names in them become code.</summary>
+    /// <summary>
+    /// Descriptions are plain text, because clients get them too. Here the names in them become code.
+    /// </summary>
     private static string FormatDescription(SettingDescription description) => string.Concat(
         Name().Split(description.Text).Select((part, index) => index % 2 == 1 ? Code(part) : Escape(part)));
 

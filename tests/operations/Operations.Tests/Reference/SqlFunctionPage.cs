@@ -11,7 +11,8 @@ internal static class SqlFunctionPage
     {
         var functions = (await RunAsync(server, "SHOW FUNCTIONS;"))[0]!["functions"]!.AsArray()
             .Select(function => (Name: (string)function!["name"]!, Section: GetSectionTitle(function))).ToList();
-        var described = await RunAsync(server, string.Concat(functions.Select(function => $"DESCRIBE FUNCTION {function.Name};")));
+        var described =
+            await RunAsync(server, string.Concat(functions.Select(function => $"DESCRIBE FUNCTION {function.Name};")));
         var rows = described.ToDictionary(function => (string)function!["name"]!, function => CreateRow(function!));
         var page = new ReferencePage("SQL functions").Text("""
             These are the functions of [SQL statements](../sql/statements.md), which `SHOW FUNCTIONS` and `DESCRIBE FUNCTION` also list.
@@ -21,9 +22,11 @@ internal static class SqlFunctionPage
             `T`, `U`, `K`, `V` and `S` stand for any type, the same one throughout a signature. `ORDERED` is any type that can be sorted, and
             `DECIMAL` any decimal. `(T) => U` is a lambda. A parameter with `...` may be repeated.
             """);
-        foreach (var section in functions.GroupBy(function => function.Section).OrderBy(section => section.Key, StringComparer.Ordinal))
+        foreach (var section in functions.GroupBy(function => function.Section)
+            .OrderBy(section => section.Key, StringComparer.Ordinal))
         {
-            page.Heading(section.Key).Table(["Function", "Description", "Signatures"], section.Select(function => rows[function.Name]));
+            page.Heading(section.Key)
+                .Table(["Function", "Description", "Signatures"], section.Select(function => rows[function.Name]));
         }
 
         return page;
@@ -31,7 +34,8 @@ internal static class SqlFunctionPage
 
     private static async Task<JsonArray> RunAsync(HttpClient server, string statements)
     {
-        using var response = await server.PostAsJsonAsync(new Uri("ksql", UriKind.Relative), new JsonObject { ["ksql"] = statements });
+        using var response =
+            await server.PostAsJsonAsync(new Uri("ksql", UriKind.Relative), new JsonObject { ["ksql"] = statements });
         var body = await response.Content.ReadAsStringAsync();
         Assert.True(response.IsSuccessStatusCode, body);
         return JsonNode.Parse(body)!.AsArray();
@@ -55,8 +59,12 @@ internal static class SqlFunctionPage
     private static string FormatSignature(JsonNode signature)
     {
         var parameters = signature["arguments"]!.AsArray()
-            .Select(parameter => $"{parameter!["name"]} {parameter["type"]}{((bool)parameter["isVariadic"]! ? "..." : "")}".Trim());
+            .Select(
+                parameter =>
+                    $"{parameter!["name"]} {parameter["type"]}{((bool)parameter["isVariadic"]! ? "..." : "")}".Trim());
         // The fields of a structure are quoted with backticks, which would end the code.
-        return Code($"({string.Join(", ", parameters)}) → {signature["returnType"]}".Replace("`", "", StringComparison.Ordinal));
+        return Code(
+            $"({string.Join(", ", parameters)}) → {signature["returnType"]}".Replace(
+                "`", "", StringComparison.Ordinal));
     }
 }

@@ -25,14 +25,16 @@ public sealed class SchemaComparisonTests
     [InlineData("/fields/1/type/fields/0", "\"name\": \"zip\",")]
     [InlineData("/name", "\"name\": \"User\",")]
     [InlineData("/fields/1/type/fields/0/type/symbols", "\"type\": \"string\"")]
-    public void A_path_leads_to_its_line_in_an_Avro_schema(string path, string line) => Assert.Equal(line, LineAt("AVRO", Record, path));
+    public void A_path_leads_to_its_line_in_an_Avro_schema(string path, string line) =>
+        Assert.Equal(line, LineAt("AVRO", Record, path));
 
     [Theory]
     [InlineData("#/User/1", "int32 id = 1;")]
     [InlineData("#/User/Address/1", "string zip = 1;")]
     [InlineData("#/User/contact/5", "string phone = 5;")]
     [InlineData("#/User/Address", "message Address {")]
-    public void A_path_leads_to_its_line_in_a_proto_file(string path, string line) => Assert.Equal(line, LineAt("PROTOBUF", Proto, path));
+    public void A_path_leads_to_its_line_in_a_proto_file(string path, string line) =>
+        Assert.Equal(line, LineAt("PROTOBUF", Proto, path));
 
     [Fact]
     public void A_path_that_is_not_there_has_no_line()
@@ -53,8 +55,11 @@ public sealed class SchemaComparisonTests
             "{oldSchemaVersion: 1}",
             "{compatibility: 'BACKWARD'}",
         ]);
-        Assert.Equal([("/fields/1", true), ("#/N/2", false), ("/size", true)], problems.Select(problem => (problem.Path!, problem.IsInNew)));
-        Assert.Equal("Field 'b' (path '/fields/1' of the new schema) has no default, unlike the old one", problems[0].Reason);
+        Assert.Equal(
+            [("/fields/1", true), ("#/N/2", false), ("/size", true)],
+            problems.Select(problem => (problem.Path!, problem.IsInNew)));
+        Assert.Equal(
+            "Field 'b' (path '/fields/1' of the new schema) has no default, unlike the old one", problems[0].Reason);
         Assert.EndsWith("(expected: 4, found: 8)", problems[2].Reason, StringComparison.Ordinal);
     }
 

@@ -10,7 +10,8 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
 {
     private const string First = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""";
     private const string Wider = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string","default":""}]}""";
-    private const string Broken = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string"}]}""";
+    private const string Broken =
+        """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string"}]}""";
 
     private readonly HttpClient _http = new();
 
@@ -32,19 +33,24 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
         Assert.Equal(
             ("users-value", "AVRO", 2, 2, new SettingValue("BACKWARD", Own: null)),
             (found.Subject, found.Type, found.Versions, found.Latest, found.Compatibility));
-        Assert.Equal((id, 1), ((await Registry.GetVersionAsync("users-value", 1)).Id, (await Registry.GetVersionAsync("users-value", 1)).Version));
+        Assert.Equal(
+            (id, 1),
+            ((await Registry.GetVersionAsync("users-value", 1)).Id,
+                (await Registry.GetVersionAsync("users-value", 1)).Version));
     }
 
     [Fact]
     public async Task What_is_no_schema_is_a_problem_and_not_an_error() =>
-        Assert.NotEqual("", Assert.Single(await Registry.CheckAsync("new-value", "AVRO", """{"type":"recor"}""", [])).Reason);
+        Assert.NotEqual(
+            "", Assert.Single(await Registry.CheckAsync("new-value", "AVRO", """{"type":"recor"}""", [])).Reason);
 
     [Fact]
     public async Task Compatibility_is_a_subjects_own_or_that_of_all()
     {
         await Registry.RegisterAsync("strict-value", "AVRO", First, []);
         await Registry.SetAsync(RegistrySetting.Compatibility, "strict-value", "FULL");
-        Assert.Equal(new SettingValue("FULL", "FULL"), await Registry.GetAsync(RegistrySetting.Compatibility, "strict-value"));
+        Assert.Equal(
+            new SettingValue("FULL", "FULL"), await Registry.GetAsync(RegistrySetting.Compatibility, "strict-value"));
         await Registry.SetAsync(RegistrySetting.Compatibility, "strict-value", null);
         Assert.Null((await Registry.GetAsync(RegistrySetting.Compatibility, "strict-value")).Own);
     }
@@ -53,9 +59,11 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
     public async Task A_subject_that_gives_up_its_compatibility_keeps_its_other_settings()
     {
         var settings = new Uri($"{milena.Broker.SchemaRegistryUrl}/config/normal-value");
-        (await _http.PutAsJsonAsync(settings, new { compatibility = "FULL", normalize = true })).EnsureSuccessStatusCode();
+        (await _http.PutAsJsonAsync(settings, new { compatibility = "FULL", normalize = true }))
+            .EnsureSuccessStatusCode();
         await Registry.SetAsync(RegistrySetting.Compatibility, "normal-value", null);
-        Assert.Equal(new SettingValue("BACKWARD", null), await Registry.GetAsync(RegistrySetting.Compatibility, "normal-value"));
+        Assert.Equal(
+            new SettingValue("BACKWARD", null), await Registry.GetAsync(RegistrySetting.Compatibility, "normal-value"));
         Assert.Equal("""{"normalize":true}""", await _http.GetStringAsync(settings));
     }
 
@@ -69,7 +77,8 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
         Assert.Contains(".staging", await Registry.ListContextsAsync());
         var staged = Assert.Single((await Registry.FindSubjectsAsync("cars", 0, 10, ".staging")).Subjects);
         Assert.Equal((":.staging:cars-value", new SettingValue("READONLY", null)), (staged.Subject, staged.Mode));
-        Assert.Equal("READWRITE", Assert.Single((await Registry.FindSubjectsAsync("cars", 0, 10, ".")).Subjects).Mode.InForce);
+        Assert.Equal(
+            "READWRITE", Assert.Single((await Registry.FindSubjectsAsync("cars", 0, 10, ".")).Subjects).Mode.InForce);
         await Assert.ThrowsAsync<ServiceException>(() => Registry.RegisterAsync(staged.Subject, "AVRO", Wider, []));
         await Registry.SetAsync(RegistrySetting.Mode, level, null);
         await Registry.RegisterAsync(staged.Subject, "AVRO", Wider, []);
@@ -82,17 +91,22 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
         await Registry.RegisterAsync("second-value", "AVRO", Wider, []);
         await Registry.RegisterAsync(":.shop:part", "AVRO", """{"type":"record","name":"Part","fields":[]}""", []);
         await Registry.RegisterAsync(
-            ":.shop:kit", "AVRO", """{"type":"record","name":"Kit","fields":[{"name":"part","type":"Part"}]}""", [new("Part", "part", 1)]);
+            ":.shop:kit",
+            "AVRO",
+            """{"type":"record","name":"Kit","fields":[{"name":"part","type":"Part"}]}""",
+            [new("Part", "part", 1)]);
         Assert.Equal([(":.shop:kit", 1)], await Registry.ListReferrersAsync(":.shop:part", 1));
     }
 
     [Fact]
     public async Task The_mode_for_imports_erases_no_schema_that_records_may_need()
     {
-        var id = await Registry.RegisterAsync("gone-value", "AVRO", """{"type":"record","name":"Gone","fields":[]}""", []);
+        var id =
+            await Registry.RegisterAsync("gone-value", "AVRO", """{"type":"record","name":"Gone","fields":[]}""", []);
         await Registry.DeleteAsync("gone-value");
         await Registry.SetAsync(RegistrySetting.Mode, "gone-value", RegistrySetting.Import);
-        Assert.Contains("Gone", await _http.GetStringAsync(new Uri($"{milena.Broker.SchemaRegistryUrl}/schemas/ids/{id}")));
+        Assert.Contains(
+            "Gone", await _http.GetStringAsync(new Uri($"{milena.Broker.SchemaRegistryUrl}/schemas/ids/{id}")));
     }
 
     [Fact]
@@ -105,11 +119,14 @@ public sealed class SubjectTests(SubjectTests.Cluster milena) : IClassFixture<Su
             """{"type":"record","name":"Person","fields":[{"name":"home","type":"Address"}]}""",
             [new SchemaReference("Address", "address", 1)]);
         Assert.Equal([("person", 1)], await Registry.ListReferrersAsync("address", 1));
-        Assert.Equal([new SchemaReference("Address", "address", 1)], (await Registry.GetVersionAsync("person", null)).References);
+        Assert.Equal(
+            [new SchemaReference("Address", "address", 1)],
+            (await Registry.GetVersionAsync("person", null)).References);
         await Assert.ThrowsAsync<ServiceException>(() => Registry.DeleteAsync("address"));
         await Registry.DeleteAsync("person");
         await Registry.DeleteAsync("address");
-        Assert.True((await Assert.ThrowsAsync<ServiceException>(() => Registry.ListVersionsAsync("address"))).IsNotFound);
+        Assert.True(
+            (await Assert.ThrowsAsync<ServiceException>(() => Registry.ListVersionsAsync("address"))).IsNotFound);
     }
 
     public sealed class Cluster() : MilenaFixture(new TestBrokerOptions { SchemaRegistry = true });

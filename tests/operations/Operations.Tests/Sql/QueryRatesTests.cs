@@ -11,8 +11,10 @@ public sealed class QueryRatesTests
     {
         var time = new FakeTimeProvider();
         var rates = new QueryRates(time);
-        var catalog = new SqlCatalog([new("IN", false, "in", "", "", false, [], "")], [new("Q", "", "RUNNING", ["IN"], ["OUT"], "g", null)]);
-        PartitionLag[] later = [new(new("in", 0), 1_100, null), new(new("in", 1), 9_000, null), new(new("g-repartition", 0), 100, null)];
+        var catalog = new SqlCatalog(
+            [new("IN", false, "in", "", "", false, [], "")], [new("Q", "", "RUNNING", ["IN"], ["OUT"], "g", null)]);
+        PartitionLag[] later =
+            [new(new("in", 0), 1_100, null), new(new("in", 1), 9_000, null), new(new("g-repartition", 0), 100, null)];
 
         Assert.Empty(AdvanceAndUpdate(0, [new(new("in", 0), 1_000, null), new(new("g-repartition", 0), 0, null)]));
         Assert.Equal(10, AdvanceAndUpdate(10, later)["Q"]);

@@ -8,14 +8,18 @@ public sealed class StatementInputTests
     [Theory]
     [InlineData("SELECT 1;", "SELECT 1;")]
     [InlineData("  -- all of them\n SELECT * FROM a ;\n\nSHOW TABLES", "SELECT * FROM a ;", "SHOW TABLES")]
-    [InlineData("INSERT INTO a VALUES ('x;y'); /* ; */ SELECT `b;c` FROM a;", "INSERT INTO a VALUES ('x;y');", "SELECT `b;c` FROM a;")]
+    [InlineData(
+        "INSERT INTO a VALUES ('x;y'); /* ; */ SELECT `b;c` FROM a;",
+        "INSERT INTO a VALUES ('x;y');",
+        "SELECT `b;c` FROM a;")]
     [InlineData(" ;; \n -- nothing")]
     [InlineData("SHOW TABLES; /* no end\nSHOW STREAMS;", "SHOW TABLES;", "/* no end\nSHOW STREAMS;")]
     public void Are_distinguished_and_keep_their_places(string text, params string[] statements)
     {
         var found = SqlScript.Split(text);
         Assert.Equal(statements, found.Select(statement => statement.Text));
-        Assert.All(found, statement => Assert.Equal(statement.Text, text.Substring(statement.Start, statement.Text.Length)));
+        Assert.All(
+            found, statement => Assert.Equal(statement.Text, text.Substring(statement.Start, statement.Text.Length)));
     }
 
     [Theory]
@@ -24,7 +28,8 @@ public sealed class StatementInputTests
     [InlineData("SELECT colr FROM widgets;", "Column 'COLR' cannot be resolved. Did you mean COLOUR?", "colr", 7)]
     [InlineData("SELECT * FROM widgts_red;", "WIDGTS_RED does not exist.", "widgts_red", 14)]
     [InlineData("SELECT a", "line 1, column 9: expected FROM, and found the end.", "a", 7)]
-    public void Are_marked_where_the_message_of_the_server_points_to(string statement, string message, string marked, int start)
+    public void Are_marked_where_the_message_of_the_server_points_to(
+        string statement, string message, string marked, int start)
     {
         var place = SqlScript.FindError(statement, message);
         Assert.Equal((start, marked), (place!.Start, statement.Substring(place.Start, place.Length)));

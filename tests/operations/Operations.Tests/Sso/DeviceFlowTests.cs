@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Sso;
 
-/// <summary>A mock does what OpenIddict does not: it demands PKCE, uses Google's names, and quotes secrets in its errors.</summary>
+/// <summary>
+/// A mock does what OpenIddict does not: it demands PKCE, uses Google's names, and quotes secrets in its errors.
+/// </summary>
 public sealed class DeviceFlowTests
 {
     private readonly List<double> _pauses = [];
@@ -32,27 +34,48 @@ public sealed class DeviceFlowTests
         await using var provider = await MockHttpServer.StartAsync(async context =>
         {
             var issuer = $"http://{context.Request.Host}/";
-            var form = context.Request.HasFormContentType ? await context.Request.ReadFormAsync() : FormCollection.Empty;
+            var form = context.Request.HasFormContentType
+                ? await context.Request.ReadFormAsync()
+                : FormCollection.Empty;
             var (status, body) = context.Request.Path.Value switch
             {
-                "/device" when form["code_challenge_method"] != "S256" => Error(400, "invalid_request", "Missing parameter: code_challenge_method"),
-                "/device" => (200, new { device_code = "PLANTED-code", user_code = "AB-CD", verification_url = issuer, expires_in = "60" }),
+                "/device" when form["code_challenge_method"] != "S256" =>
+                    Error(400, "invalid_request", "Missing parameter: code_challenge_method"),
+                "/device" => (200,
+                    new
+                    {
+                        device_code = "PLANTED-code",
+                        user_code = "AB-CD",
+                        verification_url = issuer,
+                        expires_in = "60",
+                    }),
                 "/token" when !form.ContainsKey("code_verifier") => Error(400, "invalid_grant", "No verifier"),
                 "/token" when pending.TryDequeue(out var error) =>
-                    Error(error == "outage" ? 503 : 428, error, $"You sent {form["client_secret"]} {form["device_code"]}"),
+                    Error(
+                        error == "outage" ? 503 : 428,
+                        error,
+                        $"You sent {form["client_secret"]} {form["device_code"]}"),
                 "/token" => (200, new { access_token = "granted" }),
-                _ => (200, new { issuer, device_authorization_endpoint = $"{issuer}device", token_endpoint = $"{issuer}token" }),
+                _ => (200,
+                    new
+                    {
+                        issuer,
+                        device_authorization_endpoint = $"{issuer}device",
+                        token_endpoint = $"{issuer}token",
+                    }),
             };
             context.Response.StatusCode = status;
             await context.Response.WriteAsJsonAsync(body);
         });
-        var flow = new DeviceFlow(new OidcClient(provider.Address.AbsoluteUri, "cli", "PLANTED-secret"), TextWriter.Null, (pause, _) =>
-        {
-            _pauses.Add(pause.TotalSeconds);
-            return Task.CompletedTask;
-        });
+        var flow = new DeviceFlow(
+            new OidcClient(provider.Address.AbsoluteUri, "cli", "PLANTED-secret"), TextWriter.Null, (pause, _) =>
+            {
+                _pauses.Add(pause.TotalSeconds);
+                return Task.CompletedTask;
+            });
         return await flow.RunAsync(scopes: null, Wait.Token());
 
-        static (int, object) Error(int status, string error, string text) => (status, new { error, error_description = text });
+        static (int, object) Error(int status, string error, string text) =>
+            (status, new { error, error_description = text });
     }
 }

@@ -18,7 +18,9 @@ using OpenIddict.Server.AspNetCore;
 
 namespace Milena.Operations.Tests.Sso;
 
-/// <summary>OpenIddict on loopback. It requires PKCE, takes each refresh token only once, and asks users only for their names.</summary>
+/// <summary>
+/// OpenIddict on loopback. It requires PKCE, takes each refresh token only once, and asks users only for their names.
+/// </summary>
 public sealed class IdentityProvider : IAsyncDisposable
 {
     public const string Secret = "PLANTED-client-secret";
@@ -33,8 +35,11 @@ public sealed class IdentityProvider : IAsyncDisposable
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options => options.Listen(IPAddress.Loopback, 0));
         builder.Services.AddRoutingCore().AddDataProtection().PersistKeysToFileSystem(_folder);
-        builder.Services.AddDbContext<DbContext>(options => options.UseSqlite($"Data Source={_folder}/db;Pooling=false").UseOpenIddict());
-        builder.Services.AddOpenIddict().AddCore(core => core.UseEntityFrameworkCore().UseDbContext<DbContext>()).AddServer(Configure);
+        builder.Services.AddDbContext<DbContext>(
+            options => options.UseSqlite($"Data Source={_folder}/db;Pooling=false").UseOpenIddict());
+        builder.Services.AddOpenIddict()
+            .AddCore(core => core.UseEntityFrameworkCore().UseDbContext<DbContext>())
+            .AddServer(Configure);
         _application = builder.Build();
         _application.Use((context, next) => IsDown ? Results.StatusCode(503).ExecuteAsync(context) : next(context));
         _application.UseAuthentication();
@@ -57,7 +62,9 @@ public sealed class IdentityProvider : IAsyncDisposable
 
     public bool IsDown { get; set; }
 
-    /// <summary>Registers the clients <c>console</c>, <c>cli</c> and <c>other</c>, whose access tokens are not for Milena.</summary>
+    /// <summary>
+    /// Registers the clients <c>console</c>, <c>cli</c> and <c>other</c>, whose access tokens are not for Milena.
+    /// </summary>
     public async Task StartAsync(params Uri[] consoles)
     {
         await using var scope = _application.Services.CreateAsyncScope();
@@ -91,22 +98,39 @@ public sealed class IdentityProvider : IAsyncDisposable
     private void Configure(OpenIddictServerBuilder server)
     {
         server.SetAuthorizationEndpointUris("authorize").SetTokenEndpointUris("token").SetEndSessionEndpointUris("end")
-            .SetDeviceAuthorizationEndpointUris("device").SetEndUserVerificationEndpointUris("verify").SetRevocationEndpointUris("revoke");
-        server.AllowAuthorizationCodeFlow().RequireProofKeyForCodeExchange().AllowDeviceAuthorizationFlow().AllowRefreshTokenFlow();
-        server.SetRefreshTokenReuseLeeway(null).SetAccessTokenLifetime(TimeSpan.FromHours(1)).SetIdentityTokenLifetime(TimeSpan.FromHours(1));
-        server.IgnoreEndpointPermissions().IgnoreGrantTypePermissions().IgnoreResponseTypePermissions().IgnoreScopePermissions();
-        server.AddEphemeralSigningKey().AddEncryptionKey(new SymmetricSecurityKey(RandomNumberGenerator.GetBytes(32))).DisableAccessTokenEncryption();
-        server.UseAspNetCore().DisableTransportSecurityRequirement().EnableAuthorizationEndpointPassthrough().EnableTokenEndpointPassthrough()
+            .SetDeviceAuthorizationEndpointUris("device")
+            .SetEndUserVerificationEndpointUris("verify")
+            .SetRevocationEndpointUris("revoke");
+        server.AllowAuthorizationCodeFlow()
+            .RequireProofKeyForCodeExchange()
+            .AllowDeviceAuthorizationFlow()
+            .AllowRefreshTokenFlow();
+        server.SetRefreshTokenReuseLeeway(null)
+            .SetAccessTokenLifetime(TimeSpan.FromHours(1))
+            .SetIdentityTokenLifetime(TimeSpan.FromHours(1));
+        server.IgnoreEndpointPermissions()
+            .IgnoreGrantTypePermissions()
+            .IgnoreResponseTypePermissions()
+            .IgnoreScopePermissions();
+        server.AddEphemeralSigningKey()
+            .AddEncryptionKey(new SymmetricSecurityKey(RandomNumberGenerator.GetBytes(32)))
+            .DisableAccessTokenEncryption();
+        server.UseAspNetCore()
+            .DisableTransportSecurityRequirement()
+            .EnableAuthorizationEndpointPassthrough()
+            .EnableTokenEndpointPassthrough()
             .EnableEndUserVerificationEndpointPassthrough().EnableEndSessionEndpointPassthrough();
         On<OpenIddictServerEvents.ApplyDeviceAuthorizationResponseContext>(context => context.Response["interval"] = 1);
-        On<OpenIddictServerEvents.HandleRevocationRequestContext>(context => Events.Add($"revoke {context.GenericTokenPrincipal.GetClaim("sub")}"));
+        On<OpenIddictServerEvents.HandleRevocationRequestContext>(
+            context => Events.Add($"revoke {context.GenericTokenPrincipal.GetClaim("sub")}"));
 
         void On<T>(Action<T> handle)
-            where T : OpenIddictServerEvents.BaseContext => server.AddEventHandler<T>(handler => handler.UseInlineHandler(context =>
-            {
-                handle(context);
-                return default;
-            }));
+            where T : OpenIddictServerEvents.BaseContext =>
+                server.AddEventHandler<T>(handler => handler.UseInlineHandler(context =>
+                {
+                    handle(context);
+                    return default;
+                }));
     }
 
     private async Task AskUserAsync(HttpContext context)
@@ -114,13 +138,17 @@ public sealed class IdentityProvider : IAsyncDisposable
         var request = context.GetOpenIddictServerRequest()!;
         if ((string?)request["user"] is not { } user)
         {
-            var fields = context.Request.Query.Select(pair => $"<input type=hidden name={pair.Key} value='{WebUtility.HtmlEncode(pair.Value)}'>");
+            var fields = context.Request.Query.Select(
+                pair => $"<input type=hidden name={pair.Key} value='{WebUtility.HtmlEncode(pair.Value)}'>");
             context.Response.ContentType = "text/html";
-            await context.Response.WriteAsync($"<form method=post>{string.Concat(fields)}<input name=user><button>Continue</button></form>");
+            await context.Response.WriteAsync(
+                $"<form method=post>{string.Concat(fields)}<input name=user><button>Continue</button></form>");
             return;
         }
 
-        var scopes = request.UserCode is null ? request.GetScopes() : (await context.AuthenticateAsync(Scheme)).Principal!.GetScopes();
+        var scopes = request.UserCode is null
+            ? request.GetScopes()
+            : (await context.AuthenticateAsync(Scheme)).Principal!.GetScopes();
         var principal = new ClaimsPrincipal(new ClaimsIdentity("form")).SetClaim("sub", user).SetScopes(scopes);
         await context.SignInAsync(Scheme, principal, new() { RedirectUri = "/verify" });
     }
@@ -130,8 +158,10 @@ public sealed class IdentityProvider : IAsyncDisposable
         var request = context.GetOpenIddictServerRequest()!;
         var principal = (await context.AuthenticateAsync(Scheme)).Principal!;
         var user = principal.GetClaim("sub")!;
-        principal.SetClaims("groups", [.. Groups.GetValueOrDefault(user, [])]).SetResources(request.ClientId == "cli" ? "milena" : "elsewhere");
+        principal.SetClaims("groups", [.. Groups.GetValueOrDefault(user, [])])
+            .SetResources(request.ClientId == "cli" ? "milena" : "elsewhere");
         Events.Add($"{request.GrantType} {user}");
-        await context.SignInAsync(Scheme, principal.SetDestinations(claim => claim.Type == "groups" ? ["id_token", "access_token"] : []));
+        await context.SignInAsync(
+            Scheme, principal.SetDestinations(claim => claim.Type == "groups" ? ["id_token", "access_token"] : []));
     }
 }

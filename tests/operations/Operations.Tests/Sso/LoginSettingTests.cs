@@ -27,7 +27,8 @@ public sealed class LoginSettingTests : IDisposable
     [InlineData("a:9092", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER", false)]
     [InlineData("a:9092", "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=ada", false)]
     [InlineData("a:9092", "security.protocol=SSL", false)]
-    public async Task A_login_is_for_its_brokers_with_TLS_and_yields_to_other_credentials(string server, string file, bool isUsed)
+    public async Task A_login_is_for_its_brokers_with_TLS_and_yields_to_other_credentials(
+        string server, string file, bool isUsed)
     {
         var store = new LoginStore(Path.Combine(_folder.FullName, "logins.json"), TimeProvider.System);
         await store.SaveAsync(Login);
@@ -49,7 +50,8 @@ public sealed class LoginSettingTests : IDisposable
     [InlineData("https://a:8081/registry/subjects", false)]
     [InlineData("https://a/registry-2/subjects", false)]
     [InlineData("https://a/registry/../subjects", false)]
-    public void A_login_is_for_the_URLs_below_its_services(string url, bool isUsed) => Assert.Equal(isUsed, Login.IsFor(new Uri(url)));
+    public void A_login_is_for_the_URLs_below_its_services(string url, bool isUsed) =>
+        Assert.Equal(isUsed, Login.IsFor(new Uri(url)));
 
     [Theory]
     [InlineData("milena.console.oidc.issuer", "http://id.example")]
@@ -61,21 +63,31 @@ public sealed class LoginSettingTests : IDisposable
     {
         string[] settings =
         [
-            "milena.console.oidc.issuer=https://id.example", "milena.console.oidc.client-id=console", "milena.console.url=https://milena.example",
-            "milena.http.authentication=basic", $"{key}={value}",
+            "milena.console.oidc.issuer=https://id.example",
+            "milena.console.oidc.client-id=console",
+            "milena.console.url=https://milena.example",
+            "milena.http.authentication=basic",
+            $"{key}={value}",
         ];
-        var commandLine = CommandLine.Parse(NodeModules.All, [.. settings.SelectMany(setting => new[] { "--set", setting })]);
-        Assert.Contains(key, Assert.Throws<StartupException>(() => NodeConfiguration.Load(commandLine, [])).Message, StringComparison.Ordinal);
+        var commandLine = CommandLine.Parse(
+            NodeModules.All, [.. settings.SelectMany(setting => new[] { "--set", setting })]);
+        Assert.Contains(
+            key,
+            Assert.Throws<StartupException>(() => NodeConfiguration.Load(commandLine, [])).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("a:9092", "", true)]
     [InlineData("localhost:9092", "", false)]
     [InlineData("localhost:9092", "ssl.truststore.location=ca.pem", true)]
-    public async Task A_file_with_an_issuer_asks_for_the_login_and_a_truststore_implies_TLS(string server, string file, bool hasTls)
+    public async Task A_file_with_an_issuer_asks_for_the_login_and_a_truststore_implies_TLS(
+        string server, string file, bool hasTls)
     {
         var store = new LoginStore(Path.Combine(_folder.FullName, "logins.json"), TimeProvider.System);
-        var security = new ClientSettings(UserFiles.ParseProperties($"oidc.issuer=https://id.example\n{file}")).WithLogin(store, server).Security;
+        var security = new ClientSettings(UserFiles.ParseProperties($"oidc.issuer=https://id.example\n{file}"))
+            .WithLogin(store, server)
+            .Security;
         Assert.Equal(hasTls, security.Tls is not null);
         var failure = await Assert.ThrowsAsync<LoginRefusedException>(async () => await security.Sasl!.Token!(default));
         Assert.Contains("'milena login'", failure.Message, StringComparison.Ordinal);

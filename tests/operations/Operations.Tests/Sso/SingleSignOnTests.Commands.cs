@@ -15,12 +15,16 @@ public sealed partial class SingleSignOnTests
     public async Task Commands_use_a_login_at_its_cluster_only_and_renew_it_until_the_logout()
     {
         var node = sso.Node;
-        var (exitCode, text) = await RunLoginAsync("cleo", $"--client-id cli --registry {node.Registry} --worker {node.Connect} --sql {node.Sql}");
+        var (exitCode, text) = await RunLoginAsync(
+            "cleo", $"--client-id cli --registry {node.Registry} --worker {node.Connect} --sql {node.Sql}");
         Assert.True(exitCode == 0 && text.Contains("Logged in as cleo", StringComparison.Ordinal), text);
-        Assert.True(OperatingSystem.IsLinux() && File.GetUnixFileMode(LoginFile) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
+        Assert.True(
+            OperatingSystem.IsLinux()
+                && File.GetUnixFileMode(LoginFile) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
 
         await MakeRenewalDueAsync();
-        string[] commands = ["topic list", $"schema subjects --registry {node.Registry}", $"connect status --worker {node.Connect}"];
+        string[] commands =
+            ["topic list", $"schema subjects --registry {node.Registry}", $"connect status --worker {node.Connect}"];
         var outputs = await Task.WhenAll(commands.Select(async command => (await RunAsync(command)).EnsureSuccess()));
         Assert.Contains("sales-events", outputs[0], StringComparison.Ordinal);
         Assert.DoesNotContain("stock-events", outputs[0], StringComparison.Ordinal);
@@ -29,7 +33,10 @@ public sealed partial class SingleSignOnTests
 
         await using var other = await MockHttpServer.StartAsync(
             context => context.Response.WriteAsync($"[\"{context.Request.Headers.Authorization.Count}-credentials\"]"));
-        Assert.Contains("0-credentials", (await RunAsync($"schema subjects --registry {other.Address}")).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "0-credentials",
+            (await RunAsync($"schema subjects --registry {other.Address}")).Text,
+            StringComparison.Ordinal);
 
         (await RunAsync("logout")).EnsureSuccess();
         Assert.Contains("revoke cleo", Provider.Events);
@@ -52,7 +59,9 @@ public sealed partial class SingleSignOnTests
         var login = await MakeRenewalDueAsync();
         Assert.Equal(login.Token, await store.GetTokenAsync(login));
         time.SetUtcNow(login.ExpiresAt);
-        Assert.Matches("cannot be renewed", (await Assert.ThrowsAsync<CommandException>(() => store.GetTokenAsync(login))).Message);
+        Assert.Matches(
+            "cannot be renewed",
+            (await Assert.ThrowsAsync<CommandException>(() => store.GetTokenAsync(login))).Message);
 
         Provider.IsDown = false;
         await Provider.RevokeAsync("dora");
@@ -73,7 +82,8 @@ public sealed partial class SingleSignOnTests
         Skip.IfNot(OperatingSystem.IsLinux(), "Only on Linux does a variable move the user's files.");
         Provider.Groups[user] = ["sales"];
         var lines = new Recorded<string>();
-        using var program = new RunningProgram(CreateStartInfo($"login --issuer {Provider.Issuer} {options}"), lines.Add);
+        using var program =
+            new RunningProgram(CreateStartInfo($"login --issuer {Provider.Issuer} {options}"), lines.Add);
         var prompt = await lines.FirstAsync(_ => true);
         Assert.StartsWith($"Open {Provider.Issuer}", prompt, StringComparison.Ordinal);
         await SsoFixture.ConfirmAsync(await browser.OpenAsync(prompt.Split(' ')[1]), user);
@@ -83,5 +93,8 @@ public sealed partial class SingleSignOnTests
     private Task<ProgramResult> RunAsync(string command) => ExternalProgram.RunAsync(CreateStartInfo(command));
 
     private ProcessStartInfo CreateStartInfo(string command) =>
-        new(NodeProcess.Program, command.Split(' ')) { Environment = { ["XDG_DATA_HOME"] = _home.FullName, ["MILENA_SERVER"] = sso.Node.Address } };
+        new(NodeProcess.Program, command.Split(' '))
+        {
+            Environment = { ["XDG_DATA_HOME"] = _home.FullName, ["MILENA_SERVER"] = sso.Node.Address },
+        };
 }

@@ -34,22 +34,30 @@ public sealed partial class SingleSignOnTests
         await console.StartAsync();
         await console.GetAsync("sso/login");
         console.Cookies = new();
-        Assert.Contains("sticky sessions", await console.GetAsync($"{console.Location.AbsoluteUri}&user=nora"), StringComparison.Ordinal);
+        Assert.Contains(
+            "sticky sessions",
+            await console.GetAsync($"{console.Location.AbsoluteUri}&user=nora"),
+            StringComparison.Ordinal);
 
-        Assert.Contains("no groups in the claim 'groups'", await console.LogInAsync("nora", "//other.example/"), StringComparison.Ordinal);
+        Assert.Contains(
+            "no groups in the claim 'groups'",
+            await console.LogInAsync("nora", "//other.example/"),
+            StringComparison.Ordinal);
         Assert.Equal(ProxiedConsole.Url, console.Location);
         Assert.True(Assert.Single(console.Cookies.GetCookies(ProxiedConsole.Url)) is { Secure: true, HttpOnly: true });
 
         var grant = await console.GetAsync("sso/grant");
         await console.GetAsync("sso/logout");
         Assert.Equal(grant, await console.GetAsync("sso/grant"));
-        Assert.Contains("You have logged out", await console.GetAsync($"sso/logout?grant={grant}"), StringComparison.Ordinal);
+        Assert.Contains(
+            "You have logged out", await console.GetAsync($"sso/logout?grant={grant}"), StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("with-refresh-token", null, 1)]
     [InlineData("without-refresh-token", "openid", 0)]
-    public async Task Requests_share_a_renewal_and_without_one_a_session_ends_with_its_token(string user, string? scopes, int renewals)
+    public async Task Requests_share_a_renewal_and_without_one_a_session_ends_with_its_token(
+        string user, string? scopes, int renewals)
     {
         Provider.Groups[user] = ["sales"];
         await using var console = new ProxiedConsole(sso);
@@ -88,6 +96,7 @@ public sealed partial class SingleSignOnTests
         await console.LogInAsync("greta");
         Assert.True(await console.IsAdmittedAsync());
         var grant = await console.GetAsync("sso/grant");
-        Assert.Contains("You have logged out", await console.GetAsync($"sso/logout?grant={grant}"), StringComparison.Ordinal);
+        Assert.Contains(
+            "You have logged out", await console.GetAsync($"sso/logout?grant={grant}"), StringComparison.Ordinal);
     }
 }

@@ -7,7 +7,8 @@ namespace Milena.Operations.Tests.Sso;
 
 [Collection(ConsoleFixture.Name)]
 [Trait("Set", "Full")]
-public sealed partial class SingleSignOnTests(ConsoleFixture browser, SsoFixture sso) : IClassFixture<SsoFixture>, IDisposable
+public sealed partial class SingleSignOnTests(ConsoleFixture browser, SsoFixture sso)
+    : IClassFixture<SsoFixture>, IDisposable
 {
     private const string Offer = "Log in with single sign-on";
 
@@ -28,7 +29,8 @@ public sealed partial class SingleSignOnTests(ConsoleFixture browser, SsoFixture
         await Expect(page.GetByText("stock-events")).ToHaveCountAsync(0);
         await page.EvaluateAsync("window.isFirstLoad = true");
         var before = Provider.Events.Count;
-        await Provider.Events.WhenAsync(events => events.Skip(before).Count(entry => entry == "refresh_token ada") >= 2);
+        await Provider.Events.WhenAsync(
+            events => events.Skip(before).Count(entry => entry == "refresh_token ada") >= 2);
         Assert.True(await page.EvaluateAsync<bool>("window.isFirstLoad"));
 
         Provider.Groups["ada"] = ["stock"];

@@ -17,13 +17,15 @@ public sealed class SsoCircuitTests
     {
         var time = new FakeTimeProvider();
         var user = Principal.User("ada");
-        var settings = new SsoSettings(ProxiedConsole.Url, "https://id.example", "console", null, null, TimeSpan.FromMinutes(5));
+        var settings =
+            new SsoSettings(ProxiedConsole.Url, "https://id.example", "console", null, null, TimeSpan.FromMinutes(5));
         var provider = new SsoProvider(new SsoOptions(settings, new(), null!, null!, time), NullLogger.Instance);
         var session = new SsoSession(provider, new IdToken("", user, time.GetUtcNow().AddHours(1)), refreshToken: null);
         var sessions = new SsoSessions();
         sessions.Add(session);
         var authentication = new ServerAuthenticationStateProvider();
-        authentication.SetAuthenticationState(Task.FromResult(new AuthenticationState(ClusterAccess.IdentityOf(new(user, ""), session.Grant))));
+        authentication.SetAuthenticationState(
+            Task.FromResult(new AuthenticationState(ClusterAccess.IdentityOf(new(user, ""), session.Grant))));
         var circuit = new SsoCircuit(sessions, authentication);
         var clicks = 0;
         var click = circuit.CreateInboundActivityHandler(_ => Task.FromResult(++clicks));

@@ -8,7 +8,9 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Sso;
 
-/// <summary>A provider, and a node that trusts it. The groups <c>sales</c> and <c>stock</c> each see one topic.</summary>
+/// <summary>
+/// A provider, and a node that trusts it. The groups <c>sales</c> and <c>stock</c> each see one topic.
+/// </summary>
 public sealed class SsoFixture : IAsyncLifetime
 {
     public IdentityProvider Provider { get; } = new();

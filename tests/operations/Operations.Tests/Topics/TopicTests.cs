@@ -15,20 +15,23 @@ public sealed class TopicTests(MilenaFixture milena) : IClassFixture<MilenaFixtu
     [Fact]
     public async Task Lists_are_searched_sorted_and_cut()
     {
-        await Admin.CreateTopicAsync("listed-small", partitions: 1, configs: new Dictionary<string, string> { ["retention.ms"] = "1000000" });
+        await Admin.CreateTopicAsync(
+            "listed-small", partitions: 1, configs: new Dictionary<string, string> { ["retention.ms"] = "1000000" });
         await Admin.CreateTopicAsync("listed-large", partitions: 3);
         await Admin.CreateTopicAsync("_listed-state", partitions: 1);
         await Client.SendAsync("listed-large", "key", "value");
         await using var history = new ClusterHistory(Admin);
         var cluster = await history.SurveyAsync();
 
-        var found = await new TopicQuery("LISTED", Order: TopicOrder.Records, IsDescending: true, Take: 1).FindAsync(cluster, Admin);
+        var found = await new TopicQuery("LISTED", Order: TopicOrder.Records, IsDescending: true, Take: 1)
+            .FindAsync(cluster, Admin);
         Assert.Equal((2, 1), (found.Total, found.HiddenInternal));
         var largest = Assert.Single(found.Rows).Topic;
         Assert.Equal(("listed-large", 3, 1L), (largest.Name, largest.Partitions, largest.Records));
         Assert.True(largest.Bytes > 0, "The topic has a record and no size.");
 
-        var next = await new TopicQuery("listed", Order: TopicOrder.Records, IsDescending: true, Skip: 1, Take: 1).FindAsync(cluster, Admin);
+        var next = await new TopicQuery("listed", Order: TopicOrder.Records, IsDescending: true, Skip: 1, Take: 1)
+            .FindAsync(cluster, Admin);
         Assert.Equal("retention.ms", Assert.Single(Assert.Single(next.Rows).OwnSettings).Name);
         Assert.Equal(3, (await new TopicQuery("listed", IncludeInternal: true).FindAsync(cluster, Admin)).Rows.Count);
         Assert.Equal(0, (await new TopicQuery("listed", OnlyUnhealthy: true).FindAsync(cluster, Admin)).Total);
@@ -37,7 +40,11 @@ public sealed class TopicTests(MilenaFixture milena) : IClassFixture<MilenaFixtu
     [Fact]
     public async Task A_long_list_is_divided_by_the_prefixes_behind_what_all_names_share()
     {
-        string[] names = ["acme.hr.pay", "acme.hr.staff", "acme.shop-carts", "acme.shop-orders", "acme.shop-users", "acme.web.clicks", "acme.x"];
+        string[] names =
+        [
+            "acme.hr.pay", "acme.hr.staff", "acme.shop-carts", "acme.shop-orders", "acme.shop-users",
+            "acme.web.clicks", "acme.x",
+        ];
         (await Admin.CreateTopicsAsync(names.Select(name => new NewTopic(name, 1, 1)))).ThrowIfFailed();
         await using var history = new ClusterHistory(Admin);
         var cluster = await history.SurveyAsync();
@@ -51,12 +58,15 @@ public sealed class TopicTests(MilenaFixture milena) : IClassFixture<MilenaFixtu
     [Fact]
     public async Task A_copy_has_the_shape_and_the_settings_and_no_records()
     {
-        await Admin.CreateTopicAsync("copied", partitions: 2, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        await Admin.CreateTopicAsync(
+            "copied", partitions: 2, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         await Client.SendAsync("copied", "key", "value");
         await Admin.CopyTopicAsync("copied", "copied-again");
         var copy = await TopicDetails.LoadAsync(Admin, "copied-again");
         Assert.Equal((2, 0L), (copy.Partitions.Count, copy.Records));
-        Assert.Equal("compact", (await Admin.DescribeConfigsAsync(ConfigResource.Topic("copied-again")))["cleanup.policy"].Value);
+        Assert.Equal(
+            "compact",
+            (await Admin.DescribeConfigsAsync(ConfigResource.Topic("copied-again")))["cleanup.policy"].Value);
     }
 
     [Fact]
@@ -72,9 +82,12 @@ public sealed class TopicTests(MilenaFixture milena) : IClassFixture<MilenaFixtu
     [Fact]
     public async Task A_compacted_topic_is_not_emptied()
     {
-        await Admin.CreateTopicAsync("kept", partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        await Admin.CreateTopicAsync(
+            "kept", partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         await Client.SendAsync("kept", "key", "value");
-        Assert.Equal(ErrorCode.PolicyViolation, (await Assert.ThrowsAsync<ClientException>(() => Admin.EmptyTopicAsync("kept"))).Code);
+        Assert.Equal(
+            ErrorCode.PolicyViolation,
+            (await Assert.ThrowsAsync<ClientException>(() => Admin.EmptyTopicAsync("kept"))).Code);
     }
 
     [Fact]

@@ -7,25 +7,30 @@ namespace Milena.Operations.Tests.WebConsole;
 
 [Collection(ConsoleFixture.Name)]
 [Trait("Set", "Full")]
-public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnNode own) : IClassFixture<AccessPageTests.OwnNode>
+public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnNode own)
+    : IClassFixture<AccessPageTests.OwnNode>
 {
     [SkippableFact]
     public async Task A_rule_with_a_star_is_doubted_named_as_the_reason_and_fixed()
     {
-        (await own.Closed.Client.Admin.CreateAclsAsync([new(AclResourceType.Cluster, "kafka-cluster", "User:olga", AclOperation.All)]))
+        (await own.Closed.Client.Admin.CreateAclsAsync(
+            [new(AclResourceType.Cluster, "kafka-cluster", "User:olga", AclOperation.All)]))
             .ThrowIfFailed();
         var page = await own.Closed.OpenAsync(console, "olga", "access");
         await ClickAsync(page, "Add ACLs");
         await FillAsync(page, ("User", "vera"), ("Topic", "orders"), ("Group", "vera*"));
-        await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("write 'vera' with \"The names are prefixes\"");
+        await Expect(page.GetByRole(AriaRole.Dialog))
+            .ToContainTextAsync("write 'vera' with \"The names are prefixes\"");
         await ClickAsync(page, "Save");
-        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "on the group 'vera*'" })).ToContainTextAsync("is no wildcard");
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "on the group 'vera*'" }))
+            .ToContainTextAsync("is no wildcard");
 
         await page.GetByRole(AriaRole.Tab, new() { Name = "Check access" }).ClickAsync();
         await Expect(page.GetByText("Why may a client use a topic")).ToBeVisibleAsync();
         await FillAsync(page, ("User", "vera"), ("Topic", "orders"), ("Group", "vera-1"));
         await ClickAsync(page, "Check");
-        await Expect(page.GetByText("User:vera may not consume from the topic 'orders' with the group 'vera-1'.")).ToBeVisibleAsync();
+        await Expect(page.GetByText("User:vera may not consume from the topic 'orders' with the group 'vera-1'."))
+            .ToBeVisibleAsync();
         await Expect(page.GetByText("its * is no wildcard")).ToBeVisibleAsync();
         await ClickAsync(page, "Add the ACL");
         await Expect(page.GetByText("User:vera may consume from")).ToBeVisibleAsync();
@@ -61,7 +66,8 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
         await ClickAsync(page, "Add user");
         await FillAsync(page, ("User", "ulla"), ("Password", "secret"), ("Password again", "secret"));
         await ClickAsync(page, "Save");
-        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "ulla" })).ToContainTextAsync("SCRAM-SHA-256, SCRAM-SHA-512");
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "ulla" }))
+            .ToContainTextAsync("SCRAM-SHA-256, SCRAM-SHA-512");
         await ClickAsync(page, "Delete the user ulla");
         await FillAsync(page, ("Type ulla to confirm", "ulla"));
         await ClickAsync(page, "Delete");
@@ -70,7 +76,8 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
 
         await page.GetByRole(AriaRole.Tab, new() { Name = "Quotas" }).ClickAsync();
         await ClickAsync(page, "Set quotas");
-        await FillAsync(page, ("User", "ulla"), ("Bytes written per second", "1000"), ("Bytes read per second", "2000"));
+        await FillAsync(
+            page, ("User", "ulla"), ("Bytes written per second", "1000"), ("Bytes read per second", "2000"));
         await ClickAsync(page, "Save");
         await ClickAsync(page, "Change the quotas of user ulla");
         await FillAsync(page, ("Bytes written per second", ""));
@@ -83,7 +90,8 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
         await Expect(page.GetByText("There are no quotas")).ToBeVisibleAsync();
     }
 
-    private static Task ClickAsync(IPage page, string button) => page.GetByRole(AriaRole.Button, new() { Name = button, Exact = true }).ClickAsync();
+    private static Task ClickAsync(IPage page, string button) =>
+        page.GetByRole(AriaRole.Button, new() { Name = button, Exact = true }).ClickAsync();
 
     private static async Task FillAsync(IPage page, params (string Label, string Text)[] fields)
     {
@@ -98,7 +106,8 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
     {
         public ClosedNode Closed { get; private set; } = null!;
 
-        public async Task InitializeAsync() => Closed = await ClosedNode.StartAsync(open: $"127.0.0.1:{FreePorts.One()}");
+        public async Task InitializeAsync() =>
+            Closed = await ClosedNode.StartAsync(open: $"127.0.0.1:{FreePorts.One()}");
 
         public async Task DisposeAsync() => await Closed.DisposeAsync();
     }

@@ -6,8 +6,12 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.WebConsole;
 
-/// <summary>A node whose console asks for a login. Its client within the process is a super user, and prepares the tests.</summary>
-/// <remarks>The console has two other clusters: "open" without logins, and "closed", which is this node's own listener.</remarks>
+/// <summary>
+/// A node whose console asks for a login. Its client within the process is a super user, and prepares the tests.
+/// </summary>
+/// <remarks>
+/// The console has two other clusters: "open" without logins, and "closed", which is this node's own listener.
+/// </remarks>
 public sealed class ClosedNode : IAsyncDisposable
 {
     public const string Password = "wonderland";
@@ -26,14 +30,20 @@ public sealed class ClosedNode : IAsyncDisposable
 
     public MilenaClient Client => _node.Client;
 
-    /// <summary>The address of a page with a login in it, which the browser keeps as if the user had typed it.</summary>
+    /// <summary>
+    /// The address of a page with a login in it, which the browser keeps as if the user had typed it.
+    /// </summary>
     public string AddressOf(string user, string path) => $"http://{user}:{Password}@{Console.Authority}/{path}";
 
-    /// <summary>Lets a user open the console, with further rights on topics whose names begin with the user's.</summary>
+    /// <summary>
+    /// Lets a user open the console, with further rights on topics whose names begin with the user's.
+    /// </summary>
     public async Task AllowAsync(string user, params AclOperation[] operations) => (await Client.Admin.CreateAclsAsync(
     [
         new AclRule(AclResourceType.Cluster, "kafka-cluster", $"User:{user}", AclOperation.Describe),
-        .. operations.Select(operation => new AclRule(AclResourceType.Topic, user, $"User:{user}", operation, Pattern: AclPattern.Prefixed)),
+        .. operations.Select(
+            operation =>
+                new AclRule(AclResourceType.Topic, user, $"User:{user}", operation, Pattern: AclPattern.Prefixed)),
     ])).ThrowIfFailed();
 
     public async Task<IPage> OpenAsync(ConsoleFixture browser, string user, string path)
@@ -48,10 +58,13 @@ public sealed class ClosedNode : IAsyncDisposable
     {
         var address = $"127.0.0.1:{FreePorts.One()}";
         var folder = Directory.CreateTempSubdirectory("milena-clusters-");
-        string[] files = [Path.Combine(folder.FullName, "open.properties"), Path.Combine(folder.FullName, "closed.properties")];
+        string[] files =
+            [Path.Combine(folder.FullName, "open.properties"), Path.Combine(folder.FullName, "closed.properties")];
         await File.WriteAllTextAsync(files[0], $"bootstrap.servers={open}\nread.only=true");
-        await File.WriteAllTextAsync(files[1], $"bootstrap.servers={address}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN");
-        var users = string.Join(' ', "nora vera olga lena tina rita uma".Split(' ').Select(user => $"user_{user}=\"{Password}\""));
+        await File.WriteAllTextAsync(
+            files[1], $"bootstrap.servers={address}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN");
+        var users = string.Join(
+            ' ', "nora vera olga lena tina rita uma".Split(' ').Select(user => $"user_{user}=\"{Password}\""));
         var login = $"username=\"{Operator}\" password=\"{Password}\"";
         var node = await ServiceNode.StartAsync(
             [ConsoleModule.Port],

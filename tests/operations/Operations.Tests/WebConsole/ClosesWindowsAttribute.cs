@@ -5,7 +5,10 @@ using Xunit.Sdk;
 
 namespace Milena.Operations.Tests.WebConsole;
 
-/// <summary>Closes the browser windows of a test after it. An open page goes on asking the node and drawing, which slows all later tests.</summary>
+/// <summary>
+/// Closes the browser windows of a test after it. An open page goes on asking the node and drawing, which slows all
+/// later tests.
+/// </summary>
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class ClosesWindowsAttribute : BeforeAfterTestAttribute
 {

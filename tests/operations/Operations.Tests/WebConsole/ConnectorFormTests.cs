@@ -84,11 +84,19 @@ public sealed class ConnectorFormTests(ConsoleFixture console) : IDisposable
         using var http = new HttpClient();
         var plugins = await new ConnectorAdministration(http, console.Connect).ListPluginsAsync();
         Assert.NotEmpty(plugins);
-        Assert.All(plugins, plugin => Assert.EndsWith(".", PluginLabel.Of(plugin with { Description = null }).Description, StringComparison.Ordinal));
+        Assert.All(
+            plugins,
+            plugin => Assert.EndsWith(
+                ".", PluginLabel.Of(plugin with { Description = null }).Description, StringComparison.Ordinal));
 
         var tape = new ConnectorPlugin("com.acme.TapeSinkConnector", "sink", "1");
         Assert.Equal(new PluginLabel(tape, "Tape Sink", tape.Class), PluginLabel.Of(tape));
-        var namesake = new ConnectorPlugin("Acme.HttpSink", "sink", "1") { IsInstalled = true, Title = "Acme", Description = "Calls Acme." };
+        var namesake = new ConnectorPlugin("Acme.HttpSink", "sink", "1")
+        {
+            IsInstalled = true,
+            Title = "Acme",
+            Description = "Calls Acme.",
+        };
         Assert.Equal(new PluginLabel(namesake, "Acme", "Calls Acme."), PluginLabel.Of(namesake));
     }
 

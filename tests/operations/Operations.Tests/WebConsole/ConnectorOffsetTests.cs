@@ -34,7 +34,9 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
         await lines.NextAsync(Wait.Token());
         var page = await console.OpenAsync("connector?name=moved-source");
         await Button(page, "Stop").ClickAsync();
-        await page.GetByRole(AriaRole.Row, new() { Name = "position: 8" }).GetByRole(AriaRole.Button, new() { Name = "Move" }).ClickAsync();
+        await page.GetByRole(AriaRole.Row, new() { Name = "position: 8" })
+            .GetByRole(AriaRole.Button, new() { Name = "Move" })
+            .ClickAsync();
 
         var dialog = page.GetByRole(AriaRole.Dialog);
         await Expect(dialog).ToContainTextAsync("writes records to its topics a second time");
@@ -60,11 +62,13 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
         await console.Client.Admin.CreateTopicAsync("moved-rows", 1);
         await console.Client.SendAsync("moved-rows", "key", "one");
         await console.Client.SendAsync("moved-rows", "key", "two");
-        await CreateAsync("moved-sink", "FileStreamSink", ("topics", "moved-rows"), ("consumer.override.group.id", "moved-readers"));
+        await CreateAsync(
+            "moved-sink", "FileStreamSink", ("topics", "moved-rows"), ("consumer.override.group.id", "moved-readers"));
         await Wait.UntilAsync(async () => (await File.ReadAllLinesAsync(_file)).Length == 2);
 
         var page = await console.OpenAsync("group?id=moved-readers");
-        await Expect(page.GetByText("Belongs to the connector")).ToContainTextAsync("moved-sink · ", new() { UseInnerText = true });
+        await Expect(page.GetByText("Belongs to the connector"))
+            .ToContainTextAsync("moved-sink · ", new() { UseInnerText = true });
         var dialog = page.GetByRole(AriaRole.Dialog);
         await Button(page, "Delete group").ClickAsync();
         await Expect(dialog).ToContainTextAsync(new Regex("belongs to the connector moved-sink.*twice or left out"));
@@ -91,27 +95,35 @@ public sealed class ConnectorOffsetTests(ConsoleFixture console) : IDisposable
     {
         await console.Client.Admin.CreateTopicAsync("once-rows", 1);
         await CreateAsync(
-            "once-sink", "JdbcSink", ("topics", "once-rows"), ("connection.url", $"jdbc:sqlite:{_file}"), ("milena.exactly.once", "true"));
+            "once-sink",
+            "JdbcSink",
+            ("topics", "once-rows"),
+            ("connection.url", $"jdbc:sqlite:{_file}"),
+            ("milena.exactly.once", "true"));
         var page = await console.OpenAsync("connector?name=once-sink");
         await Button(page, "Stop").ClickAsync();
         await Button(page, "Move offsets").ClickAsync();
         await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("its own offsets in the table milena_offsets");
 
         using var response = await _http.DeleteAsync(new Uri(console.Connect, "connectors/once-sink/offsets"));
-        Assert.Contains("in the table milena_offsets", await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(),
+        Assert.Contains(
+            "in the table milena_offsets", await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(),
             StringComparison.Ordinal);
         await Connectors.DeleteAsync("once-sink");
     }
 
-    private static ILocator Button(IPage page, string name) => page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
+    private static ILocator Button(IPage page, string name) =>
+        page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
 
-    private Task CreateAsync(string name, string plugin, params (string Name, string Value)[] settings) => Connectors.CreateAsync(
-        new Dictionary<string, string?>(settings.Select(setting => KeyValuePair.Create(setting.Name, (string?)setting.Value)))
-        {
-            ["name"] = name,
-            ["connector.class"] = plugin,
-            ["file"] = _file,
-            ["key.converter"] = "org.apache.kafka.connect.storage.StringConverter",
-            ["value.converter"] = "org.apache.kafka.connect.storage.StringConverter",
-        });
+    private Task CreateAsync(string name, string plugin, params (string Name, string Value)[] settings) =>
+        Connectors.CreateAsync(
+            new Dictionary<string, string?>(
+                settings.Select(setting => KeyValuePair.Create(setting.Name, (string?)setting.Value)))
+            {
+                ["name"] = name,
+                ["connector.class"] = plugin,
+                ["file"] = _file,
+                ["key.converter"] = "org.apache.kafka.connect.storage.StringConverter",
+                ["value.converter"] = "org.apache.kafka.connect.storage.StringConverter",
+            });
 }

@@ -9,7 +9,8 @@ using Milena.Support;
 namespace Milena.Operations.Tests.WebConsole;
 
 /// <summary>
-/// A node with all its services, and a browser. Tests name their topics, groups and subjects after themselves, since they share both.
+/// A node with all its services, and a browser. Tests name their topics, groups and subjects after themselves, since
+/// they share both.
 /// </summary>
 [CollectionDefinition(Name)]
 [ClosesWindows]
@@ -17,8 +18,11 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
 {
     public const string Name = "console";
 
-    /// <summary>The headless shell comes first: it draws the same pages without a browser's own, for half of the processor time.</summary>
-    private static readonly string[] BrowserNames = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "chrome"];
+    /// <summary>
+    /// The headless shell comes first: it draws the same pages without a browser's own, for half of the processor time.
+    /// </summary>
+    private static readonly string[] BrowserNames =
+        ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "chrome"];
 
     private ServiceNode _node = null!;
     private IPlaywright? _playwright;
@@ -54,7 +58,8 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
 
         Skip.If(BrowserPath is null, "No Chromium on PATH (Debian: apt-get install chromium-headless-shell).");
         _playwright ??= await Playwright.CreateAsync();
-        _browser ??= await _playwright.Chromium.LaunchAsync(new() { ExecutablePath = BrowserPath, Args = ["--no-sandbox", "--disable-gpu"] });
+        _browser ??= await _playwright.Chromium.LaunchAsync(
+            new() { ExecutablePath = BrowserPath, Args = ["--no-sandbox", "--disable-gpu"] });
         var window = await _browser.NewContextAsync(
             new() { ViewportSize = new() { Width = width, Height = height }, Locale = "en-GB", TimezoneId = zone });
         ClosesWindowsAttribute.Opened(window);
@@ -71,7 +76,10 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
         return page;
     }
 
-    /// <summary>The SQL editor of a new window, once its script has drawn the empty text. Keys that are pressed earlier run nothing.</summary>
+    /// <summary>
+    /// The SQL editor of a new window, once its script has drawn the empty text. Keys that are pressed earlier run
+    /// nothing.
+    /// </summary>
     public static async Task<ILocator> SqlEditorAsync(IPage page)
     {
         await Assertions.Expect(page.Locator(".sql-editor pre")).ToHaveJSPropertyAsync("textContent", "\n");
@@ -82,7 +90,8 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
     public async Task<ClosedNode> ClosedAsync() => _closed ??= await ClosedNode.StartAsync(open: Address);
 
     public async Task InitializeAsync() => _node = await ServiceNode.StartAsync(
-        [RegistryModule.Port, ConnectModule.Port, SqlModule.Port, ConsoleModule.Port], "offsets.topic.num.partitions=4");
+        [RegistryModule.Port, ConnectModule.Port, SqlModule.Port, ConsoleModule.Port],
+        "offsets.topic.num.partitions=4");
 
     public async Task DisposeAsync()
     {

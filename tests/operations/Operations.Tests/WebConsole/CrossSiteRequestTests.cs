@@ -10,7 +10,8 @@ public sealed class CrossSiteRequestTests : IAsyncLifetime
     private readonly HttpClient _http = new();
     private ConsoleServer _console = null!;
 
-    public async Task InitializeAsync() => _console = await ConsoleServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
+    public async Task InitializeAsync() =>
+        _console = await ConsoleServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
 
     public async Task DisposeAsync()
     {

@@ -37,12 +37,22 @@ public sealed class DeadLetterTests(ConsoleFixture console)
             new(AclResourceType.Topic, "letters", "User:vera", AclOperation.Read),
         ]);
         await node.Client.Admin.EnsureTopicsAsync([new NewTopic("orders", 3), new NewTopic("letters")]);
-        KeyValuePair<string, byte[]?>[] headers = [new("h", [0xFF, 0]), new("h", null), new("h", []), CreateErrorHeader("topic", "earlier")];
+        KeyValuePair<string, byte[]?>[] headers =
+            [new("h", [0xFF, 0]), new("h", null), new("h", []), CreateErrorHeader("topic", "earlier")];
         await node.Client.Producer.SendAsync("orders", [0xFE], [0, 0xFF], headers, partition: 2);
-        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Basic", Convert.ToBase64String("ada:secret"u8)) } };
+        using var http = new HttpClient
+        {
+            DefaultRequestHeaders = { Authorization = new("Basic", Convert.ToBase64String("ada:secret"u8)) },
+        };
         await new ConnectorAdministration(http, node.Connect).CreateAsync(ParseSettings(
-            "name=export", "connector.class=HttpSink", $"http.url={service.Address}", "topics=orders", "value.converter=JsonConverter",
-            "key.converter=ByteArrayConverter", "errors.tolerance=all", "errors.deadletterqueue.topic.name=letters",
+            "name=export",
+            "connector.class=HttpSink",
+            $"http.url={service.Address}",
+            "topics=orders",
+            "value.converter=JsonConverter",
+            "key.converter=ByteArrayConverter",
+            "errors.tolerance=all",
+            "errors.deadletterqueue.topic.name=letters",
             "errors.deadletterqueue.context.headers.enable=true"));
         await using var letters = node.Client.CreateConsumer<byte[], byte[]>(["letters"], group: null);
         await letters.NextBatchAsync(Wait.Token());
@@ -85,14 +95,18 @@ public sealed class DeadLetterTests(ConsoleFixture console)
     [InlineData("topics.regex=.*", "used", "export", "used")]
     [InlineData("topics.regex=.*", "payments", "export", null)]
     [InlineData("topics.regex=use", "used", "export", null)]
-    public async Task A_header_chooses_only_among_the_topics_of_the_connector(string topics, string? origin, string connector, string? target)
+    public async Task A_header_chooses_only_among_the_topics_of_the_connector(
+        string topics, string? origin, string connector, string? target)
     {
-        var sink = await WriteDeadLetterAsync(topics, origin is null ? [] : [CreateErrorHeader("topic", origin), CreateErrorHeader("connector.name", connector)]);
+        var sink = await WriteDeadLetterAsync(
+            topics,
+            origin is null ? [] : [CreateErrorHeader("topic", origin), CreateErrorHeader("connector.name", connector)]);
         var queue = new DeadLetterQueue(console.Client, sink);
         var letter = (await queue.ListAsync(null, [])).Letters[0];
 
         Assert.Equal(target, letter.Target);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => queue.SendAgainAsync(letter with { Target = "payments" }));
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => queue.SendAgainAsync(letter with { Target = "payments" }));
     }
 
     [Fact]
@@ -100,23 +114,32 @@ public sealed class DeadLetterTests(ConsoleFixture console)
     {
         await console.Client.Admin.CreateTopicAsync("dead-cards");
         var sink = await WriteDeadLetterAsync(
-            "topics=dead-cards", [CreateErrorHeader("topic", "dead-cards"), CreateErrorHeader("connector.name", "export"), CreateErrorHeader("exception.message", "4111 hunter2")]);
+            "topics=dead-cards",
+            [
+                CreateErrorHeader("topic", "dead-cards"),
+                CreateErrorHeader("connector.name", "export"),
+                CreateErrorHeader("exception.message", "4111 hunter2"),
+            ]);
         var letter = (await new DeadLetterQueue(console.Client, sink).ListAsync(null, ["pin"])).Letters[0];
         Assert.Equal("4111 [hidden]", letter.Cause);
 
         foreach (var rule in new[] { "dead-cards:card", "dead-letters:card" })
         {
             var masked = new DeadLetterQueue(console.Client, sink, new MaskRules([], [rule]));
-            Assert.True((await masked.ListAsync(null, [])).Letters[0] is { Cause: MaskRules.Sign, Record.Value: null, Target: null });
+            Assert.True(
+                (await masked.ListAsync(null, [])).Letters[0]
+                    is { Cause: MaskRules.Sign, Record.Value: null, Target: null });
             await Assert.ThrowsAsync<InvalidOperationException>(() => masked.SendAgainAsync(letter));
         }
 
         await using var readOnly = MilenaClient.Connect(new ReadOnlyTransport(new TcpTransport()), console.Address);
-        var error = await Assert.ThrowsAnyAsync<ClientException>(() => new DeadLetterQueue(readOnly, sink).SendAgainAsync(letter));
+        var error = await Assert.ThrowsAnyAsync<ClientException>(
+            () => new DeadLetterQueue(readOnly, sink).SendAgainAsync(letter));
         Assert.Contains("read-only", error.Message, StringComparison.Ordinal);
     }
 
-    private static KeyValuePair<string, byte[]?> CreateErrorHeader(string name, string value) => new($"__connect.errors.{name}", Encoding.UTF8.GetBytes(value));
+    private static KeyValuePair<string, byte[]?> CreateErrorHeader(string name, string value) =>
+        new($"__connect.errors.{name}", Encoding.UTF8.GetBytes(value));
 
     private static Dictionary<string, string?> ParseSettings(params string[] settings) =>
         settings.Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => (string?)parts[1]);
@@ -124,8 +147,11 @@ public sealed class DeadLetterTests(ConsoleFixture console)
     /// <summary>Writes a dead letter, and returns its sink as Kafka's worker describes one.</summary>
     private async Task<ConnectorDetails> WriteDeadLetterAsync(string topics, KeyValuePair<string, byte[]?>[] headers)
     {
-        await console.Client.Producer.SendAsync("dead-letters", null, """{"card":4111}"""u8.ToArray(), headers, partition: 0);
-        var status = ConnectorStatus.Of(JsonNode.Parse("""{"name":"export","type":"sink","connector":{"state":"RUNNING"}}""")!);
-        return new ConnectorDetails(status, ParseSettings(topics, "errors.deadletterqueue.topic.name=dead-letters", "pin=hunter2"), ["used"]);
+        await console.Client.Producer.SendAsync(
+            "dead-letters", null, """{"card":4111}"""u8.ToArray(), headers, partition: 0);
+        var status = ConnectorStatus.Of(
+            JsonNode.Parse("""{"name":"export","type":"sink","connector":{"state":"RUNNING"}}""")!);
+        return new ConnectorDetails(
+            status, ParseSettings(topics, "errors.deadletterqueue.topic.name=dead-letters", "pin=hunter2"), ["used"]);
     }
 }

@@ -18,7 +18,10 @@ public sealed class DiagnosticsPageTests(ConsoleFixture console)
     [SkippableFact]
     public async Task The_page_of_alerts_says_since_when_and_what_to_do()
     {
-        var finding = new Finding(Danger.Serious, "It has <i>failed</i>.", "Restart it.") { Subject = new(SubjectKind.Connector, "<b>shop</b>") };
+        var finding = new Finding(Danger.Serious, "It has <i>failed</i>.", "Restart it.")
+        {
+            Subject = new(SubjectKind.Connector, "<b>shop</b>"),
+        };
         IReadOnlyList<Alert> present = [new("FailedConnectors shop", finding, DateTimeOffset.UtcNow.AddHours(-3))];
         await using var server = await ConsoleServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
         server.Open(new ClusterClients(console.Client, null, null,

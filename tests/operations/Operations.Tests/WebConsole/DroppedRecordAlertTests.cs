@@ -50,8 +50,10 @@ public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposabl
             async () =>
             {
                 doctor = (await RunAsync("doctor", "--server", node.Address)).Output;
-                return doctor.Contains($"serious: The query {query} {OfQuery} Correct the producer", StringComparison.Ordinal)
-                    && doctor.Contains("serious: The connector export has dropped 200 of 202 records", StringComparison.Ordinal);
+                return doctor.Contains(
+                    $"serious: The query {query} {OfQuery} Correct the producer", StringComparison.Ordinal)
+                    && doctor.Contains(
+                        "serious: The connector export has dropped 200 of 202 records", StringComparison.Ordinal);
             },
             () => doctor);
         await WhenAlertedAsync($"firing DroppedRecords query {query}");
@@ -63,8 +65,10 @@ public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposabl
             async () =>
             {
                 metrics = await _http.GetStringAsync($"{node.Health}metrics");
-                return metrics.Contains($"milena_sql_dropped_records_total{{query=\"{query}\"}} 200", StringComparison.Ordinal)
-                    && metrics.Contains("milena_connect_dropped_records_total{connector=\"export\"} 200", StringComparison.Ordinal);
+                return metrics.Contains(
+                    $"milena_sql_dropped_records_total{{query=\"{query}\"}} 200", StringComparison.Ordinal)
+                    && metrics.Contains(
+                        "milena_connect_dropped_records_total{connector=\"export\"} 200", StringComparison.Ordinal);
             },
             () => metrics);
 
@@ -90,7 +94,8 @@ public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposabl
     }
 
     private static async Task SendAsync(ServiceNode node, string weight, int count) => await Task.WhenAll(
-        Enumerable.Range(0, count).Select(async _ => await node.Client.SendAsync("parcels", "a", $$"""{"weight_g":{{weight}}}""")));
+        Enumerable.Range(0, count)
+            .Select(async _ => await node.Client.SendAsync("parcels", "a", $$"""{"weight_g":{{weight}}}""")));
 
     private static async Task AssertCommandsShowDropsAsync(ServiceNode node, string query)
     {
@@ -103,12 +108,20 @@ public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposabl
         Assert.Matches("^Warning: 200 records were dropped.*offset 201, field WEIGHT_G.*130 g", pulled.Errors);
 
         var status = await RunAsync("connect", "status", "export", "--worker", $"{node.Connect}");
-        Assert.Contains("200 records were dropped. The last: topic parcels, partition 0, offset 201", status.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "200 records were dropped. The last: topic parcels, partition 0, offset 201",
+            status.Output,
+            StringComparison.Ordinal);
     }
 
     private static async Task AssertPagesShowDropsAsync(ServiceNode node, IPage page)
     {
-        foreach (var (path, text) in new[] { ("", OfQuery), ("connector?name=export", "200 records were"), ("sql", "200 records were") })
+        foreach (var (path, text) in new[]
+        {
+            ("", OfQuery),
+            ("connector?name=export", "200 records were"),
+            ("sql", "200 records were"),
+        })
         {
             await page.GotoAsync($"{node.Console}{path}");
             await Expect(page.GetByText(text).First).ToBeVisibleAsync();
@@ -123,18 +136,19 @@ public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposabl
     /// <returns>The query's id.</returns>
     private async Task<string> StartReadersAsync(ServiceNode node)
     {
-        using var created = await _http.PutAsJsonAsync($"{node.Connect}connectors/export/config", new Dictionary<string, string>
-        {
-            ["connector.class"] = "FileStreamSinkConnector",
-            ["file"] = _file,
-            ["topics"] = "parcels",
-            ["errors.tolerance"] = "all",
-            ["key.converter"] = "StringConverter",
-            ["value.converter.schemas.enable"] = "false",
-            ["transforms"] = "cast",
-            ["transforms.cast.type"] = "Cast$Value",
-            ["transforms.cast.spec"] = "weight_g:int32",
-        });
+        using var created = await _http.PutAsJsonAsync(
+            $"{node.Connect}connectors/export/config", new Dictionary<string, string>
+            {
+                ["connector.class"] = "FileStreamSinkConnector",
+                ["file"] = _file,
+                ["topics"] = "parcels",
+                ["errors.tolerance"] = "all",
+                ["key.converter"] = "StringConverter",
+                ["value.converter.schemas.enable"] = "false",
+                ["transforms"] = "cast",
+                ["transforms.cast.type"] = "Cast$Value",
+                ["transforms.cast.spec"] = "weight_g:int32",
+            });
         created.EnsureSuccessStatusCode();
         using var sql = new SqlClient(node.Sql.AbsoluteUri);
         var results = await sql.With("auto.offset.reset", "earliest").ExecuteAsync("""

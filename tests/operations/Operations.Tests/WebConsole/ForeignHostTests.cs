@@ -11,7 +11,9 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.WebConsole;
 
-/// <summary>A web site can make its own name resolve to a node's address. Its pages must not reach any HTTP service that way.</summary>
+/// <summary>
+/// A web site can make its own name resolve to a node's address. Its pages must not reach any HTTP service that way.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class ForeignHostTests
 {
@@ -19,8 +21,12 @@ public sealed class ForeignHostTests
     private const string Foreign = "page.test";
     private const string Browser = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 
-    private static readonly HttpClient Client = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Wait.Timeout };
-    private static readonly ServicePort[] Ports = [RegistryModule.Port, RestModule.Port, ConnectModule.Port, SqlModule.Port, ConsoleModule.Port];
+    private static readonly HttpClient Client = new(new SocketsHttpHandler { UseProxy = false })
+    {
+        Timeout = Wait.Timeout,
+    };
+    private static readonly ServicePort[] Ports =
+        [RegistryModule.Port, RestModule.Port, ConnectModule.Port, SqlModule.Port, ConsoleModule.Port];
 
     /// <summary>The headers of one request in each line.</summary>
     private static readonly string[] PageRequests =
@@ -75,7 +81,8 @@ public sealed class ForeignHostTests
             }
         }
 
-        await ExpectAsync(HttpStatusCode.Forbidden, new Uri(node.Sql, "/info"), Foreign, Browser, HttpVersion.Version20);
+        await ExpectAsync(
+            HttpStatusCode.Forbidden, new Uri(node.Sql, "/info"), Foreign, Browser, HttpVersion.Version20);
         await ExpectAsync(HttpStatusCode.OK, new Uri(node.Sql, "/info"), Foreign, "", HttpVersion.Version20);
     }
 
@@ -104,9 +111,11 @@ public sealed class ForeignHostTests
     [InlineData(null)]
     [InlineData(null, "*")]
     [InlineData(typeof(RejectedException), "localhost")]
-    public async Task A_port_on_all_addresses_checks_names_only_with_the_setting(Type? expectedError, params string[] allowed)
+    public async Task A_port_on_all_addresses_checks_names_only_with_the_setting(
+        Type? expectedError, params string[] allowed)
     {
-        var guard = new SiteGuard(IPAddress.Any, new HttpApi("test", [], _ => { }), new HttpSecurity { AllowedHosts = allowed });
+        var guard = new SiteGuard(
+            IPAddress.Any, new HttpApi("test", [], _ => { }), new HttpSecurity { AllowedHosts = allowed });
         var context = new DefaultHttpContext();
         context.Request.Headers.Host = Foreign;
         context.Request.Headers.Origin = $"http://{Foreign}";
@@ -123,7 +132,8 @@ public sealed class ForeignHostTests
     [InlineData("*.")]
     public void A_value_that_is_no_host_name_stops_the_start(string value)
     {
-        var error = Assert.Throws<StartupException>(() => HttpSettings.Read(new Dictionary<string, string> { [Setting] = value }));
+        var error = Assert.Throws<StartupException>(
+            () => HttpSettings.Read(new Dictionary<string, string> { [Setting] = value }));
 
         Assert.Contains(Setting, error.Message, StringComparison.Ordinal);
     }
@@ -138,7 +148,8 @@ public sealed class ForeignHostTests
         node.Console,
     ];
 
-    private static async Task ExpectAsync(HttpStatusCode expected, Uri url, string host, string headers, Version? version = null)
+    private static async Task ExpectAsync(
+        HttpStatusCode expected, Uri url, string host, string headers, Version? version = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, url)
         {
@@ -154,7 +165,9 @@ public sealed class ForeignHostTests
 
         using var response = await Client.SendAsync(request);
         var body = await response.Content.ReadAsStringAsync();
-        Assert.True(response.StatusCode == expected, $"{url} as {host} with [{headers}]: {response.StatusCode} instead of {expected}. {body}");
+        Assert.True(
+            response.StatusCode == expected,
+            $"{url} as {host} with [{headers}]: {response.StatusCode} instead of {expected}. {body}");
         if (expected == HttpStatusCode.Forbidden)
         {
             Assert.Contains(Setting, body, StringComparison.Ordinal);

@@ -21,14 +21,17 @@ public sealed class GroupPageTests(ConsoleFixture console)
         }
 
         var partition = new TopicPartition("lagging", 0);
-        (await console.Client.Admin.AlterGroupOffsetsAsync("lagging readers/1", new Dictionary<TopicPartition, long> { [partition] = 8 }))
+        (await console.Client.Admin.AlterGroupOffsetsAsync(
+            "lagging readers/1", new Dictionary<TopicPartition, long> { [partition] = 8 }))
             .ThrowIfFailed();
 
         var page = await console.OpenAsync("groups", zone: "Europe/Berlin");
         await page.GetByLabel("Search by name").EnterAsync("lagging r");
         // The search stands in the address once it is under way.
         await page.WaitForURLAsync(address => address.Contains("lagging", StringComparison.Ordinal));
-        await page.GetByRole(AriaRole.Row, new() { Name = "lagging readers/1 classic Empty 0 2 " }).GetByRole(AriaRole.Link).ClickAsync();
+        await page.GetByRole(AriaRole.Row, new() { Name = "lagging readers/1 classic Empty 0 2 " })
+            .GetByRole(AriaRole.Link)
+            .ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "lagging readers/1" })).ToBeVisibleAsync();
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Reset offsets" }).ClickAsync();
@@ -61,7 +64,9 @@ public sealed class GroupPageTests(ConsoleFixture console)
         await consumer.NextAsync(timeout);
 
         var page = await console.OpenAsync("groups?q=stuck-reader");
-        await page.GetByRole(AriaRole.Row, new() { Name = "stuck-reader classic Stable 1 unknown" }).GetByRole(AriaRole.Link).ClickAsync();
+        await page.GetByRole(AriaRole.Row, new() { Name = "stuck-reader classic Stable 1 unknown" })
+            .GetByRole(AriaRole.Link)
+            .ClickAsync();
 
         await Expect(page.GetByRole(AriaRole.Row, new() { Name = "0 unknown" })).ToBeVisibleAsync();
         await Expect(page.Locator("dd", new() { HasText = "unknown" })).ToBeVisibleAsync();
@@ -71,7 +76,8 @@ public sealed class GroupPageTests(ConsoleFixture console)
     public async Task Many_groups_are_summed_up_by_prefix_with_the_greatest_lag_first()
     {
         await console.Client.Admin.CreateTopicAsync("crowd", 1);
-        await Task.WhenAll(Enumerable.Range(0, 10).Select(async _ => await console.Client.SendAsync("crowd", "key", "value")));
+        await Task.WhenAll(
+            Enumerable.Range(0, 10).Select(async _ => await console.Client.SendAsync("crowd", "key", "value")));
         await Task.WhenAll(Enumerable.Range(0, 10).Select(async number =>
         {
             var team = number < 7 ? "ads" : "shop";

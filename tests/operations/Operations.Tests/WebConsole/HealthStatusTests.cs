@@ -40,27 +40,41 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         await client.SendAsync<string, string>("orders", "a", """{"v": 50.0}""");
         await using (var producer = client.CreateProducer(new ProducerOptions()))
         {
-            await producer.SendAsync("old", "a"u8.ToArray(), "news"u8.ToArray(), timestamp: DateTimeOffset.UtcNow.AddHours(-1));
+            await producer.SendAsync(
+                "old", "a"u8.ToArray(), "news"u8.ToArray(), timestamp: DateTimeOffset.UtcNow.AddHours(-1));
         }
 
         foreach (var group in new[] { "billing", "connect-password" })
         {
-            (await client.Admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, long> { [new("old", 0)] = 0 })).ThrowIfFailed();
+            (await client.Admin.AlterGroupOffsetsAsync(
+                group, new Dictionary<TopicPartition, long> { [new("old", 0)] = 0 })).ThrowIfFailed();
         }
 
         string[] sink = ["topics=orders", "key.converter=StringConverter", "value.converter.schemas.enable=false"];
         await CreateConnectorAsync(
             "store",
             [
-                .. sink, "connector.class=S3SinkConnector", "s3.bucket.name=orders", $"store.url=http://{_servers.Away}", "flush.size=1",
-                "aws.access.key.id=key", "aws.secret.access.key=secret", "format.class=io.confluent.connect.s3.format.json.JsonFormat",
+                .. sink,
+                "connector.class=S3SinkConnector",
+                "s3.bucket.name=orders",
+                $"store.url=http://{_servers.Away}",
+                "flush.size=1",
+                "aws.access.key.id=key",
+                "aws.secret.access.key=secret",
+                "format.class=io.confluent.connect.s3.format.json.JsonFormat",
             ]);
-        await CreateConnectorAsync("database", ["connector.class=JdbcSourceConnector", $"connection.url=jdbc:postgresql://{_servers.Away}/shop?user=u"]);
+        await CreateConnectorAsync(
+            "database",
+            ["connector.class=JdbcSourceConnector", $"connection.url=jdbc:postgresql://{_servers.Away}/shop?user=u"]);
         await CreateConnectorAsync(
             "password",
             [
-                .. sink, "connector.class=JdbcSinkConnector", $"connection.url=jdbc:postgresql://{_servers.Rejecting}/shop", "connection.user=shop",
-                "connection.password=wrong", "auto.create=true",
+                .. sink,
+                "connector.class=JdbcSinkConnector",
+                $"connection.url=jdbc:postgresql://{_servers.Rejecting}/shop",
+                "connection.user=shop",
+                "connection.password=wrong",
+                "auto.create=true",
             ]);
         await CreateConnectorAsync(
             "schema",
@@ -90,12 +104,15 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             late);
         Assert.DoesNotContain("connect-password", await RunDoctorAsync());
 
-        // A fixed fault disappears from every view. A full disk comes last, because it refuses the records of connectors too.
+        // A fixed fault disappears from every view. A full disk comes last, because it refuses the records of
+        // connectors too.
         await RunAsync("connect", "delete", "store", "database", "password", "--yes", "--worker", $"{_node.Connect}");
-        await RunAsync("connect", "apply", "schema", "--set", "value.converter=StringConverter", "--worker", $"{_node.Connect}");
+        await RunAsync(
+            "connect", "apply", "schema", "--set", "value.converter=StringConverter", "--worker", $"{_node.Connect}");
         await RunAsync("sql", $"{node.Sql}", "-e", "PAUSE ALL;");
         await Wait.UntilAsync(
-            async () => (await _http.GetStringAsync($"{_node.Health}metrics")).Contains("status=\"paused\"} 1", StringComparison.Ordinal),
+            async () => (await _http.GetStringAsync($"{_node.Health}metrics"))
+                .Contains("status=\"paused\"} 1", StringComparison.Ordinal),
             () => "the metrics call the query paused");
         await WaitUntilAllViewsShowAsync(page, certificate, late, "warning: The group connect-password has no members");
         (await client.Admin.DeleteGroupsAsync(["billing", "connect-password"])).ThrowIfFailed();
@@ -112,7 +129,10 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         _certificates.Dispose();
     }
 
-    /// <summary>The findings in order. Those of the machine's real disk are left out, and so are figures that change between two looks.</summary>
+    /// <summary>
+    /// The findings in order. Those of the machine's real disk are left out, and so are figures that change between two
+    /// looks.
+    /// </summary>
     private static List<string> NormalizeFindings(IEnumerable<string> findings) =>
     [
         .. findings.Where(finding => !finding.Contains(": The volume of ", StringComparison.Ordinal))
@@ -125,11 +145,13 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         using var output = new StringWriter();
         using var errors = new StringWriter();
         var exitCode = await new CommandList(NodeModules.All, "").RunAsync(arguments, new Terminal(output, errors));
-        Assert.True(exitCode == 0 || (exitCode == 1 && $"{errors}".Length == 0), $"{string.Join(' ', arguments)}: {errors}");
+        Assert.True(
+            exitCode == 0 || (exitCode == 1 && $"{errors}".Length == 0), $"{string.Join(' ', arguments)}: {errors}");
         return output.ToString();
     }
 
-    private static string[] Lines(string text) => text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    private static string[] Lines(string text) =>
+        text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     [GeneratedRegex(@"\d+ MiB free")]
     private static partial Regex FreeSpace();
@@ -153,7 +175,8 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
     private Task<string> RunDoctorAsync()
     {
         var settings = $"security.protocol=SSL\nssl.truststore.location={_certificates.Authority.Replace('\\', '/')}";
-        return RunAsync("doctor", "--server", _node.Address, "--config", _certificates.Write("client.properties", settings));
+        return RunAsync(
+            "doctor", "--server", _node.Address, "--config", _certificates.Write("client.properties", settings));
     }
 
     private async Task CreateConnectorAsync(string name, string[] settings)
@@ -164,16 +187,23 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
         Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
     }
 
-    /// <summary>Waits until the result has these findings and no others, and every place shows it word for word.</summary>
+    /// <summary>
+    /// Waits until the result has these findings and no others, and every place shows it word for word.
+    /// </summary>
     private async Task WaitUntilAllViewsShowAsync(IPage page, params string[] patterns)
     {
         // Only the webhook announces changes. The other views are polled.
-        await _alerted.WhenAsync(() => Matches(NormalizeFindings(_firing.Values)), () => string.Join('\n', _firing.Values), string.Join("; ", patterns));
+        await _alerted.WhenAsync(
+            () => Matches(NormalizeFindings(_firing.Values)),
+            () => string.Join('\n', _firing.Values),
+            string.Join("; ", patterns));
         var seen = "";
         await Wait.UntilAsync(
             async () =>
             {
-                var ready = JsonNode.Parse(await _http.GetStringAsync($"{_node.Health}health/ready"))!["warnings"]?.AsArray() ?? [];
+                var ready = JsonNode.Parse(
+                    await _http.GetStringAsync($"{_node.Health}health/ready"))!["warnings"]?.AsArray()
+                    ?? [];
                 var result = NormalizeFindings(ready.Select(node => (string)node!));
                 seen = $"/health/ready:\n{string.Join('\n', result)}";
                 if (!Matches(result))
@@ -187,7 +217,8 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                     return NormalizeFindings(findings).SequenceEqual(expected);
                 }
 
-                if (!Agrees("webhook", _firing.Values, result) || !Agrees("metrics", await ReadMetricFindingsAsync(), result))
+                if (!Agrees("webhook", _firing.Values, result)
+                    || !Agrees("metrics", await ReadMetricFindingsAsync(), result))
                 {
                     return false;
                 }
@@ -198,7 +229,10 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                     .Where(line => !Regex.IsMatch(line, @"^(notice: |\w+: (A process may|The machine has))"));
                 var alerts = await ReadPageFindingsAsync(page, "alerts");
                 var overview = await ReadPageFindingsAsync(page, "");
-                return Agrees("connect status", status.Where(line => line.Contains(": ")), result.Where(text => text.Contains("The connector")))
+                return Agrees(
+                    "connect status",
+                    status.Where(line => line.Contains(": ")),
+                    result.Where(text => text.Contains("The connector")))
                     && Agrees("doctor", doctor, result)
                     && Agrees("alerts", alerts, result)
                     && Agrees("overview", overview, result.Intersect(NormalizeFindings(overview)))
@@ -207,13 +241,16 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             () => $"all places say {string.Join("; ", patterns)}\n{seen}");
 
         bool Matches(List<string> findings) =>
-            findings.Count == patterns.Length && patterns.All(pattern => findings.Exists(finding => Regex.IsMatch(finding, $"^{pattern}")));
+            findings.Count == patterns.Length
+            && patterns.All(pattern => findings.Exists(finding => Regex.IsMatch(finding, $"^{pattern}")));
     }
 
     private async Task<List<string>> ReadMetricFindingsAsync() =>
     [
         .. AlertMetric().Matches(await _http.GetStringAsync($"{_node.Health}metrics"))
-            .Select(match => Regex.Unescape($"{match.Groups["danger"]}: {match.Groups["problem"]} {match.Groups["remedy"]}")),
+            .Select(
+                match =>
+                    Regex.Unescape($"{match.Groups["danger"]}: {match.Groups["problem"]} {match.Groups["remedy"]}")),
     ];
 
     private async Task<string[]> ReadPageFindingsAsync(IPage page, string path)

@@ -33,7 +33,8 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
     public async Task One_click_installs_on_three_nodes_and_a_fourth_gets_it_later_without_the_feed()
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts four nodes: set PROFILE=nightly.");
-        PluginBuild.Pack(_feed.FullName, "Acme.Words", "1.0.0", [], "", ("lib/net8.0/Acme.Words.dll", PluginBuild.Words("1.0.0")));
+        PluginBuild.Pack(
+            _feed.FullName, "Acme.Words", "1.0.0", [], "", ("lib/net8.0/Acme.Words.dll", PluginBuild.Words("1.0.0")));
         PluginBuild.Pack(_feed.FullName, "Acme.Empty", "1.0.0", [], "milena-connect sink");
         PackSay("1.0.0");
         await Task.WhenAll(_members[..3].Select(member => StartAsync(member, hasFeed: member.Id == 1)));
@@ -43,7 +44,10 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
         await Expect(Card(page, "Acme.Say")).ToContainTextAsync("Says things.");
         await Expect(page.GetByText("only the users in milena.connect.hub.installers")).ToBeVisibleAsync();
         await Expect(Button(page.GetByRole(AriaRole.Article), "Install")).ToHaveCountAsync(0);
-        Assert.Contains("User:sam may not install", await RunAsync(_members[0], "sam", 1, "install", "Acme.Say"), StringComparison.Ordinal);
+        Assert.Contains(
+            "User:sam may not install",
+            await RunAsync(_members[0], "sam", 1, "install", "Acme.Say"),
+            StringComparison.Ordinal);
 
         page = await OpenAsync(Installer, _members[0]);
         var say = Card(page, "Acme.Say");
@@ -70,7 +74,8 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
         await StartAsync(_members[3], hasFeed: false);
         await Expect(say).ToContainTextAsync("1.1.0 Ready on nodes 1, 2, 3, 4");
         await PreviewAsync(_members[3], "1.1.0 says 1.0.0");
-        Assert.Contains("have it ready: 1, 2, 3, 4", await RunAsync(_members[1], Installer, 0, "list"), StringComparison.Ordinal);
+        Assert.Contains(
+            "have it ready: 1, 2, 3, 4", await RunAsync(_members[1], Installer, 0, "list"), StringComparison.Ordinal);
 
         // The last version stays while a connector needs it.
         var connector = new Uri(_members[3].Connect, "connectors/says/config");
@@ -82,7 +87,10 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
         await RemoveAsync(page, "1.1.0");
         await Expect(say).ToContainTextAsync("Delete or change these connectors first: says");
         (await _http.DeleteAsync(new Uri(_members[3].Connect, "connectors/says"))).EnsureSuccessStatusCode();
-        Assert.Contains("1.1.0 is removed", await RunAsync(_members[2], Installer, 0, "remove", "Acme.Say"), StringComparison.Ordinal);
+        Assert.Contains(
+            "1.1.0 is removed",
+            await RunAsync(_members[2], Installer, 0, "remove", "Acme.Say"),
+            StringComparison.Ordinal);
         await Expect(say).ToHaveCountAsync(0);
         foreach (var member in _members)
         {
@@ -90,13 +98,16 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
         }
     }
 
-    private static ILocator Card(IPage page, string id) => page.GetByRole(AriaRole.Article, new() { Name = id, Exact = true });
+    private static ILocator Card(IPage page, string id) =>
+        page.GetByRole(AriaRole.Article, new() { Name = id, Exact = true });
 
-    private static ILocator Button(ILocator within, string name) => within.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
+    private static ILocator Button(ILocator within, string name) =>
+        within.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
 
     private static async Task ChooseAsync(IPage page, string filter, string choice)
     {
-        var link = page.GetByRole(AriaRole.Navigation, new() { Name = filter }).GetByRole(AriaRole.Link, new() { Name = choice });
+        var link = page.GetByRole(AriaRole.Navigation, new() { Name = filter })
+            .GetByRole(AriaRole.Link, new() { Name = choice });
         await link.ClickAsync();
         await Expect(link).ToHaveAttributeAsync("aria-current", "true");
     }
@@ -111,8 +122,13 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
     {
         string[] all = ["connect", .. arguments, "--worker", $"http://{user}:{Password}@{member.Connect.Authority}"];
         using var process = Process.Start(
-            new ProcessStartInfo(NodeProcess.Program, all) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var printed = string.Concat(await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync()));
+            new ProcessStartInfo(NodeProcess.Program, all)
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            })!;
+        var printed = string.Concat(
+            await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync()));
         await process.WaitForExitAsync();
         Assert.True(process.ExitCode == exitCode, $"Exit code {process.ExitCode}: {printed}");
         return printed;

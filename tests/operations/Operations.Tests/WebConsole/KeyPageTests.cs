@@ -18,8 +18,15 @@ public sealed class KeyPageTests(ConsoleFixture console)
     {
         const string topic = "keys-console";
         await console.Client.Admin.CreateTopicAsync(
-            topic, 1, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true", [KeyIndexes.ConditionalOnlySetting] = "true" });
-        await console.Client.Keys.AppendRecordsAsync<string, string>(topic, "<b>ada</b>", KeyVersion.None, [new("opened"), new("paid")]);
+            topic,
+            1,
+            configs: new Dictionary<string, string>
+            {
+                [KeyIndexes.Setting] = "true",
+                [KeyIndexes.ConditionalOnlySetting] = "true",
+            });
+        await console.Client.Keys.AppendRecordsAsync<string, string>(
+            topic, "<b>ada</b>", KeyVersion.None, [new("opened"), new("paid")]);
         await console.Client.Keys.AppendAsync(topic, "bob", KeyVersion.None, "of another key");
 
         var page = await console.OpenAsync($"topics/{topic}?limit=1");
@@ -60,7 +67,8 @@ public sealed class KeyPageTests(ConsoleFixture console)
     public async Task Enter_looks_a_key_up_and_turning_the_index_off_needs_a_confirmation()
     {
         const string topic = "keys-guarded";
-        await console.Client.Admin.CreateTopicAsync(topic, 2, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await console.Client.Admin.CreateTopicAsync(
+            topic, 2, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
         await console.Client.Keys.AppendAsync(topic, "ada", KeyVersion.None, "opened");
 
         var page = await console.OpenAsync($"topics/{topic}");
@@ -92,7 +100,13 @@ public sealed class KeyPageTests(ConsoleFixture console)
         const string topic = "schedules-guarded";
         await console.Client.Admin.CreateTopicAsync("guarded-target", 1);
         await console.Client.Admin.CreateTopicAsync(
-            topic, 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["milena.schedule.target"] = "guarded-target" });
+            topic,
+            1,
+            configs: new Dictionary<string, string>
+            {
+                ["cleanup.policy"] = "compact",
+                ["milena.schedule.target"] = "guarded-target",
+            });
 
         var page = await console.OpenAsync($"topics/{topic}");
         await Expect(Button(page, "Add partitions")).ToBeDisabledAsync();
@@ -103,13 +117,16 @@ public sealed class KeyPageTests(ConsoleFixture console)
     public async Task A_read_only_console_reads_keys_and_does_not_append()
     {
         const string topic = "keys-read-only";
-        await console.Client.Admin.CreateTopicAsync(topic, 1, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await console.Client.Admin.CreateTopicAsync(
+            topic, 1, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
         await using var client = MilenaClient.Connect(new ReadOnlyTransport(new TcpTransport()), console.Address);
         var keys = new TopicReader(client, null).Keys;
         Assert.True(await keys.HasIndexAsync(topic));
-        var error = await Assert.ThrowsAsync<ClientException>(() => keys.AppendAsync(topic, [], KeyVersion.Any, [new([])]));
+        var error =
+            await Assert.ThrowsAsync<ClientException>(() => keys.AppendAsync(topic, [], KeyVersion.Any, [new([])]));
         Assert.Equal(ErrorCode.PolicyViolation, error.Code);
     }
 
-    private static ILocator Button(IPage page, string name) => page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
+    private static ILocator Button(IPage page, string name) =>
+        page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
 }

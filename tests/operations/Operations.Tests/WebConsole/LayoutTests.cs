@@ -17,9 +17,14 @@ public sealed class LayoutTests(ConsoleFixture console)
     {
         var page = await console.OpenAsync("");
         await page.WhenInteractiveAsync();
-        foreach (var name in new[] { "Topics", "Groups", "Schemas", "Connectors", "SQL", "Flow", "Brokers", "Overview" })
+        foreach (var name in new[]
         {
-            await page.GetByRole(AriaRole.Navigation).GetByRole(AriaRole.Link, new() { Name = name, Exact = true }).ClickAsync();
+            "Topics", "Groups", "Schemas", "Connectors", "SQL", "Flow", "Brokers", "Overview",
+        })
+        {
+            await page.GetByRole(AriaRole.Navigation)
+                .GetByRole(AriaRole.Link, new() { Name = name, Exact = true })
+                .ClickAsync();
             await Expect(page.GetByRole(AriaRole.Heading, new() { Name = name, Level = 1 })).ToBeVisibleAsync();
         }
     }
@@ -30,11 +35,17 @@ public sealed class LayoutTests(ConsoleFixture console)
         var page = await console.OpenAsync("schemas");
         await page.WhenInteractiveAsync();
         (string, string)[] sections =
-            [("schema/edit", "Schemas"), ("connector/edit", "Connectors"), ("connector/plugins", "Plug-ins"), ("group?id=a/b", "Groups")];
+            [
+                ("schema/edit", "Schemas"),
+                ("connector/edit", "Connectors"),
+                ("connector/plugins", "Plug-ins"),
+                ("group?id=a/b", "Groups"),
+            ];
         foreach (var (path, section) in sections)
         {
             await page.EvaluateAsync("path => Blazor.navigateTo(path)", path);
-            await Expect(page.Locator(".console-menu .mud-nav-link:is(.active, .console-section > *)")).ToHaveTextAsync([section]);
+            await Expect(page.Locator(".console-menu .mud-nav-link:is(.active, .console-section > *)"))
+                .ToHaveTextAsync([section]);
         }
     }
 
@@ -44,7 +55,8 @@ public sealed class LayoutTests(ConsoleFixture console)
     {
         var page = await console.OpenAsync("group");
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Groups", Level = 1 })).ToBeVisibleAsync();
-        await page.EvaluateAsync("milena.search(new URL('/topics', location).href, new URL('/topics?q=late', location).href)");
+        await page.EvaluateAsync(
+            "milena.search(new URL('/topics', location).href, new URL('/topics?q=late', location).href)");
         await page.EvaluateAsync("milena.search(location.href, new URL('/groups?q=typed', location).href)");
         await Expect(page).ToHaveURLAsync(new Regex("/groups\\?q=typed$"));
         await Expect(page.GetByLabel("Search by name")).ToHaveValueAsync("typed");
@@ -65,22 +77,28 @@ public sealed class LayoutTests(ConsoleFixture console)
         }
 
         await Expect(page.GetByRole(AriaRole.Alert))
-            .ToHaveTextAsync("The node does not respond. This page shows what it last knew, and reconnects by itself when the node is back.");
+            .ToHaveTextAsync(
+                "The node does not respond. This page shows what it last knew, and reconnects by itself when the node is back.");
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Topics", Level = 1 })).ToBeVisibleAsync();
 
         await using var again = await ConsoleServer.BindAsync(listen);
         again.Open(clients);
         await Expect(page.GetByRole(AriaRole.Alert)).ToBeHiddenAsync();
-        await page.GetByRole(AriaRole.Navigation).GetByRole(AriaRole.Link, new() { Name = "Groups", Exact = true }).ClickAsync();
+        await page.GetByRole(AriaRole.Navigation)
+            .GetByRole(AriaRole.Link, new() { Name = "Groups", Exact = true })
+            .ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Groups", Level = 1 })).ToBeVisibleAsync();
     }
 
     [SkippableFact]
     public async Task Times_stand_in_the_zone_of_the_browser_until_UTC_is_chosen()
     {
-        await console.Client.Admin.CreateTopicAsync("zones", configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
-        await console.Client.SendAsync("zones", "summer", "1", timestamp: new DateTimeOffset(2024, 7, 1, 12, 0, 0, TimeSpan.Zero));
-        await console.Client.SendAsync("zones", "winter", "2", timestamp: new DateTimeOffset(2025, 1, 1, 12, 0, 0, TimeSpan.Zero));
+        await console.Client.Admin.CreateTopicAsync(
+            "zones", configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+        await console.Client.SendAsync(
+            "zones", "summer", "1", timestamp: new DateTimeOffset(2024, 7, 1, 12, 0, 0, TimeSpan.Zero));
+        await console.Client.SendAsync(
+            "zones", "winter", "2", timestamp: new DateTimeOffset(2025, 1, 1, 12, 0, 0, TimeSpan.Zero));
         var page = await console.OpenAsync("topics/zones", zone: "Europe/Berlin");
         await Expect(page.GetByText("2024-07-01 14:00:00.000+02:00")).ToBeVisibleAsync();
         await Expect(page.GetByText("2025-01-01 13:00:00.000+01:00")).ToBeVisibleAsync();

@@ -30,13 +30,15 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
             "milena.console.mask.fields=peo*:key",
             "milena.console.mask.except=User:ada");
         using var http = new HttpClient();
-        http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String("ada:pw"u8));
+        http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue(
+            "Basic", Convert.ToBase64String("ada:pw"u8));
         var tagged = new
         {
             schema = """{"type":"record","name":"Person","fields":[{"name":"email","type":"string"},{"name":"town","type":"string"}]}""",
             metadata = new { tags = new Dictionary<string, string[]> { ["Person.email"] = ["PII"] } },
         };
-        (await http.PostAsJsonAsync(new Uri(node.Registry, "subjects/people-value/versions"), tagged)).EnsureSuccessStatusCode();
+        (await http.PostAsJsonAsync(new Uri(node.Registry, "subjects/people-value/versions"), tagged))
+            .EnsureSuccessStatusCode();
         byte[] person = [0, 0, 0, 0, 1, 12, .. "secret"u8, 8, .. "Bern"u8];
         await node.Client.SendAsync("people", "secret", person);
         await node.Client.SendAsync("people", "secret", person);
@@ -71,18 +73,26 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
     public async Task SQL_that_reads_records_and_previews_are_refused()
     {
         await using var session = new UserClusterSession(
-            new ClusterClients(console.Client, console.Registry, console.Connect, console.Sql) { Masks = new MaskRules(["PII"], []) },
+            new ClusterClients(console.Client, console.Registry, console.Connect, console.Sql)
+            {
+                Masks = new MaskRules(["PII"], []),
+            },
             ownsClient: false);
         var sql = session.OpenSql()!;
         await sql.ExecuteAsync("show streams;");
-        foreach (var statement in new[] { "PRINT people;", "SHOW TOPICS; /* SHOW */ CREATE STREAM copy AS SELECT * FROM people;" })
+        foreach (var statement in new[]
+        {
+            "PRINT people;",
+            "SHOW TOPICS; /* SHOW */ CREATE STREAM copy AS SELECT * FROM people;",
+        })
         {
             await AssertRejectedAsync<SqlClientException>(() => sql.ExecuteAsync(statement));
         }
 
         await AssertRejectedAsync<SqlClientException>(() => sql.OpenQueryAsync("SELECT * FROM people;"));
         await AssertRejectedAsync<ServiceException>(
-            () => new ConnectorAdministration(session.Http, console.Connect).PreviewAsync("any", new Dictionary<string, string?>()));
+            () => new ConnectorAdministration(session.Http, console.Connect)
+                .PreviewAsync("any", new Dictionary<string, string?>()));
     }
 
     [Fact]
@@ -101,5 +111,6 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
 
     private static async Task AssertRejectedAsync<T>(Func<Task> request)
         where T : Exception =>
-        Assert.Contains("masks fields for you", (await Assert.ThrowsAnyAsync<T>(request)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "masks fields for you", (await Assert.ThrowsAnyAsync<T>(request)).Message, StringComparison.Ordinal);
 }

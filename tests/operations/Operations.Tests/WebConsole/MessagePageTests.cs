@@ -70,7 +70,8 @@ public sealed class MessagePageTests(ConsoleFixture console)
     public async Task Large_values_open_level_by_level_and_bytes_are_a_dump()
     {
         await console.Client.Admin.CreateTopicAsync("messages-large", partitions: 1);
-        await console.Client.SendAsync("messages-large", "json", $$"""{"inner":{"deep":1},"text":"{{new string('x', 500_000)}}"}""");
+        await console.Client.SendAsync(
+            "messages-large", "json", $$"""{"inner":{"deep":1},"text":"{{new string('x', 500_000)}}"}""");
         await console.Client.SendAsync("messages-large", "bytes", new byte[] { 0x89, 0x50, 0x4e, 0x47, 0 });
         var page = await console.OpenAsync("topics/messages-large");
         await page.GetByRole(AriaRole.Button, new() { Name = "offset 1" }).ClickAsync();
@@ -89,7 +90,8 @@ public sealed class MessagePageTests(ConsoleFixture console)
         await console.Client.Admin.CreateTopicAsync("messages-produced", partitions: 1);
         const string schema = """{"type":"record","name":"Order","fields":[{"name":"sku","type":"string"},{"name":"count","type":"int"}]}""";
         using var http = new HttpClient();
-        (await http.PostAsJsonAsync(new Uri(console.Registry, "subjects/messages-produced-value/versions"), new { schema }))
+        (await http.PostAsJsonAsync(
+            new Uri(console.Registry, "subjects/messages-produced-value/versions"), new { schema }))
             .EnsureSuccessStatusCode();
 
         var page = await console.OpenAsync("topics/messages-produced?tab=messages");

@@ -27,12 +27,19 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         var client = node.Client;
         var address = node.Console;
         await client.Admin.StartMirrorAsync(
-            "old", new Dictionary<string, string> { ["bootstrap.servers"] = console.Address, ["topics"] = "mirrored", ["switch.quiet.ms"] = "100" });
+            "old",
+            new Dictionary<string, string>
+            {
+                ["bootstrap.servers"] = console.Address,
+                ["topics"] = "mirrored",
+                ["switch.quiet.ms"] = "100",
+            });
         using var http = new HttpClient { BaseAddress = node.Health };
         await WaitForTextAsync(http, "metrics", "milena_mirror_lag_records{mirror=\"old\",topic=\"mirrored\"} 0\n");
 
         await page.GotoAsync(new Uri(address, "flow").AbsoluteUri);
-        await Expect(page.GetByRole(AriaRole.Link, new() { NameRegex = new($"^old ?Mirror of {console.Address}") })).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Link, new() { NameRegex = new($"^old ?Mirror of {console.Address}") }))
+            .ToBeVisibleAsync();
         await page.GetByRole(AriaRole.Link, new() { NameRegex = new("^mirrored ?Topic") }).ClickAsync();
         await Expect(page.GetByText("Read-only: its records come from the source")).ToBeVisibleAsync();
         await Expect(page.GetByText("from the source", new() { Exact = true })).ToBeVisibleAsync();
@@ -57,16 +64,19 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         await client.SendAsync("mirrored", "key", "written here");
 
         await console.Client.SendAsync("mirrored", "key", "left behind");
-        await WaitForTextAsync(http, "metrics", "milena_alert{id=\"IncompleteMirrors old back notes\",danger=\"serious\"} 1\n");
+        await WaitForTextAsync(
+            http, "metrics", "milena_alert{id=\"IncompleteMirrors old back notes\",danger=\"serious\"} 1\n");
         // Any status but 200 would throw: the node stays ready.
         await WaitForTextAsync(http, "health/ready", "The mirror old warns of mirrored");
         await page.GotoAsync(address.AbsoluteUri);
-        await Expect(page.Locator(".finding", new() { HasText = "The mirror old warns of mirrored" }).GetByRole(AriaRole.Link))
+        await Expect(
+            page.Locator(".finding", new() { HasText = "The mirror old warns of mirrored" }).GetByRole(AriaRole.Link))
             .ToHaveAttributeAsync("href", "mirrors?name=old");
         await page.Context.CloseAsync();
     }
 
-    private static ILocator Button(IPage page, string name) => page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
+    private static ILocator Button(IPage page, string name) =>
+        page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
 
     private static Task WaitForTextAsync(HttpClient http, string path, string text)
     {

@@ -23,11 +23,14 @@ public sealed class MultiClusterTests(ConsoleFixture console)
         await page.GetByRole(AriaRole.Button, new() { Name = "This cluster" }).ClickAsync();
         await page.GetByText("open", new() { Exact = true }).ClickAsync();
         await Expect(page).ToHaveURLAsync(new Regex("/clusters/open/$"));
-        await page.GetByRole(AriaRole.Navigation).GetByRole(AriaRole.Link, new() { Name = "Topics", Exact = true }).ClickAsync();
+        await page.GetByRole(AriaRole.Navigation)
+            .GetByRole(AriaRole.Link, new() { Name = "Topics", Exact = true })
+            .ClickAsync();
         await page.GetByLabel("Search by name").EnterAsync("elsewhere");
         await Expect(page).ToHaveURLAsync(new Regex("/clusters/open/topics\\?q=elsewhere$"));
         await page.GetByRole(AriaRole.Link, new() { Name = "elsewhere" }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "card" })).ToContainTextAsync(new Regex("card\\W+•••"));
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "card" }))
+            .ToContainTextAsync(new Regex("card\\W+•••"));
         await Expect(page.GetByText("Read-only", new() { Exact = true })).ToBeVisibleAsync();
     }
 
@@ -64,7 +67,9 @@ public sealed class MultiClusterTests(ConsoleFixture console)
         using var node = new NodeProcess();
         var file = Path.Combine(node.Data, "shared.properties");
         File.WriteAllText(file, $"bootstrap.servers={console.Address}\nsasl.password=secret");
-        var (_, error) = NodeProcess.RunToFailure("start", "--data", node.Data, "--set", $"milena.console.clusters={file}");
-        Assert.Contains("All users of the console would share the credentials in sasl.password", error, StringComparison.Ordinal);
+        var (_, error) = NodeProcess.RunToFailure(
+            "start", "--data", node.Data, "--set", $"milena.console.clusters={file}");
+        Assert.Contains(
+            "All users of the console would share the credentials in sasl.password", error, StringComparison.Ordinal);
     }
 }

@@ -18,7 +18,10 @@ public sealed class OverviewPageTests(ConsoleFixture console)
         await page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Link, new() { Name = "Brokers" }).ClickAsync();
         await Expect(page.Locator("td[data-label=Version]")).ToHaveTextAsync(new Regex(@"^\d+\.\d+"));
         await Expect(page.Locator("td[data-label=CPU]")).ToContainTextAsync("%");
-        await page.GetByRole(AriaRole.Row).Filter(new() { HasText = "127.0.0.1" }).GetByRole(AriaRole.Link).ClickAsync();
+        await page.GetByRole(AriaRole.Row)
+            .Filter(new() { HasText = "127.0.0.1" })
+            .GetByRole(AriaRole.Link)
+            .ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Broker 1", Level = 1 })).ToBeVisibleAsync();
         await Expect(page.GetByRole(AriaRole.Columnheader, new() { Name = "Free" })).ToBeVisibleAsync();
         await Expect(page.Locator(".chart-plot")).ToHaveCountAsync(4);
@@ -40,13 +43,16 @@ public sealed class OverviewPageTests(ConsoleFixture console)
         await Expect(page.Locator("td[data-label=Traffic]")).ToHaveTextAsync("unknown");
     }
 
-    /// <remarks>What a browser paints before any script has run. A node that has just started needs longer for its first look.</remarks>
+    /// <remarks>
+    /// What a browser paints before any script has run. A node that has just started needs longer for its first look.
+    /// </remarks>
     [Fact]
     public async Task Comes_with_the_first_response()
     {
         using var http = new HttpClient();
         var page = await Wait.UntilAsync(
-            () => http.GetStringAsync(console.Console), html => html.Contains("of 1 in the cluster", StringComparison.Ordinal));
+            () => http.GetStringAsync(console.Console),
+            html => html.Contains("of 1 in the cluster", StringComparison.Ordinal));
         Assert.Contains("Groups with the highest lag", page, StringComparison.Ordinal);
     }
 }

@@ -2,7 +2,10 @@ using Microsoft.Playwright;
 
 namespace Milena.Operations.Tests.WebConsole;
 
-/// <summary>Keeps a page's own timing out of the tests. The driver acts faster than a user, and within the moments in which a page settles.</summary>
+/// <summary>
+/// Keeps a page's own timing out of the tests. The driver acts faster than a user, and within the moments in which a
+/// page settles.
+/// </summary>
 internal static class PageActions
 {
     /// <summary>Runs in each page before its own scripts.</summary>
@@ -23,19 +26,25 @@ internal static class PageActions
             document.body.dataset.notices = [...notices.add(notice.textContent)].join())).observe(document, { childList: true, subtree: true });
         """;
 
-    /// <summary>Replaces a field's text. The driver's own way takes two steps, between which a new dialog or page may take the focus.</summary>
+    /// <summary>
+    /// Replaces a field's text. The driver's own way takes two steps, between which a new dialog or page may take the
+    /// focus.
+    /// </summary>
     public static async Task EnterAsync(this ILocator field, string text)
     {
         await field.WaitForAsync();
         await Assertions.Expect(field).ToBeEditableAsync();
         await field.EvaluateAsync(
-            "(field, text) => { field.focus(); field.select(); document.execCommand(text ? 'insertText' : 'delete', false, text); }", text);
+            "(field, text) => { field.focus(); field.select(); document.execCommand(text ? 'insertText' : 'delete', false, text); }",
+            text);
     }
 
     /// <summary>Completes when the page shows, or has shown, a notice with this text.</summary>
     public static Task WhenNoticeIsShownAsync(this IPage page, string text) =>
         page.Locator($"body[data-notices*='{text}']").WaitForAsync(new() { State = WaitForSelectorState.Attached });
 
-    /// <summary>The overview comes as plain HTML first. Its elements are replaced when the browser has connected.</summary>
+    /// <summary>
+    /// The overview comes as plain HTML first. Its elements are replaced when the browser has connected.
+    /// </summary>
     public static Task WhenInteractiveAsync(this IPage page) => page.Locator("main[data-interactive]").WaitForAsync();
 }

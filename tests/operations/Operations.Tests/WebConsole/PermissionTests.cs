@@ -26,7 +26,8 @@ public sealed class PermissionTests(ConsoleFixture console)
     public async Task A_user_is_offered_what_its_rules_on_a_prefix_allow()
     {
         var closed = await console.ClosedAsync();
-        await closed.AllowAsync("vera", AclOperation.Create, AclOperation.Alter, AclOperation.Write, AclOperation.DescribeConfigs);
+        await closed.AllowAsync(
+            "vera", AclOperation.Create, AclOperation.Alter, AclOperation.Write, AclOperation.DescribeConfigs);
         await closed.Client.Admin.CreateTopicAsync("vera-orders");
         var page = await closed.OpenAsync(console, "vera", "topics");
         await Expect(Button(page, "Create topic")).ToBeVisibleAsync();
@@ -54,9 +55,11 @@ public sealed class PermissionTests(ConsoleFixture console)
         await Button(page, "Log out").ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "You have logged out" })).ToBeVisibleAsync();
         await Expect(other.GetByRole(AriaRole.Heading, new() { Name = "You have logged out" })).ToBeVisibleAsync();
-        var response = await page.RunAndWaitForResponseAsync(() => page.EvaluateAsync("location.assign('/')"), closed.Console.AbsoluteUri);
+        var response = await page.RunAndWaitForResponseAsync(
+            () => page.EvaluateAsync("location.assign('/')"), closed.Console.AbsoluteUri);
         Assert.Equal(401, response.Status);
     }
 
-    private static ILocator Button(IPage page, string name) => page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
+    private static ILocator Button(IPage page, string name) =>
+        page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
 }

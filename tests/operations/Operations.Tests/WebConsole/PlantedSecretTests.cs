@@ -12,7 +12,10 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Milena.Operations.Tests.WebConsole;
 
-/// <summary>Gives connectors secrets in every form, and a service that quotes them in its errors. Then searches all outputs of a real node.</summary>
+/// <summary>
+/// Gives connectors secrets in every form, and a service that quotes them in its errors. Then searches all outputs of a
+/// real node.
+/// </summary>
 [Collection(ConsoleFixture.Name)]
 [Trait("Set", "Full")]
 public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
@@ -36,7 +39,8 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
 
     private string[] AtWorker => ["--worker", Worker, "--config", PathOf("login")];
 
-    private string[] AtCluster => [.. AtWorker, "--server", _node.Address, "--sql", Sql, "--registry", $"http://{GetServiceAddress(4)}"];
+    private string[] AtCluster =>
+        [.. AtWorker, "--server", _node.Address, "--sql", Sql, "--registry", $"http://{GetServiceAddress(4)}"];
 
     public async Task InitializeAsync()
     {
@@ -45,12 +49,14 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
             var request = context.Request;
             var headers = context.Request.Headers;
             context.Response.StatusCode = request.Path == "/busy" ? 503 : 400;
-            return context.Response.WriteAsync($"{Quote} {request.Query["api_key"]} {headers.Authorization} {headers["X-Shop"]} {headers["X-Pin"]}");
+            return context.Response.WriteAsync(
+                $"{Quote} {request.Query["api_key"]} {headers.Authorization} {headers["X-Shop"]} {headers["X-Pin"]}");
         });
         await File.WriteAllTextAsync(PathOf("login"), "basic.auth.user.info=ada:wonderland");
         await File.WriteAllTextAsync(PathOf("provided"), $"key={Secret}-provided");
         await Task.Run(() => _node.Start(
-            "--connect-listen", GetServiceAddress(0), "--sql-listen", GetServiceAddress(1), "--console-listen", GetServiceAddress(2), "--metrics-listen", GetServiceAddress(3), "--registry-listen", GetServiceAddress(4),
+            "--connect-listen", GetServiceAddress(0), "--sql-listen", GetServiceAddress(1), "--console-listen",
+            GetServiceAddress(2), "--metrics-listen", GetServiceAddress(3), "--registry-listen", GetServiceAddress(4),
             "--set", "milena.http.authentication=basic",
             "--set", "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
                 + "user_ada=\"wonderland\" user_vera=\"wonderland\";",
@@ -63,13 +69,19 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
             "--set", "connect.config.providers=file",
             "--set", "connect.config.providers.file.class=FileConfigProvider"));
         _client = MilenaClient.Connect(_node.Address);
-        await _client.Admin.CreateAclsAsync([new(AclResourceType.Cluster, "kafka-cluster", "User:vera", AclOperation.Describe)]);
+        await _client.Admin.CreateAclsAsync(
+            [new(AclResourceType.Cluster, "kafka-cluster", "User:vera", AclOperation.Describe)]);
         await _client.Admin.EnsureTopicsAsync([new NewTopic("orders"), new NewTopic("letters")]);
         await _client.SendAsync("orders", "1", "{}");
         await CreateConnectorAsync(
-            "feed", "connector.class=HttpSource", "kafka.topic=feed", $"http.request.url={_service.Address}busy?api_key={Secret}-url",
-            $"http.request.headers=Authorization: Bearer {Secret}-header", "http.request.method=POST",
-            $$"""http.request.body={"password":"{{Secret}}-body"}""", $"http.request.headers.sensitive=X-Pin: {Secret}-declared");
+            "feed",
+            "connector.class=HttpSource",
+            "kafka.topic=feed",
+            $"http.request.url={_service.Address}busy?api_key={Secret}-url",
+            $"http.request.headers=Authorization: Bearer {Secret}-header",
+            "http.request.method=POST",
+            $$"""http.request.body={"password":"{{Secret}}-body"}""",
+            $"http.request.headers.sensitive=X-Pin: {Secret}-declared");
     }
 
     public async Task DisposeAsync()
@@ -86,8 +98,13 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
     {
         string[] sink =
         [
-            "connector.class=HttpSink", "topics=orders", "auth.type=BEARER", $"bearer.token={Secret}-token", "errors.log.enable=true",
-            $"headers=X-Shop:${{file:{PathOf("provided")}:key}}", $"sensitive.headers=X-Pin:{Secret}-declared|X-Other:{Secret}-other",
+            "connector.class=HttpSink",
+            "topics=orders",
+            "auth.type=BEARER",
+            $"bearer.token={Secret}-token",
+            "errors.log.enable=true",
+            $"headers=X-Shop:${{file:{PathOf("provided")}:key}}",
+            $"sensitive.headers=X-Pin:{Secret}-declared|X-Other:{Secret}-other",
         ];
         var refusing = $"http.url={_service.Address}?api_key={Secret}%2Burl";
         await CreateConnectorAsync("failing", [.. sink, refusing]);
@@ -97,11 +114,17 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
                 .. sink, refusing, "errors.tolerance=all", "errors.deadletterqueue.topic.name=letters",
                 "errors.deadletterqueue.context.headers.enable=true",
             ]);
-        foreach (var (name, member) in new[] { ("failing", "trace"), ("dropping", "droppedRecords"), ("feed", "retrying") })
+        foreach (var (name, member) in new[]
+        {
+            ("failing", "trace"),
+            ("dropping", "droppedRecords"),
+            ("feed", "retrying"),
+        })
         {
             await Wait.UntilAsync(
                 () => SendAsync("vera", "GET", $"{Worker}/connectors/{name}/status"),
-                status => status.Contains(member, StringComparison.Ordinal) && status.Contains(Quote, StringComparison.Ordinal),
+                status => status.Contains(member, StringComparison.Ordinal)
+                    && status.Contains(Quote, StringComparison.Ordinal),
                 status => status);
         }
 
@@ -109,12 +132,16 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         await SearchCommandsAsync();
         await using var letters = _client.CreateConsumer<string, string>(["letters"], group: null);
         var letter = (await letters.NextBatchAsync(Wait.Token()))[0];
-        AssertNoSecret("a dead letter", string.Join('\n', letter.Headers.Select(header => Encoding.UTF8.GetString(header.Value!))), Quote);
+        AssertNoSecret(
+            "a dead letter",
+            string.Join('\n', letter.Headers.Select(header => Encoding.UTF8.GetString(header.Value!))),
+            Quote);
         AssertNoSecret("the log", _node.Output, Quote);
 
         var page = await browser.OpenAsync($"http://ada:wonderland@{GetServiceAddress(2)}/assets/milena.svg");
         (string, string)[] lists = [("connectors", "dropping"), ("connector/dead-letters?name=dropping", Quote)];
-        foreach (var (path, shown) in _connectors.Keys.Select(name => ($"connector?name={name}", "••••••")).Concat(lists))
+        foreach (var (path, shown) in _connectors.Keys.Select(name => ($"connector?name={name}", "••••••"))
+            .Concat(lists))
         {
             await page.GotoAsync($"http://{GetServiceAddress(2)}/{path}");
             await Expect(page.Locator("body")).ToContainTextAsync(shown);
@@ -127,23 +154,35 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
     {
         var config = $"{Worker}/connectors/feed/config";
         var real = await SendAsync("ada", "GET", config);
-        Assert.All(_connectors["feed"], setting => Assert.Equal(setting.Value, (string?)JsonNode.Parse(real)![setting.Key]));
-        Assert.Contains($"{Secret}-body", await RunAsync(["connect", "config", "feed", "--show-secrets", .. AtWorker]), StringComparison.Ordinal);
+        Assert.All(
+            _connectors["feed"], setting => Assert.Equal(setting.Value, (string?)JsonNode.Parse(real)![setting.Key]));
+        Assert.Contains(
+            $"{Secret}-body",
+            await RunAsync(["connect", "config", "feed", "--show-secrets", .. AtWorker]),
+            StringComparison.Ordinal);
 
         var shown = JsonNode.Parse(await SendAsync("vera", "GET", config))!.AsObject();
         Assert.Equal(4, shown.Count(setting => (string?)setting.Value == "[hidden]"));
         foreach (var method in new[] { "PUT", "PATCH" })
         {
-            Assert.DoesNotContain("error_code", await SendAsync("ada", method, config, shown), StringComparison.Ordinal);
+            Assert.DoesNotContain(
+                "error_code", await SendAsync("ada", method, config, shown), StringComparison.Ordinal);
             Assert.Equal(real, await SendAsync("ada", "GET", config));
         }
 
         shown.Remove("name");
-        Assert.Contains("Give the real value", await SendAsync("ada", "PUT", $"{Worker}/connectors/copy/config", shown), StringComparison.Ordinal);
-        foreach (var name in shown.Where(setting => (string?)setting.Value == "[hidden]").Select(setting => setting.Key))
+        Assert.Contains(
+            "Give the real value",
+            await SendAsync("ada", "PUT", $"{Worker}/connectors/copy/config", shown),
+            StringComparison.Ordinal);
+        foreach (var name in shown.Where(setting => (string?)setting.Value == "[hidden]")
+            .Select(setting => setting.Key))
         {
-            var copy = _connectors["feed"].ToDictionary(setting => setting.Key, setting => setting.Key == name ? "[hidden]" : setting.Value);
-            Assert.Matches($"{name} is .*Give the real value", await SendAsync("ada", "PUT", $"{Worker}/connectors/copy/config", copy));
+            var copy = _connectors["feed"].ToDictionary(
+                setting => setting.Key, setting => setting.Key == name ? "[hidden]" : setting.Value);
+            Assert.Matches(
+                $"{name} is .*Give the real value",
+                await SendAsync("ada", "PUT", $"{Worker}/connectors/copy/config", copy));
         }
     }
 
@@ -163,25 +202,43 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
     private async Task SearchResponsesAsync()
     {
         await using var unopened = await ConnectServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
-        var paths = unopened.Routes.Where(route => route.StartsWith("GET ", StringComparison.Ordinal)).Select(route => route[4..]).ToList();
+        var paths = unopened.Routes.Where(route => route.StartsWith("GET ", StringComparison.Ordinal))
+            .Select(route => route[4..])
+            .ToList();
         foreach (var (name, settings) in _connectors)
         {
             var plugin = settings["connector.class"];
             foreach (var path in paths)
             {
-                var url = new StringBuilder(Worker + path).Replace("{connector}", name).Replace("{task}", "0").Replace("{plugin}", plugin);
+                var url = new StringBuilder(Worker + path)
+                    .Replace("{connector}", name)
+                    .Replace("{task}", "0")
+                    .Replace("{plugin}", plugin);
                 var text = await SendAsync(
-                    "vera", "GET", $"{url.Replace("{logger}", "root")}?expand=info&expand=status&rates=true&describe=true");
+                    "vera",
+                    "GET",
+                    $"{url.Replace("{logger}", "root")}?expand=info&expand=status&rates=true&describe=true");
                 Assert.DoesNotContain("error_code", text, StringComparison.Ordinal);
                 AssertNoSecret(path, text);
             }
 
-            AssertNoSecret("validation", await SendAsync("ada", "PUT", $"{Worker}/connector-plugins/{plugin}/config/validate", settings), "[hidden]");
-            AssertNoSecret("DESCRIBE", await SendAsync("vera", "POST", $"{Sql}/ksql", new { ksql = $"DESCRIBE CONNECTOR `{name}`;" }), plugin);
+            AssertNoSecret(
+                "validation",
+                await SendAsync("ada", "PUT", $"{Worker}/connector-plugins/{plugin}/config/validate", settings),
+                "[hidden]");
+            AssertNoSecret(
+                "DESCRIBE",
+                await SendAsync("vera", "POST", $"{Sql}/ksql", new { ksql = $"DESCRIBE CONNECTOR `{name}`;" }),
+                plugin);
         }
 
-        AssertNoSecret("SHOW", await SendAsync("vera", "POST", $"{Sql}/ksql", new { ksql = "SHOW CONNECTORS; SHOW PROPERTIES;" }), "ksql.service.id");
-        AssertNoSecret("preview", await SendAsync("ada", "POST", $"{Worker}/connector-plugins/HttpSource/preview", _connectors["feed"]));
+        AssertNoSecret(
+            "SHOW",
+            await SendAsync("vera", "POST", $"{Sql}/ksql", new { ksql = "SHOW CONNECTORS; SHOW PROPERTIES;" }),
+            "ksql.service.id");
+        AssertNoSecret(
+            "preview",
+            await SendAsync("ada", "POST", $"{Worker}/connector-plugins/HttpSource/preview", _connectors["feed"]));
         AssertNoSecret("readiness", await SendAsync("vera", "GET", $"{Metrics}/health/ready"));
         AssertNoSecret("metrics", await SendAsync("vera", "GET", $"{Metrics}/metrics"), "kafka_");
     }
@@ -192,14 +249,17 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         {
             foreach (var format in new[] { "table", "json" })
             {
-                AssertNoSecret("config", await RunAsync(["connect", "config", name, "--output", format, .. AtWorker]), "[hidden]");
-                AssertNoSecret("status", await RunAsync(["connect", "status", name, "--output", format, .. AtWorker]), name);
+                AssertNoSecret(
+                    "config", await RunAsync(["connect", "config", name, "--output", format, .. AtWorker]), "[hidden]");
+                AssertNoSecret(
+                    "status", await RunAsync(["connect", "status", name, "--output", format, .. AtWorker]), name);
             }
         }
 
         AssertNoSecret("doctor", await RunAsync(["doctor", "--server", _node.Address]));
         AssertNoSecret("export", await RunAsync(["export", "--only", "connectors", .. AtCluster]), "bearer.token");
-        AssertNoSecret("bundle", await RunAsync(["debug", "bundle", PathOf("bundle.zip"), "--metrics", Metrics, .. AtCluster]));
+        AssertNoSecret(
+            "bundle", await RunAsync(["debug", "bundle", PathOf("bundle.zip"), "--metrics", Metrics, .. AtCluster]));
         await using var zip = await ZipFile.OpenReadAsync(PathOf("bundle.zip"));
         foreach (var entry in zip.Entries)
         {
@@ -210,15 +270,20 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
 
     private async Task CreateConnectorAsync(string name, params string[] settings)
     {
-        _connectors[name] = settings.Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]);
+        _connectors[name] = settings.Select(setting => setting.Split('=', 2))
+            .ToDictionary(parts => parts[0], parts => parts[1]);
         var response = await SendAsync("ada", "PUT", $"{Worker}/connectors/{name}/config", _connectors[name]);
         Assert.False(response.Contains("error_code", StringComparison.Ordinal), response);
     }
 
     private async Task<string> SendAsync(string user, string method, string url, object? body = null)
     {
-        using var request = new HttpRequestMessage(new HttpMethod(method), url) { Content = body is null ? null : JsonContent.Create(body) };
-        request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:wonderland")));
+        using var request = new HttpRequestMessage(new HttpMethod(method), url)
+        {
+            Content = body is null ? null : JsonContent.Create(body),
+        };
+        request.Headers.Authorization = new(
+            "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:wonderland")));
         using var response = await _http.SendAsync(request);
         return await response.Content.ReadAsStringAsync();
     }

@@ -21,7 +21,8 @@ public sealed class ReadOnlyConsoleTests(ConsoleFixture console)
     [SkippableFact]
     public async Task Shows_records_and_offers_no_change()
     {
-        await using var node = await ServiceNode.StartAsync([ConsoleModule.Port, ConnectModule.Port], "milena.console.read-only=true");
+        await using var node =
+            await ServiceNode.StartAsync([ConsoleModule.Port, ConnectModule.Port], "milena.console.read-only=true");
         await node.Client.SendAsync("orders", "key", "a value to look at");
 
         var page = await console.OpenAsync(new Uri(node.Console, "topics/orders").AbsoluteUri);
@@ -40,7 +41,8 @@ public sealed class ReadOnlyConsoleTests(ConsoleFixture console)
             ["key.converter"] = "org.apache.kafka.connect.storage.StringConverter",
         });
         await page.GotoAsync(new Uri(node.Console, "connector?name=shown").AbsoluteUri);
-        await Expect(page.GetByRole(AriaRole.Row, new() { Name = "key.converter" })).ToContainTextAsync("StringConverter");
+        await Expect(page.GetByRole(AriaRole.Row, new() { Name = "key.converter" }))
+            .ToContainTextAsync("StringConverter");
     }
 
     [Fact]
@@ -49,16 +51,20 @@ public sealed class ReadOnlyConsoleTests(ConsoleFixture console)
         await console.Client.Admin.CreateTopicAsync("read-only");
         var client = MilenaClient.Connect(new ReadOnlyTransport(new TcpTransport()), console.Address);
         await using var session = new UserClusterSession(
-            new ClusterClients(client, console.Registry, console.Connect, console.Sql) { IsReadOnly = true }, ownsClient: true);
+            new ClusterClients(client, console.Registry, console.Connect, console.Sql) { IsReadOnly = true },
+            ownsClient: true);
         var sql = session.OpenSql()!;
 
         await AssertRejectedAsync<ClientException>(() => client.Admin.DeleteTopicAsync("read-only"));
         await AssertRejectedAsync<ClientException>(() => client.SendAsync("read-only", "key", "value").AsTask());
-        await AssertRejectedAsync<ServiceException>(() => new ConnectorAdministration(session.Http, console.Connect).DeleteAsync("any", default));
+        await AssertRejectedAsync<ServiceException>(
+            () => new ConnectorAdministration(session.Http, console.Connect).DeleteAsync("any", default));
         await AssertRejectedAsync<SqlClientException>(
-            () => sql.ExecuteAsync("SHOW TOPICS; /* SHOW */ CREATE STREAM ro (a INT) WITH (KAFKA_TOPIC='read-only', VALUE_FORMAT='JSON');"));
+            () => sql.ExecuteAsync(
+                "SHOW TOPICS; /* SHOW */ CREATE STREAM ro (a INT) WITH (KAFKA_TOPIC='read-only', VALUE_FORMAT='JSON');"));
         using var body = new StringContent("""{"schema":"\"int\""}""", null, "application/json");
-        using var registered = await session.Http.PostAsync(new Uri(console.Registry, "subjects/read-only-value/versions"), body);
+        using var registered =
+            await session.Http.PostAsync(new Uri(console.Registry, "subjects/read-only-value/versions"), body);
         Assert.Contains(Error, await registered.Content.ReadAsStringAsync(), StringComparison.Ordinal);
 
         await sql.ExecuteAsync("-- a question\nshow streams;");

@@ -58,14 +58,16 @@ public sealed class ResultFileTests(ConsoleFixture console)
         Assert.True(file.TryAdd([new string('[', ResultFile.MaxBytes)], maxLength: 10));
         Assert.False(file.TryAdd(["[]"]));
         file.End(lacksRows: false);
-        Assert.Equal((true, true, 1), (file.LacksRows, file.HasCutValues, JsonElement.Parse(bytes.ToArray()).GetArrayLength()));
+        Assert.Equal(
+            (true, true, 1), (file.LacksRows, file.HasCutValues, JsonElement.Parse(bytes.ToArray()).GetArrayLength()));
     }
 
     [Fact]
     public async Task A_pull_query_is_exported_whole_and_a_push_query_with_its_newest_rows()
     {
         using var sql = new SqlClient(console.Sql.AbsoluteUri);
-        await sql.ExecuteAsync("CREATE STREAM saved (n INT, tags ARRAY<STRING>) WITH (KAFKA_TOPIC='saved', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        await sql.ExecuteAsync(
+            "CREATE STREAM saved (n INT, tags ARRAY<STRING>) WITH (KAFKA_TOPIC='saved', VALUE_FORMAT='JSON', PARTITIONS=1);");
         for (var number = 0; number < 1200; number++)
         {
             await console.Client.PostAsync("saved", "k", $$"""{"n":{{number}},"tags":["a, b"]}""");

@@ -26,7 +26,8 @@ public sealed class SchedulePageTests(ConsoleFixture console)
         await Expect(page.GetByText("Pending records: 2 · overdue: 1")).ToBeVisibleAsync();
         await Expect(page.GetByText("Delivery is paused by milena.schedule.paused.")).ToBeVisibleAsync();
         await page.GetByRole(AriaRole.Link, new() { Name = "Schedule topic for wakeups" }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "wakeups", Exact = true, Level = 1 })).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "wakeups", Exact = true, Level = 1 }))
+            .ToBeVisibleAsync();
         await Expect(page.GetByText("Schedule topic for")).ToBeHiddenAsync();
         (await console.Client.Admin.DeleteTopicsAsync(["wakeups", "wakeups-later"])).ThrowIfFailed();
     }

@@ -10,7 +10,8 @@ namespace Milena.Operations.Tests.WebConsole;
 public sealed class SchemaPageTests(ConsoleFixture console)
 {
     private const string First = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""";
-    private const string Broken = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string"}]}""";
+    private const string Broken =
+        """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string"}]}""";
     private const string Good = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"},{"name":"mail","type":"string","default":""}]}""";
 
     [SkippableFact]
@@ -50,7 +51,8 @@ public sealed class SchemaPageTests(ConsoleFixture console)
 
         await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(Good);
         await page.GetByRole(AriaRole.Button, new() { Name = "Register" }).ClickAsync();
-        await Expect(page.GetByText("Version 2 is compatible with version 1, as BACKWARD asks for.")).ToBeVisibleAsync();
+        await Expect(page.GetByText("Version 2 is compatible with version 1, as BACKWARD asks for."))
+            .ToBeVisibleAsync();
     }
 
     [SkippableFact]
@@ -67,7 +69,8 @@ public sealed class SchemaPageTests(ConsoleFixture console)
         await ChooseAsync("Context", ".frozen");
         await ChooseAsync("Mode of this context", "READONLY");
         await page.GetByRole(AriaRole.Button, new() { Name = "Set mode" }).ClickAsync();
-        await Expect(page.Locator("tbody tr")).ToHaveTextAsync([new Regex(":.frozen:frozen-value.*READONLY, inherited", RegexOptions.Singleline)]);
+        await Expect(page.Locator("tbody tr"))
+            .ToHaveTextAsync([new Regex(":.frozen:frozen-value.*READONLY, inherited", RegexOptions.Singleline)]);
 
         await page.GetByRole(AriaRole.Link, new() { Name = ":.frozen:frozen-value" }).ClickAsync();
         await ChooseAsync("Mode of this subject", "READWRITE");
@@ -75,7 +78,9 @@ public sealed class SchemaPageTests(ConsoleFixture console)
 
         async Task ChooseAsync(string label, string value)
         {
-            await page.Locator(".mud-input-control.mud-select", new() { Has = page.GetByText(label, new() { Exact = true }) }).ClickAsync();
+            await page.Locator(
+                ".mud-input-control.mud-select",
+                new() { Has = page.GetByText(label, new() { Exact = true }) }).ClickAsync();
             await page.Locator(".mud-popover-open").GetByText(value, new() { Exact = true }).ClickAsync();
         }
     }

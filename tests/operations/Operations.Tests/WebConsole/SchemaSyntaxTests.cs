@@ -7,7 +7,10 @@ public sealed class SchemaSyntaxTests
     [Theory]
     [InlineData("AVRO", """{"a\":": ["1", -2.5e3, null]}""", "name string literal literal")]
     [InlineData("JSON", "{\"open\\\n 1", "string literal")]
-    [InlineData("PROTOBUF", "/* a\n enum */ repeated int32 message = 1 [a = \"//\"]; // b", "comment comment keyword name literal string comment")]
+    [InlineData(
+        "PROTOBUF",
+        "/* a\n enum */ repeated int32 message = 1 [a = \"//\"]; // b",
+        "comment comment keyword name literal string comment")]
     public void Tokens_have_their_kinds_and_add_up_to_the_text(string type, string text, string kinds)
     {
         var lines = SchemaSyntax.LinesOf(type, text);

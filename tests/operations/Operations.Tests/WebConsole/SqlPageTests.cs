@@ -12,13 +12,15 @@ public sealed class SqlPageTests(ConsoleFixture console)
     public async Task A_query_is_typed_mended_watched_and_ended()
     {
         using var sql = new SqlClient(console.Sql.AbsoluteUri);
-        await sql.ExecuteAsync("CREATE STREAM asked (id INT KEY, colour STRING) WITH (KAFKA_TOPIC='asked', VALUE_FORMAT='JSON', PARTITIONS=1); CREATE STREAM asked_red AS SELECT * FROM asked WHERE colour = 'RED';");
+        await sql.ExecuteAsync(
+            "CREATE STREAM asked (id INT KEY, colour STRING) WITH (KAFKA_TOPIC='asked', VALUE_FORMAT='JSON', PARTITIONS=1); CREATE STREAM asked_red AS SELECT * FROM asked WHERE colour = 'RED';");
         await sql.InsertAsync("asked", new { Id = 1, Colour = "<b>RED</b>" });
 
         var page = await console.OpenAsync("sql");
         var editor = await ConsoleFixture.SqlEditorAsync(page);
         // What the page knows of streams comes a moment after it.
-        var terminate = await page.GetByRole(AriaRole.Button, new() { NameRegex = new("^Terminate CSAS_ASKED_RED") }).ElementHandleAsync();
+        var terminate = await page.GetByRole(AriaRole.Button, new() { NameRegex = new("^Terminate CSAS_ASKED_RED") })
+            .ElementHandleAsync();
         await editor.PressSequentiallyAsync("SELECT colr FROM ask");
         await Expect(page.Locator(".sql-word").First).ToBeVisibleAsync();
         await editor.PressAsync("Control+Space");
@@ -40,7 +42,8 @@ public sealed class SqlPageTests(ConsoleFixture console)
         // A stopped push query has not seen all rows.
         var download = await page.RunAndWaitForDownloadAsync(() => page.GetByLabel("Download as JSON").ClickAsync());
         Assert.Equal("result-partial.json", download.SuggestedFilename);
-        Assert.Equal("[\n{\"ID\":1,\"COLOUR\":\"<b>RED</b>\"}\n]\n", await File.ReadAllTextAsync(await download.PathAsync()));
+        Assert.Equal(
+            "[\n{\"ID\":1,\"COLOUR\":\"<b>RED</b>\"}\n]\n", await File.ReadAllTextAsync(await download.PathAsync()));
         await Expect(page.GetByText("The file is only a part")).ToBeVisibleAsync();
 
         // The list was loaded again after each statement, and still has the button that it had at first.
@@ -49,7 +52,8 @@ public sealed class SqlPageTests(ConsoleFixture console)
 
         await dialog.GetByRole(AriaRole.Button, new() { Name = "Terminate" }).ClickAsync();
         await page.WhenNoticeIsShownAsync("has ended.");
-        Assert.DoesNotContain(await sql.ListQueriesAsync(), query => query.Id.StartsWith("CSAS_ASKED_RED", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            await sql.ListQueriesAsync(), query => query.Id.StartsWith("CSAS_ASKED_RED", StringComparison.Ordinal));
     }
 
     [SkippableFact]

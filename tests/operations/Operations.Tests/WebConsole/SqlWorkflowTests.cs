@@ -35,8 +35,10 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
         await connectors.DeleteAsync("cables");
         Assert.Contains(await console.Client.Admin.ListTopicsAsync(), topic => topic.Name == "connect-configs");
         var page = await console.OpenAsync("sql?tab=topics&search=connect-c");
-        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Make a stream for connect-cables" })).ToBeVisibleAsync();
-        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Make a stream for connect-configs" })).ToHaveCountAsync(0);
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Make a stream for connect-cables" }))
+            .ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Make a stream for connect-configs" }))
+            .ToHaveCountAsync(0);
     }
 
     [SkippableFact]
@@ -47,12 +49,14 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
         await console.Client.SendAsync("room.heat", "hall", """{"at":"2026-05-01T13:00:00Z","degrees":21.5}""");
 
         var page = await console.OpenAsync("sql?tab=topics&search=room.heat");
-        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Make a stream for room.heat" })).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Make a stream for room.heat" }))
+            .ToBeVisibleAsync();
         var editor = await ConsoleFixture.SqlEditorAsync(page);
         await editor.FillAsync("SELECT * FROM room_heat;");
         await editor.PressAsync("Control+Enter");
         await page.GetByText("room.heat is a topic.").GetByRole(AriaRole.Button).ClickAsync();
-        await Expect(page.GetByText("The columns are guessed from the newest records of room.heat (2).")).ToBeVisibleAsync();
+        await Expect(page.GetByText("The columns are guessed from the newest records of room.heat (2)."))
+            .ToBeVisibleAsync();
         await Expect(editor).ToHaveValueAsync(new System.Text.RegularExpressions.Regex("`DEGREES` DOUBLE"));
         await editor.PressAsync("Control+Enter");
         await Expect(page.GetByRole(AriaRole.Cell, new() { Name = "21.5" })).ToBeVisibleAsync();
@@ -63,13 +67,18 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
         await Expect(page.GetByText("Created query")).ToBeVisibleAsync();
         await page.GotoAsync(new Uri(console.Console, "sql?search=room_warm").AbsoluteUri);
         await page.GetByText("ROOM_HEAT → ROOM_WARM").ClickAsync();
-        await Expect(page.GetByText("It reads ROOM_HEAT and writes ROOM_WARM, until it is terminated.")).ToBeVisibleAsync();
+        await Expect(page.GetByText("It reads ROOM_HEAT and writes ROOM_WARM, until it is terminated."))
+            .ToBeVisibleAsync();
     }
 
     [Theory]
     [InlineData("draft-names", """{"select":1,"a b":true,"id":2,"ID":3,"rowtime":4,"x`y":5}""", "k|1|true|2|3|4|5")]
-    [InlineData("draft-nested", """{"a":{"b":[{"c":1},{"d":2.5}]},"e":{},"f":null}""", """k|{"B":[{"C":1,"D":null},{"C":null,"D":2.5}]}|{}|""")]
-    [InlineData("draft-mixed", "{\"a\":1,\"b\":123456789012345678901}\n{\"a\":\"x\"}\nbroken", "k|1|123456789012345678901")]
+    [InlineData(
+        "draft-nested",
+        """{"a":{"b":[{"c":1},{"d":2.5}]},"e":{},"f":null}""",
+        """k|{"B":[{"C":1,"D":null},{"C":null,"D":2.5}]}|{}|""")]
+    [InlineData(
+        "draft-mixed", "{\"a\":1,\"b\":123456789012345678901}\n{\"a\":\"x\"}\nbroken", "k|1|123456789012345678901")]
     [InlineData("1-draft-text", "a line of a log", "k|a line of a log")]
     public async Task The_draft_reads_the_records_that_it_is_made_from(string topic, string values, string firstRow)
     {
@@ -90,7 +99,8 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
     {
         await console.Client.Admin.CreateTopicAsync(topic, 1);
         using var http = new HttpClient();
-        using var response = await http.PostAsJsonAsync(new Uri(console.Registry, $"subjects/{subject}/versions"), new { schema = Avro });
+        using var response = await http.PostAsJsonAsync(
+            new Uri(console.Registry, $"subjects/{subject}/versions"), new { schema = Avro });
         var id = (int)(await response.Content.ReadFromJsonAsync<JsonObject>())!["id"]!;
         if (hasRecord)
         {
@@ -108,7 +118,10 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
         using var schemas = new SchemaRegistryClient(console.Registry.AbsoluteUri);
         using var sql = new SqlClient(console.Sql.AbsoluteUri);
         var draft = await StreamDraft.MakeAsync(
-            topic, SqlCatalog.Empty, new TopicReader(console.Client, schemas), new SubjectRegistry(http, console.Registry));
+            topic,
+            SqlCatalog.Empty,
+            new TopicReader(console.Client, schemas),
+            new SubjectRegistry(http, console.Registry));
         var session = new SqlSession(sql);
         await session.RunAsync($"{draft!.Statement} SELECT * FROM `{draft.Name}`;", CancellationToken.None);
         var output = session.Runs[0].Output;

@@ -33,7 +33,10 @@ public sealed class TopicPageTests(ConsoleFixture console)
         await Expect(page.GetByText("Invalid value soon")).ToBeVisibleAsync();
         await page.GetByLabel("retention.ms", new() { Exact = true }).EnterAsync("7200000");
         await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "retention.ms" }).Filter(new() { HasText = "this topic" }))
+        await Expect(
+            page.GetByRole(AriaRole.Row)
+                .Filter(new() { HasText = "retention.ms" })
+                .Filter(new() { HasText = "this topic" }))
             .ToContainTextAsync("7200000");
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Delete", Exact = true }).ClickAsync();
@@ -87,12 +90,18 @@ public sealed class TopicPageTests(ConsoleFixture console)
         // A client that replaces all settings neither sees the note nor removes it.
         Assert.DoesNotContain(TopicNotes.Setting, (await admin.DescribeConfigsAsync(topic)).Keys);
         var broker = new Uri($"tcp://{console.Address}");
-        await using var plain = await new TcpTransport().ConnectAsync(broker.Host, broker.Port, null, Wait.Timeout, default);
-        var replace = new AlterConfigsRequest { Resources = [new() { ResourceType = (sbyte)topic.Type, ResourceName = topic.Name }] };
-        using var replaced = await plain.AskAsync<AlterConfigsResponse>(ApiKey.AlterConfigs, replace, Wait.Timeout, default);
+        await using var plain =
+            await new TcpTransport().ConnectAsync(broker.Host, broker.Port, null, Wait.Timeout, default);
+        var replace = new AlterConfigsRequest
+        {
+            Resources = [new() { ResourceType = (sbyte)topic.Type, ResourceName = topic.Name }],
+        };
+        using var replaced =
+            await plain.AskAsync<AlterConfigsResponse>(ApiKey.AlterConfigs, replace, Wait.Timeout, default);
         Assert.Equal(ErrorCode.None, Assert.Single(replaced.Message.Responses).ErrorCode);
 
         page = await console.OpenAsync("topics?q=treasury");
-        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "noted" })).ToContainTextAsync("Ask <b>treasury</b>");
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "noted" }))
+            .ToContainTextAsync("Ask <b>treasury</b>");
     }
 }

@@ -1,6 +1,9 @@
 namespace Milena.Repository.Tests.Architecture;
 
-/// <summary>An exception ends a task that no caller awaits without a word, so every background loop runs under <c>SupervisedLoop</c>.</summary>
+/// <summary>
+/// An exception ends a task that no caller awaits without a word, so every background loop runs under
+/// <c>SupervisedLoop</c>.
+/// </summary>
 public sealed class BackgroundLoopTests
 {
     /// <summary>The loops that need no supervision, each with the reason.</summary>
@@ -24,7 +27,9 @@ public sealed class BackgroundLoopTests
             .Select(loop => $"{project}: {loop}")).ToList();
 
         var unknown = bare.Except(Excepted.Keys).ToList();
-        Assert.True(unknown.Count == 0, $"Start these loops with SupervisedLoop (src/foundation/Platform/README.md):\n{string.Join('\n', unknown)}");
+        Assert.True(
+            unknown.Count == 0,
+            $"Start these loops with SupervisedLoop (src/foundation/Platform/README.md):\n{string.Join('\n', unknown)}");
         Assert.Empty(Excepted.Keys.Except(bare));
     }
 

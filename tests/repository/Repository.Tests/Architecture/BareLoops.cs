@@ -6,8 +6,9 @@ namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>Finds loops that run in the background without <c>SupervisedLoop</c>.</summary>
 /// <remarks>
-/// Work is in the background if it gets a thread, or if its task is dropped or kept in a field or property. It is a loop if its method, or one that
-/// it only hands on to, repeats a wait until a condition ends it. A pass over a list is none.
+/// Work is in the background if it gets a thread, or if its task is dropped or kept in a field or property. It is a
+/// loop if its method, or one that it only hands on to, repeats a wait until a condition ends it. A pass over a list is
+/// none.
 /// </remarks>
 public static class BareLoops
 {
@@ -17,7 +18,8 @@ public static class BareLoops
     {
         var concurrent = sources.Where(source =>
             source.Contains("Task", StringComparison.Ordinal) || source.Contains("Thread", StringComparison.Ordinal));
-        var project = CSharpCompilation.Create("Project", concurrent.Select(source => CSharpSyntaxTree.ParseText(source)));
+        var project = CSharpCompilation.Create(
+            "Project", concurrent.Select(source => CSharpSyntaxTree.ParseText(source)));
         return project.SyntaxTrees.SelectMany(file => file.GetRoot().DescendantNodes())
             .SelectMany(node => LoopsStartedBy(node, project)).Select(GetEnclosingMethodName).Distinct();
     }
@@ -34,7 +36,8 @@ public static class BareLoops
             "Task.Factory.StartNew" => FindLoops(call.ArgumentList.Arguments[0].Expression, project, blocks: true),
             _ => FindLoops(call, project, blocks: false),
         },
-        MethodDeclarationSyntax { ReturnType: PredefinedTypeSyntax } asyncVoid when asyncVoid.Modifiers.Any(SyntaxKind.AsyncKeyword) =>
+        MethodDeclarationSyntax { ReturnType: PredefinedTypeSyntax } asyncVoid
+            when asyncVoid.Modifiers.Any(SyntaxKind.AsyncKeyword) =>
             FindLoops(asyncVoid, project, blocks: false),
         _ => [],
     };
@@ -43,10 +46,16 @@ public static class BareLoops
     {
         AssignmentExpressionSyntax { Parent: not ReturnStatementSyntax } assignment =>
             assignment.Right == task && assignment.Left.ToString()[0] is '_' or (>= 'A' and <= 'Z'),
-        EqualsValueClauseSyntax { Parent: PropertyDeclarationSyntax or VariableDeclaratorSyntax { Parent.Parent: FieldDeclarationSyntax } } => true,
-        ConditionalExpressionSyntax or ParenthesizedExpressionSyntax or ExpressionElementSyntax or CollectionExpressionSyntax =>
+        EqualsValueClauseSyntax
+        {
+            Parent: PropertyDeclarationSyntax
+            or VariableDeclaratorSyntax { Parent.Parent: FieldDeclarationSyntax }
+        } => true,
+        ConditionalExpressionSyntax or ParenthesizedExpressionSyntax or ExpressionElementSyntax
+            or CollectionExpressionSyntax =>
             IsBackgroundTask(task.Parent),
-        ArgumentSyntax { Parent.Parent: InvocationExpressionSyntax all } when all.Expression.ToString() == "Task.WhenAll" => IsBackgroundTask(all),
+        ArgumentSyntax { Parent.Parent: InvocationExpressionSyntax all }
+            when all.Expression.ToString() == "Task.WhenAll" => IsBackgroundTask(all),
         _ => false,
     };
 
@@ -54,13 +63,18 @@ public static class BareLoops
     private static IEnumerable<SyntaxNode> FindLoops(SyntaxNode work, Compilation project, bool blocks) => work switch
     {
         LambdaExpressionSyntax lambda => FindLoops(lambda.Body, project, blocks),
-        MethodDeclarationSyntax method => FindLoops(method.Body ?? method.ExpressionBody?.Expression ?? (SyntaxNode)method.ReturnType, project, blocks),
-        LocalFunctionStatementSyntax function => FindLoops(function.Body ?? (SyntaxNode)function.ExpressionBody!.Expression, project, blocks),
-        ConditionalExpressionSyntax either => FindLoops(either.WhenTrue, project, blocks).Concat(FindLoops(either.WhenFalse, project, blocks)),
+        MethodDeclarationSyntax method => FindLoops(
+            method.Body ?? method.ExpressionBody?.Expression ?? (SyntaxNode)method.ReturnType, project, blocks),
+        LocalFunctionStatementSyntax function =>
+            FindLoops(function.Body ?? (SyntaxNode)function.ExpressionBody!.Expression, project, blocks),
+        ConditionalExpressionSyntax either =>
+            FindLoops(either.WhenTrue, project, blocks).Concat(FindLoops(either.WhenFalse, project, blocks)),
         AwaitExpressionSyntax awaiting => FindLoops(awaiting.Expression, project, blocks),
         InvocationExpressionSyntax call => FindLoops(call.Expression, project, blocks),
-        IdentifierNameSyntax or MemberAccessExpressionSyntax => MethodsNamedBy(work, project).SelectMany(method => FindLoops(method, project, blocks)),
-        BlockSyntax body => body.DescendantNodes(node => node is not (LambdaExpressionSyntax or LocalFunctionStatementSyntax))
+        IdentifierNameSyntax or MemberAccessExpressionSyntax =>
+            MethodsNamedBy(work, project).SelectMany(method => FindLoops(method, project, blocks)),
+        BlockSyntax body => body.DescendantNodes(
+            node => node is not (LambdaExpressionSyntax or LocalFunctionStatementSyntax))
             .Where(node => IsLoop(node, blocks)),
         _ => [],
     };
@@ -68,9 +82,12 @@ public static class BareLoops
     private static IEnumerable<SyntaxNode> MethodsNamedBy(SyntaxNode name, Compilation project)
     {
         var symbols = FindMembers(name, project);
-        var functions = name.FirstAncestorOrSelf<MemberDeclarationSyntax>()!.DescendantNodes().OfType<LocalFunctionStatementSyntax>()
+        var functions = name.FirstAncestorOrSelf<MemberDeclarationSyntax>()!.DescendantNodes()
+            .OfType<LocalFunctionStatementSyntax>()
             .Where(function => function.Identifier.Text == name.ToString());
-        return symbols.SelectMany(symbol => symbol.DeclaringSyntaxReferences).Select(declaration => declaration.GetSyntax()).Concat(functions)
+        return symbols.SelectMany(symbol => symbol.DeclaringSyntaxReferences)
+            .Select(declaration => declaration.GetSyntax())
+            .Concat(functions)
             .Where(method => !method.Contains(name));
     }
 
@@ -96,14 +113,17 @@ public static class BareLoops
     /// <summary>A method that gives a plain value runs nothing in the background.</summary>
     private static bool MayWait(ISymbol member) => member.DeclaringSyntaxReferences.Any(declaration =>
         declaration.GetSyntax() is MethodDeclarationSyntax method
-        && (method.ReturnType.ToString() == "void" || method.ReturnType.ToString().Contains("Task", StringComparison.Ordinal)));
+        && (method.ReturnType.ToString() == "void"
+            || method.ReturnType.ToString().Contains("Task", StringComparison.Ordinal)));
 
-    private static string? GetEnclosingTypeName(SyntaxNode node) => node.FirstAncestorOrSelf<TypeDeclarationSyntax>()?.Identifier.Text;
+    private static string? GetEnclosingTypeName(SyntaxNode node) =>
+        node.FirstAncestorOrSelf<TypeDeclarationSyntax>()?.Identifier.Text;
 
     private static bool IsLoop(SyntaxNode node, bool blocks) => node switch
     {
         CommonForEachStatementSyntax each => blocks || each.AwaitKeyword.IsKind(SyntaxKind.AwaitKeyword),
-        WhileStatementSyntax or DoStatementSyntax or ForStatementSyntax { Condition: null } or ForStatementSyntax { Incrementors: [] } =>
+        WhileStatementSyntax or DoStatementSyntax or ForStatementSyntax { Condition: null }
+            or ForStatementSyntax { Incrementors: [] } =>
             blocks || node.DescendantNodes().OfType<AwaitExpressionSyntax>().Any(),
         _ => false,
     };

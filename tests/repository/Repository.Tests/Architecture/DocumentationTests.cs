@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests.Architecture;
 
-/// <summary>The compiler demands a comment on each public member that users of a package see, but accepts one without a summary.</summary>
+/// <summary>
+/// The compiler demands a comment on each public member that users of a package see, but accepts one without a summary.
+/// </summary>
 public sealed class DocumentationTests
 {
     [Fact]
@@ -13,12 +15,21 @@ public sealed class DocumentationTests
     {
         var documented = SourceProject.All
             .Where(project =>
-                File.Exists(Path.Combine(project.Folder, "bin", Checkout.Configuration, "net10.0", $"{project.Namespace}.xml"))).ToList();
+                File.Exists(
+                    Path.Combine(
+                        project.Folder,
+                        "bin",
+                        Checkout.Configuration,
+                        "net10.0",
+                        $"{project.Namespace}.xml"))).ToList();
         Assert.Contains(SourceProject.Named("Client"), documented);
         var silent = documented.SelectMany(project => project.Sources)
             .SelectMany(file => CSharpSyntaxTree.ParseText(File.ReadAllText(file), path: file).GetRoot()
-                .DescendantNodes(node => node is not MemberDeclarationSyntax or BaseNamespaceDeclarationSyntax || IsTypeForUsers(node)))
-            .OfType<MemberDeclarationSyntax>().Where(member => IsPublic(member) && LacksSummary(member.GetLeadingTrivia().ToFullString()))
+                .DescendantNodes(
+                    node => node is not MemberDeclarationSyntax or BaseNamespaceDeclarationSyntax
+                        || IsTypeForUsers(node)))
+            .OfType<MemberDeclarationSyntax>()
+            .Where(member => IsPublic(member) && LacksSummary(member.GetLeadingTrivia().ToFullString()))
             .Select(member => member.GetLocation().GetLineSpan().ToString()).ToList();
         Assert.True(silent.Count == 0, $"These members have no <summary>:\n{string.Join('\n', silent)}");
     }
@@ -39,5 +50,6 @@ public sealed class DocumentationTests
 
     /// <remarks>The further parts of a partial type say their <c>content</c>.</remarks>
     private static bool LacksSummary(string comment) => comment.Contains("///", StringComparison.Ordinal)
-        && !((string[])["<summary>", "<inheritdoc", "<content>"]).Any(tag => comment.Contains(tag, StringComparison.Ordinal));
+        && !((string[])["<summary>", "<inheritdoc", "<content>"])
+            .Any(tag => comment.Contains(tag, StringComparison.Ordinal));
 }

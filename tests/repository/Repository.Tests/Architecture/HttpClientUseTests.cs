@@ -31,7 +31,8 @@ public sealed class HttpClientUseTests
         var metadata = assembly.GetMetadataReader();
         return metadata.MemberReferences
             .Select(metadata.GetMemberReference)
-            .Where(member => metadata.GetString(member.Name) == ".ctor" && member.Parent.Kind == HandleKind.TypeReference)
+            .Where(
+                member => metadata.GetString(member.Name) == ".ctor" && member.Parent.Kind == HandleKind.TypeReference)
             .Select(constructor => metadata.GetTypeReference((TypeReferenceHandle)constructor.Parent))
             .Any(type => HttpTypes.Contains(metadata.GetString(type.Name)));
     }

@@ -4,7 +4,8 @@ namespace Milena.Repository.Tests.Architecture;
 public sealed class LayerTests
 {
     /// <summary>From the lowest.</summary>
-    private static readonly string[] Layers = ["foundation", "client", "broker", "data", "streams", "sql", "connect", "operations", "Node"];
+    private static readonly string[] Layers =
+        ["foundation", "client", "broker", "data", "streams", "sql", "connect", "operations", "Node"];
 
     /// <summary>The package for tests lies with the client's, and holds the whole program.</summary>
     private static IEnumerable<SourceProject> Projects => SourceProject.All.Where(project => project.Name != "Testing");
@@ -19,12 +20,16 @@ public sealed class LayerTests
     [Fact]
     public void Above_the_broker_only_modules_and_the_program_know_it() => Assert.Equal(
         ["Data.Modules", "Connect.Modules", "Sql.Modules", "Operations.Modules", "Node"],
-        Projects.Where(project => project.Layer != "broker" && project.Reachable.Any(used => SourceProject.Named(used).Layer == "broker"))
+        Projects.Where(
+            project =>
+                project.Layer != "broker" && project.Reachable.Any(used => SourceProject.Named(used).Layer == "broker"))
             .Select(project => project.Name));
 
     [Fact]
     public void The_program_is_its_entry_and_its_list_of_modules() =>
-        Assert.Equal(["NodeModules.cs", "Program.cs"], SourceProject.Named("Node").Sources.Select(Path.GetFileName).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["NodeModules.cs", "Program.cs"],
+            SourceProject.Named("Node").Sources.Select(Path.GetFileName).Order(StringComparer.Ordinal));
 
     private static int GetLayerIndex(SourceProject project)
     {

@@ -17,7 +17,9 @@ public sealed partial class ProjectTests
     public void The_table_names_the_folders_of_src()
     {
         var folders = Checkout.ProjectsIn("src").Select(path => Path.GetFileName(path));
-        Assert.Equal(folders.Order(StringComparer.Ordinal), SourceProject.All.Select(project => project.Name).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            folders.Order(StringComparer.Ordinal),
+            SourceProject.All.Select(project => project.Name).Order(StringComparer.Ordinal));
     }
 
     [Theory]
@@ -48,7 +50,9 @@ public sealed partial class ProjectTests
         }
         else
         {
-            Assert.Equal(project.MayDependOn.Order(StringComparer.Ordinal), project.ProjectReferences.Order(StringComparer.Ordinal));
+            Assert.Equal(
+                project.MayDependOn.Order(StringComparer.Ordinal),
+                project.ProjectReferences.Order(StringComparer.Ordinal));
         }
     }
 
@@ -60,11 +64,15 @@ public sealed partial class ProjectTests
     [Fact]
     public void Only_the_program_may_depend_on_every_project()
     {
-        Assert.Equal(["Node"], SourceProject.All.Where(project => project.MayDependOnAll).Select(project => project.Name));
+        Assert.Equal(
+            ["Node"], SourceProject.All.Where(project => project.MayDependOnAll).Select(project => project.Name));
         // Behind it comes only what runs whole nodes.
         Assert.Equal(["Node", "Testing"], SourceProject.All.TakeLast(2).Select(project => project.Name));
         var below = SourceProject.All.SkipLast(2).ToList();
-        Assert.All(below, project => Assert.NotEmpty(below.Select(other => other.Name).Except(project.ProjectReferences).Except([project.Name])));
+        Assert.All(
+            below,
+            project => Assert.NotEmpty(
+                below.Select(other => other.Name).Except(project.ProjectReferences).Except([project.Name])));
     }
 
     [Theory]
@@ -80,9 +88,13 @@ public sealed partial class ProjectTests
         Assert.All(project.Sources.Where(file => !IsForwarded(file)), file =>
         {
             var folder = Path.GetRelativePath(project.Folder, Path.GetDirectoryName(file)!);
-            var ofFolder = folder == "." ? project.Namespace : $"{project.Namespace}.{folder.Replace(Path.DirectorySeparatorChar, '.')}";
+            var ofFolder = folder == "."
+                ? project.Namespace
+                : $"{project.Namespace}.{folder.Replace(Path.DirectorySeparatorChar, '.')}";
             // The program's entry file declares none.
-            var declared = Namespace().Match(File.ReadAllText(file)) is { Success: true } match ? match.Groups[1].Value : project.Namespace;
+            var declared = Namespace().Match(File.ReadAllText(file)) is { Success: true } match
+                ? match.Groups[1].Value
+                : project.Namespace;
             Assert.True(
                 declared.StartsWith(project.Namespace, StringComparison.Ordinal)
                     && $"{ofFolder}.".StartsWith($"{declared}.", StringComparison.Ordinal),
@@ -90,7 +102,9 @@ public sealed partial class ProjectTests
         });
     }
 
-    /// <remarks>The SDK includes a project's own files. A linked file is a dependency that the table does not show.</remarks>
+    /// <remarks>
+    /// The SDK includes a project's own files. A linked file is a dependency that the table does not show.
+    /// </remarks>
     [Theory]
     [MemberData(nameof(Projects))]
     public void A_project_links_no_file_of_another(string name)

@@ -8,7 +8,8 @@ public sealed partial class SocketOptionUseTests
     [Fact]
     public void No_other_file_sets_a_socket_option()
     {
-        var files = SourceProject.All.SelectMany(project => project.Sources).Where(file => Setter().IsMatch(File.ReadAllText(file)));
+        var files = SourceProject.All.SelectMany(project => project.Sources)
+            .Where(file => Setter().IsMatch(File.ReadAllText(file)));
         Assert.Equal(["SocketOptions.cs"], files.Select(Path.GetFileName).Distinct());
     }
 

@@ -13,7 +13,8 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
     private const string Everything = "every project above";
 
     /// <summary>In the order of the table.</summary>
-    public static IReadOnlyList<SourceProject> All { get; } = ReadTable(File.ReadAllLines(Checkout.PathOf("src", "README.md")));
+    public static IReadOnlyList<SourceProject> All { get; } = ReadTable(
+        File.ReadAllLines(Checkout.PathOf("src", "README.md")));
 
     public string Folder => Checkout.InProject(Name);
 
@@ -29,12 +30,14 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
     public string AssemblyFile => Path.Combine(Folder, "bin", Checkout.Configuration, "net10.0", $"{AssemblyName}.dll");
 
     public IEnumerable<string> Sources => Directory.EnumerateFiles(Folder, "*.cs", SearchOption.AllDirectories)
-        .Where(file => Path.GetRelativePath(Folder, file).Split(Path.DirectorySeparatorChar)[0] is not ("bin" or "obj"));
+        .Where(
+            file => Path.GetRelativePath(Folder, file).Split(Path.DirectorySeparatorChar)[0] is not ("bin" or "obj"));
 
     public IEnumerable<string> ProjectReferences => ReferencesOf(Project);
 
     /// <summary>Those of its column, and what those may depend on.</summary>
-    public IReadOnlySet<string> Reachable => MayDependOn.SelectMany(name => Named(name).Reachable.Append(name)).ToHashSet();
+    public IReadOnlySet<string> Reachable =>
+        MayDependOn.SelectMany(name => Named(name).Reachable.Append(name)).ToHashSet();
 
     /// <summary>The projects whose types its compiled code uses.</summary>
     public IEnumerable<string> CompiledReferences
@@ -43,7 +46,8 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
         {
             using var assembly = new PEReader(File.OpenRead(AssemblyFile));
             var metadata = assembly.GetMetadataReader();
-            var used = metadata.AssemblyReferences.Select(reference => metadata.GetString(metadata.GetAssemblyReference(reference).Name)).ToHashSet();
+            var used = metadata.AssemblyReferences.Select(
+                reference => metadata.GetString(metadata.GetAssemblyReference(reference).Name)).ToHashSet();
             return [.. All.Where(project => used.Contains(project.Namespace)).Select(project => project.Name)];
         }
     }
@@ -51,18 +55,24 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
     public static SourceProject Named(string name) => All.Single(project => project.Name == name);
 
     /// <summary>The projects that a project refers to, by name.</summary>
-    public static IEnumerable<string> ReferencesOf(string project) => XDocument.Load(project).Descendants("ProjectReference")
-        .Select(reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value.Replace('\\', '/')));
+    public static IEnumerable<string> ReferencesOf(string project) =>
+        XDocument.Load(project).Descendants("ProjectReference")
+            .Select(
+                reference =>
+                    Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value.Replace('\\', '/')));
 
     public override string ToString() => Name;
 
     private static List<SourceProject> ReadTable(IEnumerable<string> lines)
     {
         var projects = new List<SourceProject>();
-        foreach (var cells in lines.Where(line => line.StartsWith("| `", StringComparison.Ordinal)).Select(line => line.Trim('|').Split('|')))
+        foreach (var cells in lines.Where(line => line.StartsWith("| `", StringComparison.Ordinal))
+            .Select(line => line.Trim('|').Split('|')))
         {
             var all = cells[2].Contains(Everything, StringComparison.Ordinal);
-            var names = all ? projects.Select(project => project.Name) : Regex.Matches(cells[2], "`([^`]+)`").Select(match => match.Groups[1].Value);
+            var names = all
+                ? projects.Select(project => project.Name)
+                : Regex.Matches(cells[2], "`([^`]+)`").Select(match => match.Groups[1].Value);
             projects.Add(new SourceProject(cells[0].Trim(' ', '`'), [.. names], all));
         }
 

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests.Architecture;
 
-/// <summary>The wall clock can be set, so it must measure no duration. <c>WallClock.table</c> lists the files that may read it.</summary>
+/// <summary>
+/// The wall clock can be set, so it must measure no duration. <c>WallClock.table</c> lists the files that may read it.
+/// </summary>
 public sealed partial class WallClockTests
 {
     [Fact]
@@ -17,7 +19,8 @@ public sealed partial class WallClockTests
 
         var unlisted = (
             from project in SourceProject.All
-            from file in project.Sources.Concat(Directory.EnumerateFiles(project.Folder, "*.razor", SearchOption.AllDirectories))
+            from file in project.Sources.Concat(
+                Directory.EnumerateFiles(project.Folder, "*.razor", SearchOption.AllDirectories))
             let name = $"{project} {Path.GetFileName(file)}"
             let reads = WallClockRead().Count(File.ReadAllText(file))
             where reads > allowed.GetValueOrDefault(name)
@@ -34,7 +37,8 @@ public sealed partial class WallClockTests
     [InlineData("DateTime.UtcNow - DateTimeOffset.Now", 2)]
     [InlineData("time.GetLocalNow() > Context.System.Scheduler.Now", 2)]
     [InlineData("time.GetElapsedTime(began) > _clock.Now - start", 0)]
-    public void The_search_knows_the_ways_to_read_it(string code, int reads) => Assert.Equal(reads, WallClockRead().Count(code));
+    public void The_search_knows_the_ways_to_read_it(string code, int reads) =>
+        Assert.Equal(reads, WallClockRead().Count(code));
 
     [GeneratedRegex(@"\b(GetUtcNow|GetLocalNow|UtcNow|(DateTime|DateTimeOffset|Scheduler)\.Now)\b")]
     private static partial Regex WallClockRead();

@@ -2,7 +2,10 @@ using System.Text;
 
 namespace Milena.Repository.Tests.PublicApi;
 
-/// <summary>One thing that a user's program may rely on: a type's declaration, one of its base types, a member, or a default value.</summary>
+/// <summary>
+/// One thing that a user's program may rely on: a type's declaration, one of its base types, a member, or a default
+/// value.
+/// </summary>
 internal sealed record ApiFact(string Type, string Text)
 {
     public const string Inheritable = "can be inherited";
@@ -42,7 +45,8 @@ internal sealed record ApiFact(string Type, string Text)
     }
 
     /// <summary>A program breaks when a fact is gone, or when it must implement or set something new.</summary>
-    public static IEnumerable<string> FindBreakingChanges(IReadOnlySet<ApiFact> released, IReadOnlyList<ApiFact> current)
+    public static IEnumerable<string> FindBreakingChanges(
+        IReadOnlySet<ApiFact> released, IReadOnlyList<ApiFact> current)
     {
         foreach (var fact in released.Except(current))
         {
@@ -50,10 +54,13 @@ internal sealed record ApiFact(string Type, string Text)
         }
 
         var releasedTypes = released.Select(fact => fact.Type).ToHashSet();
-        var releasedInterfaces = released.Where(fact => fact.HasKeyword("interface")).Select(fact => fact.Type).ToHashSet();
+        var releasedInterfaces = released.Where(fact => fact.HasKeyword("interface"))
+            .Select(fact => fact.Type)
+            .ToHashSet();
         foreach (var fact in current.Except(released))
         {
-            var mustBeImplemented = fact.HasKeyword("abstract") && released.Contains(new ApiFact(fact.Type, Inheritable));
+            var mustBeImplemented = fact.HasKeyword("abstract")
+                && released.Contains(new ApiFact(fact.Type, Inheritable));
             var mustBeSet = fact.HasKeyword("required") && releasedTypes.Contains(fact.Type);
             var extendsInterface = fact.Text.StartsWith(':') && releasedInterfaces.Contains(fact.Type);
             if (mustBeImplemented || mustBeSet || extendsInterface)

@@ -12,12 +12,14 @@ internal static class ApiReader
         miscellaneousOptions: SymbolDisplayMiscellaneousOptions.UseSpecialTypes);
 
     private static readonly SymbolDisplayFormat DeclarationFormat = NameFormat
-        .AddGenericsOptions(SymbolDisplayGenericsOptions.IncludeTypeConstraints | SymbolDisplayGenericsOptions.IncludeVariance)
+        .AddGenericsOptions(
+            SymbolDisplayGenericsOptions.IncludeTypeConstraints | SymbolDisplayGenericsOptions.IncludeVariance)
         .AddKindOptions(SymbolDisplayKindOptions.IncludeTypeKeyword | SymbolDisplayKindOptions.IncludeMemberKeyword)
         .AddMemberOptions(SymbolDisplayMemberOptions.IncludeType | SymbolDisplayMemberOptions.IncludeRef)
         .AddMemberOptions(SymbolDisplayMemberOptions.IncludeParameters)
         .AddParameterOptions(SymbolDisplayParameterOptions.IncludeType | SymbolDisplayParameterOptions.IncludeName)
-        .AddParameterOptions(SymbolDisplayParameterOptions.IncludeModifiers | SymbolDisplayParameterOptions.IncludeExtensionThis);
+        .AddParameterOptions(
+            SymbolDisplayParameterOptions.IncludeModifiers | SymbolDisplayParameterOptions.IncludeExtensionThis);
 
     private static readonly SymbolDisplayFormat OverloadFormat = new(
         genericsOptions: SymbolDisplayGenericsOptions.IncludeTypeParameters,
@@ -25,7 +27,9 @@ internal static class ApiReader
         parameterOptions: SymbolDisplayParameterOptions.IncludeType | SymbolDisplayParameterOptions.IncludeModifiers,
         miscellaneousOptions: SymbolDisplayMiscellaneousOptions.UseSpecialTypes);
 
-    /// <summary>The base class library. Types of other libraries are known only by their names, which is enough.</summary>
+    /// <summary>
+    /// The base class library. Types of other libraries are known only by their names, which is enough.
+    /// </summary>
     public static IReadOnlyList<MetadataReference> CoreLibraries { get; } =
     [
         MetadataReference.CreateFromFile(typeof(object).Assembly.Location),
@@ -48,8 +52,12 @@ internal static class ApiReader
             var name = type.ToDisplayString(NameFormat);
             var members = type.GetMembers().Concat(FindAbstractMethods(type)).Where(IsListedMember).ToList();
             var declarations = members.Select(DescribeMember).Distinct().Order(StringComparer.Ordinal);
-            var defaults = members.OfType<IMethodSymbol>().SelectMany(DescribeDefaults).Distinct().Order(StringComparer.Ordinal);
-            facts.AddRange(DescribeType(type).Concat(declarations).Concat(defaults).Select(text => new ApiFact(name, text)));
+            var defaults = members.OfType<IMethodSymbol>()
+                .SelectMany(DescribeDefaults)
+                .Distinct()
+                .Order(StringComparer.Ordinal);
+            facts.AddRange(
+                DescribeType(type).Concat(declarations).Concat(defaults).Select(text => new ApiFact(name, text)));
         }
 
         return facts;
@@ -81,7 +89,9 @@ internal static class ApiReader
 
         var declared = type.GetMembers().OfType<IMethodSymbol>().ToList();
         var methods = FindAbstractMethods(type.BaseType);
-        methods.RemoveAll(inherited => declared.Exists(method => SymbolEqualityComparer.Default.Equals(method.OverriddenMethod, inherited)));
+        methods.RemoveAll(
+            inherited =>
+                declared.Exists(method => SymbolEqualityComparer.Default.Equals(method.OverriddenMethod, inherited)));
         methods.AddRange(declared.Where(method => method.IsAbstract));
         return methods;
     }
@@ -89,7 +99,8 @@ internal static class ApiReader
     /// <summary>A user cannot implement an abstract member that is hidden from other assemblies.</summary>
     private static bool CanBeInherited(INamedTypeSymbol type)
     {
-        var isOpen = type.TypeKind == TypeKind.Interface || (!type.IsSealed && type.InstanceConstructors.Any(IsVisible));
+        var isOpen = type.TypeKind == TypeKind.Interface
+            || (!type.IsSealed && type.InstanceConstructors.Any(IsVisible));
         return isOpen && FindAbstractMethods(type).TrueForAll(IsVisible);
     }
 
@@ -134,7 +145,8 @@ internal static class ApiReader
         }
 
         var interfaces = type.AllInterfaces.Where(contract => contract is IErrorTypeSymbol || IsVisible(contract));
-        foreach (var name in interfaces.Select(contract => contract.ToDisplayString(NameFormat)).Order(StringComparer.Ordinal))
+        foreach (var name in interfaces.Select(contract => contract.ToDisplayString(NameFormat))
+            .Order(StringComparer.Ordinal))
         {
             yield return $": {name}";
         }
@@ -154,7 +166,9 @@ internal static class ApiReader
         }
 
         var declaration = DescribeModifiers(member) + member.ToDisplayString(DeclarationFormat);
-        return member is IFieldSymbol { IsConst: true } field ? $"{declaration} = {FormatValue(field.ConstantValue)}" : declaration;
+        return member is IFieldSymbol { IsConst: true } field
+            ? $"{declaration} = {FormatValue(field.ConstantValue)}"
+            : declaration;
     }
 
     /// <summary>Each default is a fact of its own, so that making a parameter optional is an addition.</summary>
@@ -168,7 +182,9 @@ internal static class ApiReader
     }
 
     private static string? FormatValue(object? value) =>
-        value is null ? "default" : SymbolDisplay.FormatPrimitive(value, quoteStrings: true, useHexadecimalNumbers: false);
+        value is null
+            ? "default"
+            : SymbolDisplay.FormatPrimitive(value, quoteStrings: true, useHexadecimalNumbers: false);
 
     /// <remarks>Roslyn's own display omits the modifiers of types, and of the members of interfaces.</remarks>
     private static string DescribeModifiers(ISymbol symbol)

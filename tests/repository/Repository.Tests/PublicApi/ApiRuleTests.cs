@@ -77,7 +77,8 @@ public sealed class ApiRuleTests
     [InlineData("times = 3", "times")]
     [InlineData("times = 3", "times = 4")]
     [InlineData("two", "three")]
-    public void A_breaking_change_is_found(string before, string after) => Assert.NotEmpty(FindBreakingChanges(before, after));
+    public void A_breaking_change_is_found(string before, string after) =>
+        Assert.NotEmpty(FindBreakingChanges(before, after));
 
     [Theory]
     [InlineData("// More", "public virtual void Reset() { }")]
@@ -96,23 +97,27 @@ public sealed class ApiRuleTests
     public void An_addition_passes_and_is_listed(string before, string after)
     {
         Assert.Empty(FindBreakingChanges(before, after));
-        Assert.NotEmpty(CompileApi(Library.Replace(before, after, StringComparison.Ordinal)).Except(CompileApi(Library)));
+        Assert.NotEmpty(
+            CompileApi(Library.Replace(before, after, StringComparison.Ordinal)).Except(CompileApi(Library)));
     }
 
     private static IEnumerable<string> FindBreakingChanges(string before, string after)
     {
         var released = ApiFact.ParseListing(ApiFact.FormatListing(CompileApi(Library))).ToHashSet();
-        return ApiFact.FindBreakingChanges(released, CompileApi(Library.Replace(before, after, StringComparison.Ordinal)));
+        return ApiFact.FindBreakingChanges(
+            released, CompileApi(Library.Replace(before, after, StringComparison.Ordinal)));
     }
 
     private static List<ApiFact> CompileApi(string source)
     {
         using var image = new MemoryStream();
         var options = new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary);
-        var result = CSharpCompilation.Create("Library", [CSharpSyntaxTree.ParseText(source)], ApiReader.CoreLibraries, options)
+        var result = CSharpCompilation.Create(
+            "Library", [CSharpSyntaxTree.ParseText(source)], ApiReader.CoreLibraries, options)
             .Emit(image, options: new EmitOptions(metadataOnly: true));
         Assert.True(result.Success, string.Join('\n', result.Diagnostics));
         var library = MetadataReference.CreateFromImage(image.ToArray());
-        return ApiReader.ReadFacts(CSharpCompilation.Create("User", references: [.. ApiReader.CoreLibraries, library]), library);
+        return ApiReader.ReadFacts(
+            CSharpCompilation.Create("User", references: [.. ApiReader.CoreLibraries, library]), library);
     }
 }

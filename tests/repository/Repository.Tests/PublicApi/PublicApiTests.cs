@@ -17,10 +17,13 @@ public sealed class PublicApiTests
     public void The_released_API_is_kept_and_each_addition_is_listed()
     {
         var current = ReadBuiltAssemblies();
-        var releasedAssemblies = Directory.GetFiles(ReleasedFolder, "*.txt").Select(file => Path.GetFileNameWithoutExtension(file));
+        var releasedAssemblies = Directory.GetFiles(ReleasedFolder, "*.txt")
+            .Select(file => Path.GetFileNameWithoutExtension(file));
         var breaking = releasedAssemblies.Except(current.Keys).Select(name => $"No package has {name}.").ToList();
-        breaking.AddRange(current.SelectMany(assembly => ApiFact.FindBreakingChanges(ReadReleased(assembly.Key), assembly.Value)));
-        Assert.True(breaking.Count == 0, $"These changes break the newest release's API:\n{string.Join('\n', breaking)}");
+        breaking.AddRange(
+            current.SelectMany(assembly => ApiFact.FindBreakingChanges(ReadReleased(assembly.Key), assembly.Value)));
+        Assert.True(
+            breaking.Count == 0, $"These changes break the newest release's API:\n{string.Join('\n', breaking)}");
 
         var update = Environment.GetEnvironmentVariable("UPDATE_API");
         if (update == "released")
@@ -69,9 +72,12 @@ public sealed class PublicApiTests
     private static Dictionary<string, List<ApiFact>> ReadBuiltAssemblies()
     {
         var references = SourceProject.All.SelectMany(FindProjectsThatUsersSee).Distinct().Select(SourceProject.Named)
-            .ToDictionary(project => project.Namespace, project => MetadataReference.CreateFromFile(FindAssembly(project)));
-        var compilation = CSharpCompilation.Create("User", references: [.. ApiReader.CoreLibraries, .. references.Values]);
-        return references.ToDictionary(assembly => assembly.Key, assembly => ApiReader.ReadFacts(compilation, assembly.Value));
+            .ToDictionary(
+                project => project.Namespace, project => MetadataReference.CreateFromFile(FindAssembly(project)));
+        var compilation = CSharpCompilation.Create(
+            "User", references: [.. ApiReader.CoreLibraries, .. references.Values]);
+        return references.ToDictionary(
+            assembly => assembly.Key, assembly => ApiReader.ReadFacts(compilation, assembly.Value));
     }
 
     /// <summary>What the users of a project's package compile against; see <c>src/Package.targets</c>.</summary>

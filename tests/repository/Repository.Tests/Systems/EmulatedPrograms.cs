@@ -18,9 +18,13 @@ public sealed class EmulatedPrograms : IDisposable
     /// <returns>A script that takes the place of <c>milena</c>.</returns>
     public string Prepare(string system)
     {
-        Skip.IfNot(TestProfile.IsNightly && OperatingSystem.IsLinux(), "emulation takes minutes; PROFILE=nightly on Linux has it");
+        Skip.IfNot(
+            TestProfile.IsNightly && OperatingSystem.IsLinux(),
+            "emulation takes minutes; PROFILE=nightly on Linux has it");
         var systems = Environment.GetEnvironmentVariable("TEST_SERVERS") ?? "";
-        Skip.IfNot(Directory.Exists(Path.Combine(systems, system)), $"TEST_SERVERS has no {system}; .ci/install-systems installs it");
+        Skip.IfNot(
+            Directory.Exists(Path.Combine(systems, system)),
+            $"TEST_SERVERS has no {system}; .ci/install-systems installs it");
         Clients.Need(system == Windows ? "wine" : "qemu-aarch64", "apt-get install wine wine64 qemu-user");
         Clients.Need("jq", "apt-get install jq");
         Clients.Need("kcat", "apt-get install kcat");
@@ -29,7 +33,8 @@ public sealed class EmulatedPrograms : IDisposable
         if (!Directory.Exists(folder))
         {
             var script = Checkout.InProject("Repository.Tests", "Systems", "lay-out.sh");
-            Clients.Run("bash", null, [script, systems, PublishBuild(), system, folder], timeout: TimeSpan.FromMinutes(35));
+            Clients.Run(
+                "bash", null, [script, systems, PublishBuild(), system, folder], timeout: TimeSpan.FromMinutes(35));
             if (system == Windows)
             {
                 StartWine();
@@ -49,7 +54,9 @@ public sealed class EmulatedPrograms : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    /// <summary>Collects the assemblies as they were before the build compiled them ahead of time for this machine.</summary>
+    /// <summary>
+    /// Collects the assemblies as they were before the build compiled them ahead of time for this machine.
+    /// </summary>
     private string PublishBuild()
     {
         var build = Path.Combine(_folder, "build");
@@ -62,7 +69,9 @@ public sealed class EmulatedPrograms : IDisposable
         return build;
     }
 
-    /// <summary>Otherwise the first program would start Wine's services, and they would hold its output open after its end.</summary>
+    /// <summary>
+    /// Otherwise the first program would start Wine's services, and they would hold its output open after its end.
+    /// </summary>
     private void StartWine()
     {
         Directory.CreateDirectory(WinePrefix);

@@ -6,14 +6,19 @@ using Xunit.Abstractions;
 
 namespace Milena.Repository.Tests.Systems;
 
-/// <summary>The real program for Windows under Wine, and for ARM64 under qemu-user. kcat runs on this machine.</summary>
+/// <summary>
+/// The real program for Windows under Wine, and for ARM64 under qemu-user. kcat runs on this machine.
+/// </summary>
 [Trait("Set", "Full")]
 [Collection(BuildScript.Collection)]
-public sealed class EmulatedSystemTests(EmulatedPrograms programs, ITestOutputHelper output) : IClassFixture<EmulatedPrograms>
+public sealed class EmulatedSystemTests(EmulatedPrograms programs, ITestOutputHelper output)
+    : IClassFixture<EmulatedPrograms>
 {
     private const int RecordsPerWrite = 20_000;
 
-    /// <summary>An emulated node pauses for many seconds while it compiles code, and must not be taken for failed.</summary>
+    /// <summary>
+    /// An emulated node pauses for many seconds while it compiles code, and must not be taken for failed.
+    /// </summary>
     private static readonly string[] LongTimeouts =
     [
         "--set", "controller.quorum.fetch.timeout.ms=60000", "--set", "controller.quorum.election.timeout.ms=10000",
@@ -95,19 +100,26 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs, ITestOutputHe
         reader.Run($"""script --quiet --return --command "echo {Line} | '{program}' produce cities" /dev/null""");
         Assert.Equal($"{Line}\n", Consume(reader.Node, "cities"));
 
-        reader.Run($"""script --quiet --return --command "'{program}' consume cities --from earliest --values-only >read" /dev/null""");
+        reader.Run(
+            $"""script --quiet --return --command "'{program}' consume cities --from earliest --values-only >read" /dev/null""");
         Assert.Equal($"{Line}\n", reader.Run("cat read"));
     }
 
     private NodeProcess CreateNode(string program, int id) =>
-        new() { Executable = program, Timeout = 2 * Wait.Timeout, OnLine = line => output.WriteLine($"node {id}: {line}") };
+        new()
+        {
+            Executable = program,
+            Timeout = 2 * Wait.Timeout,
+            OnLine = line => output.WriteLine($"node {id}: {line}"),
+        };
 
     private static async Task StartClusterAsync(NodeProcess[] nodes)
     {
         var addresses = nodes.Select(node => $"{node.Host}:{FreePorts.One()}").ToList();
         string[] shared = ["--join", string.Join(',', addresses), "--set", "min.insync.replicas=2", .. LongTimeouts];
         await Task.WhenAll(nodes.Select((node, index) =>
-            Task.Run(() => node.Start(["--node-id", $"{index + 1}", "--cluster-listen", addresses[index], .. shared]))));
+            Task.Run(
+                () => node.Start(["--node-id", $"{index + 1}", "--cluster-listen", addresses[index], .. shared]))));
     }
 
     private static void CreateTopic(NodeProcess node, string topic, short replicas)
@@ -146,9 +158,11 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs, ITestOutputHe
     {
         var mark = Guid.NewGuid();
         var lines = string.Concat(Enumerable.Range(0, records).Select(number => $"{mark} {number}\n"));
-        Clients.Kcat(Encoding.UTF8.GetBytes(lines), "-b", node.Address, "-t", topic, "-P", "-X", "enable.idempotence=true");
+        Clients.Kcat(
+            Encoding.UTF8.GetBytes(lines), "-b", node.Address, "-t", topic, "-P", "-X", "enable.idempotence=true");
         return lines;
     }
 
-    private static string Consume(NodeProcess node, string topic) => Clients.Kcat(null, "-b", node.Address, "-t", topic, "-C", "-e", "-q");
+    private static string Consume(NodeProcess node, string topic) =>
+        Clients.Kcat(null, "-b", node.Address, "-t", topic, "-C", "-e", "-q");
 }

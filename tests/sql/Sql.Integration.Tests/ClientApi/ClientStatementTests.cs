@@ -32,15 +32,22 @@ public sealed class ClientStatementTests
             { $"SELECT 5-{-1}", "SELECT 5- -1;" },
             { $"SELECT {1.5}, {1.5m}, {1e300}, {true}", "SELECT 1.5E0, 1.5, 1E+300, TRUE;" },
             { $"SELECT {new DateOnly(2024, 2, 29)}, {new TimeOnly(1, 2, 3)}", "SELECT '2024-02-29', '01:02:03.000';" },
-            { $"SELECT {new DateTimeOffset(2024, 2, 29, 1, 0, 0, TimeSpan.FromHours(2))}", "SELECT '2024-02-28T23:00:00.000';" },
+            {
+                $"SELECT {new DateTimeOffset(2024, 2, 29, 1, 0, 0, TimeSpan.FromHours(2))}",
+                "SELECT '2024-02-28T23:00:00.000';"
+            },
             { $"SELECT {new byte[] { 1, 2 }}", "SELECT TO_BYTES('AQI=', 'base64');" },
-            { $"SELECT * FROM s {(SqlStatement)$"WHERE a = {text}"} LIMIT 1", "SELECT * FROM s WHERE a = 'it''s; --' LIMIT 1;" },
+            {
+                $"SELECT * FROM s {(SqlStatement)$"WHERE a = {text}"} LIMIT 1",
+                "SELECT * FROM s WHERE a = 'it''s; --' LIMIT 1;"
+            },
         };
     }
 
     [Theory]
     [MemberData(nameof(Values))]
-    public void Values_in_braces_stay_values(SqlStatement statement, string expected) => Assert.Equal(expected, statement.ToString());
+    public void Values_in_braces_stay_values(SqlStatement statement, string expected) =>
+        Assert.Equal(expected, statement.ToString());
 
     [Fact]
     public void Values_that_SQL_does_not_have_are_refused()
@@ -62,15 +69,18 @@ public sealed class ClientStatementTests
         await sql.With("a", "b").ExecuteAsync("DROP STREAM red;");
         string[] bodies = [.. server.Requests.Select(request => request.Body)];
         Assert.Equal("""{"ksql":"CREATE STREAM red AS SELECT * FROM widgets;","streamsProperties":{}}""", bodies[0]);
-        Assert.Equal("""{"ksql":"DROP STREAM red;","streamsProperties":{"a":"b"},"commandSequenceNumber":8}""", bodies[1]);
+        Assert.Equal(
+            """{"ksql":"DROP STREAM red;","streamsProperties":{"a":"b"},"commandSequenceNumber":8}""", bodies[1]);
     }
 
     [Fact]
     public async Task A_statement_that_the_server_could_not_carry_out_is_an_error()
     {
-        await using var server = await FakeServer.StartAsync(Created.Replace("SUCCESS", "ERROR", StringComparison.Ordinal));
+        await using var server =
+            await FakeServer.StartAsync(Created.Replace("SUCCESS", "ERROR", StringComparison.Ordinal));
         using var sql = new SqlClient(server.Address);
-        await Assert.ThrowsAsync<SqlClientException>(() => sql.ExecuteAsync("CREATE STREAM red AS SELECT * FROM widgets;"));
+        await Assert.ThrowsAsync<SqlClientException>(
+            () => sql.ExecuteAsync("CREATE STREAM red AS SELECT * FROM widgets;"));
     }
 
     [Fact]
@@ -81,7 +91,8 @@ public sealed class ClientStatementTests
             400);
         using var sql = new SqlClient(server.Address);
         var error = await Assert.ThrowsAsync<SqlClientException>(() => sql.ExecuteAsync("SHOW x"));
-        Assert.Equal((40001, "line 1:8: WIDGET does not exist", "SELECT …"), (error.ErrorCode, error.Message, error.Statement));
+        Assert.Equal(
+            (40001, "line 1:8: WIDGET does not exist", "SELECT …"), (error.ErrorCode, error.Message, error.Statement));
         error = await Assert.ThrowsAsync<SqlClientException>(async () => await sql.QueryAsync("SELECT 1").CountAsync());
         Assert.Equal(40001, error.ErrorCode);
     }
@@ -94,14 +105,16 @@ public sealed class ClientStatementTests
         await using var server = await FakeServer.StartAsync("<html>", status);
         using var sql = new SqlClient(server.Address);
         var error = await Assert.ThrowsAsync<SqlClientException>(() => sql.ListStreamsAsync());
-        Assert.Contains($"{server.Address}/ksql responds with status {status}", error.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{server.Address}/ksql responds with status {status}", error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("localhost:8088", "http://localhost:8088/")]
     [InlineData("https://sql.example.com/ksql/", "https://sql.example.com/ksql/")]
     [InlineData("https://ann:secret@sql.example.com", "https://sql.example.com/")]
-    public void Addresses_may_be_short(string typed, string expected) => Assert.Equal(expected, Connection.AddressOf(typed).ToString());
+    public void Addresses_may_be_short(string typed, string expected) =>
+        Assert.Equal(expected, Connection.AddressOf(typed).ToString());
 
     [Fact]
     public async Task A_user_and_a_password_may_stand_in_the_address()
@@ -112,7 +125,8 @@ public sealed class ClientStatementTests
             seen = context.Request.Headers.Authorization.ToString();
             return context.Response.WriteAsync(Created);
         });
-        using var sql = new SqlClient(server.Address.Replace("http://", "http://ann:p%40ss@", StringComparison.Ordinal));
+        using var sql =
+            new SqlClient(server.Address.Replace("http://", "http://ann:p%40ss@", StringComparison.Ordinal));
         await sql.ExecuteAsync("CREATE …");
         Assert.Equal($"Basic {Convert.ToBase64String("ann:p@ss"u8)}", seen);
     }
@@ -120,7 +134,8 @@ public sealed class ClientStatementTests
     [Theory]
     [InlineData("ftp://localhost")]
     [InlineData("")]
-    public void What_is_no_address_is_refused(string typed) => Assert.Throws<ArgumentException>(() => new SqlClient(typed));
+    public void What_is_no_address_is_refused(string typed) =>
+        Assert.Throws<ArgumentException>(() => new SqlClient(typed));
 
     [Fact]
     public async Task A_paused_query_is_listed_as_paused()
@@ -134,13 +149,16 @@ public sealed class ClientStatementTests
     [Fact]
     public async Task Sources_topics_queries_and_the_server_are_described()
     {
-        await using var server = await FakeServer.StartAsync((context, body) => context.Response.WriteAsync(Respond(context.Request.Path, body)));
+        await using var server = await FakeServer.StartAsync(
+            (context, body) => context.Response.WriteAsync(Respond(context.Request.Path, body)));
         using var sql = new SqlClient(server.Address);
         Assert.Equal([new SqlSource("WIDGETS", "widgets", "KAFKA", "JSON", false)], await sql.ListStreamsAsync());
         Assert.Equal([new SqlSource("COUNTS", "COUNTS", "KAFKA", "JSON", true)], await sql.ListTablesAsync());
         Assert.Equal([new SqlTopic("widgets", 3, 1)], await sql.ListTopicsAsync());
         var query = Assert.Single(await sql.ListQueriesAsync());
-        Assert.Equal(("CTAS_1", "PERSISTENT", "RUNNING", "COUNTS"), (query.Id, query.Type, query.State, Assert.Single(query.Sinks)));
+        Assert.Equal(
+            ("CTAS_1", "PERSISTENT", "RUNNING", "COUNTS"),
+            (query.Id, query.Type, query.State, Assert.Single(query.Sinks)));
         var widgets = await sql.DescribeAsync("widgets");
         Assert.Equal(
             [
@@ -167,6 +185,7 @@ public sealed class ClientStatementTests
                 {"name":"PRICE","schema":{"type":"DECIMAL","parameters":{"precision":6,"scale":2}}},
                 {"name":"MAKERS","schema":{"type":"ARRAY","fields":null,"memberSchema":{"type":"STRUCT","fields":[{"name":"NAME","schema":{"type":"STRING"}},{"name":"age","schema":{"type":"INTEGER"}}]}}}]}}]
                 """,
-            var other => throw new InvalidOperationException(string.Create(CultureInfo.InvariantCulture, $"not expected: {other}")),
+            var other => throw new InvalidOperationException(
+                string.Create(CultureInfo.InvariantCulture, $"not expected: {other}")),
         };
 }

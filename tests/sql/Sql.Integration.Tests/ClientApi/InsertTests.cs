@@ -74,7 +74,8 @@ public sealed class InsertTests
                 + """{"status":"error","seq":1,"error_code":40000,"message":"Can't coerce a field of type String into type BIGINT"}""");
         using var sql = new SqlClient(server.Address);
         var stopped = false;
-        async IAsyncEnumerable<object> Rows([System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellation = default)
+        async IAsyncEnumerable<object> Rows(
+            [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellation = default)
         {
             yield return new { id = 1 };
             yield return new { id = 2 };
@@ -89,7 +90,8 @@ public sealed class InsertTests
         }
 
         var error = await Assert.ThrowsAsync<SqlClientException>(() => sql.InsertAllAsync("widgets", Rows()).InTime());
-        Assert.Equal((40000, "Row 2: Can't coerce a field of type String into type BIGINT"), (error.ErrorCode, error.Message));
+        Assert.Equal(
+            (40000, "Row 2: Can't coerce a field of type String into type BIGINT"), (error.ErrorCode, error.Message));
         Assert.True(stopped);
     }
 
@@ -101,7 +103,9 @@ public sealed class InsertTests
         using var sql = new SqlClient(http);
         await sql.InsertAsync("widgets", new { id = 1 });
         await sql.InsertAsync("widgets", new { id = 2 });
-        Assert.Equal(["ksql 2.0 or lower", "inserts-stream 2.0 or lower", "inserts-stream 2.0", "inserts-stream 2.0"], handler.Requests);
+        Assert.Equal(
+            ["ksql 2.0 or lower", "inserts-stream 2.0 or lower", "inserts-stream 2.0", "inserts-stream 2.0"],
+            handler.Requests);
     }
 
     private static string[] GetInsertBodies(FakeServer server) =>
@@ -130,10 +134,12 @@ public sealed class InsertTests
     {
         public List<string> Requests { get; } = [];
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             var isExact = request.VersionPolicy == HttpVersionPolicy.RequestVersionExact;
-            Requests.Add($"{request.RequestUri!.AbsolutePath.TrimStart('/')} {request.Version}{(isExact ? "" : " or lower")}");
+            Requests.Add(
+                $"{request.RequestUri!.AbsolutePath.TrimStart('/')} {request.Version}{(isExact ? "" : " or lower")}");
             if (request.RequestUri!.AbsolutePath == "/ksql")
             {
                 return Respond(HttpStatusCode.OK, Description);

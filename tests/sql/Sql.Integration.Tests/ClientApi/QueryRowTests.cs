@@ -32,7 +32,8 @@ public sealed class QueryRowTests
         Assert.Equal("2.50", rows[0].Get<string>("PRICE"));
         Assert.Equal(2.50m, rows[0].Get<decimal>("PRICE"));
         Assert.Equal(Colour.Red, rows[0].Get<Colour>("COLOUR"));
-        Assert.Equal(new DateTimeOffset(2024, 2, 29, 12, 30, 0, 250, TimeSpan.Zero), rows[0].Get<DateTimeOffset>("MADE"));
+        Assert.Equal(
+            new DateTimeOffset(2024, 2, 29, 12, 30, 0, 250, TimeSpan.Zero), rows[0].Get<DateTimeOffset>("MADE"));
         Assert.Equal((DateTimeKind.Utc, 12), (rows[0].Get<DateTime>("MADE").Kind, rows[0].Get<DateTime>("MADE").Hour));
         Assert.Equal(new DateOnly(2024, 2, 29), rows[0].Get<DateOnly>("DAY"));
         Assert.Equal(new TimeOnly(12, 30), rows[0].Get<TimeOnly>("HOUR"));
@@ -73,12 +74,24 @@ public sealed class QueryRowTests
         await using var server = await FakeServer.StartAsync(Widgets);
         using var sql = new SqlClient(server.Address);
         var row = await sql.QueryAsync("SELECT * FROM widgets").LastAsync();
-        Assert.Contains("PRICE is null", Assert.Throws<InvalidCastException>(() => row.Get<decimal>("PRICE")).Message, StringComparison.Ordinal);
-        Assert.Contains("ID of type STRING", Assert.Throws<InvalidCastException>(() => row.Get<long>("ID")).Message, StringComparison.Ordinal);
         Assert.Contains(
-            "no column WEIGHT among ID, WEIGHT_G", Assert.Throws<ArgumentException>(() => row.Get<long>("WEIGHT")).Message, StringComparison.Ordinal);
-        Assert.Contains("no property for any", Assert.Throws<InvalidCastException>(() => row.To<Stranger>()).Message, StringComparison.Ordinal);
-        Assert.Contains("11 columns", Assert.Throws<InvalidCastException>(() => row.To<long>()).Message, StringComparison.Ordinal);
+            "PRICE is null",
+            Assert.Throws<InvalidCastException>(() => row.Get<decimal>("PRICE")).Message,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "ID of type STRING",
+            Assert.Throws<InvalidCastException>(() => row.Get<long>("ID")).Message,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "no column WEIGHT among ID, WEIGHT_G",
+            Assert.Throws<ArgumentException>(() => row.Get<long>("WEIGHT")).Message,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "no property for any",
+            Assert.Throws<InvalidCastException>(() => row.To<Stranger>()).Message,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "11 columns", Assert.Throws<InvalidCastException>(() => row.To<long>()).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -86,8 +99,11 @@ public sealed class QueryRowTests
     {
         await using var server = await FakeServer.StartAsync(Widgets);
         using var sql = new SqlClient(server.Address);
-        await sql.With("auto.offset.reset", "earliest").QueryAsync($"SELECT * FROM widgets WHERE colour = {"RED"}").FirstAsync();
-        var request = JsonDocument.Parse(server.Requests.First(request => request.Path == "/query-stream").Body).RootElement;
+        await sql.With("auto.offset.reset", "earliest")
+            .QueryAsync($"SELECT * FROM widgets WHERE colour = {"RED"}")
+            .FirstAsync();
+        var request =
+            JsonDocument.Parse(server.Requests.First(request => request.Path == "/query-stream").Body).RootElement;
         Assert.Equal("SELECT * FROM widgets WHERE colour = 'RED';", request.GetProperty("sql").GetString());
         Assert.Equal("earliest", request.GetProperty("properties").GetProperty("auto.offset.reset").GetString());
     }
@@ -106,7 +122,8 @@ public sealed class QueryRowTests
                 return;
             }
 
-            await context.Response.WriteAsync("""{"queryId":"q7","columnNames":["A"],"columnTypes":["INTEGER"]}""" + "\n[1]\n");
+            await context.Response.WriteAsync(
+                """{"queryId":"q7","columnNames":["A"],"columnTypes":["INTEGER"]}""" + "\n[1]\n");
             context.RequestAborted.Register(hasEnded.SetResult);
             await hasEnded.Task;
         });
@@ -162,7 +179,8 @@ public sealed class QueryRowTests
     [Fact]
     public async Task Records_of_a_topic_are_printed_as_lines()
     {
-        await using var server = await FakeServer.StartAsync("Key format: KAFKA_STRING\n\nrowtime: 1, key: ä, value: 2\n");
+        await using var server =
+            await FakeServer.StartAsync("Key format: KAFKA_STRING\n\nrowtime: 1, key: ä, value: 2\n");
         using var sql = new SqlClient(server.Address);
         Assert.Equal(
             ["Key format: KAFKA_STRING", "rowtime: 1, key: ä, value: 2"],

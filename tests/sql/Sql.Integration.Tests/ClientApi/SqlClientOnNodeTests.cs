@@ -20,8 +20,13 @@ public sealed class SqlClientOnNodeTests : IAsyncLifetime
     /// <summary>The first statement waits for the server's start, up to the response timeout.</summary>
     public async Task InitializeAsync()
     {
-        string[] arguments = ["--sql-listen", "127.0.0.1:0", "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}"];
-        _cluster = await InProcessCluster.StartedAsync([new SchemasModule(), new SqlModule()], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
+        string[] arguments =
+        [
+            "--sql-listen", "127.0.0.1:0", "--set",
+            $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
+        ];
+        _cluster = await InProcessCluster.StartedAsync(
+            [new SchemasModule(), new SqlModule()], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
         _server = _cluster[1].AddressOf(SqlModule.Port)!.Authority;
     }
 
@@ -38,11 +43,16 @@ public sealed class SqlClientOnNodeTests : IAsyncLifetime
         await sql.ExecuteAsync(
             "CREATE STREAM sales (item STRING KEY, weight_g BIGINT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON', PARTITIONS=1)");
         await sql.InsertAsync("sales", new Sale("apples", 250));
-        Assert.Equal(new Sale("apples", 250), await sql.QueryAsync<Sale>($"SELECT * FROM sales WHERE weight_g > {100}").SingleAsync());
-        Assert.Equal([new SqlColumn("ITEM", "STRING", IsKey: true), new SqlColumn("WEIGHT_G", "BIGINT")], (await sql.DescribeAsync("sales")).Columns);
+        Assert.Equal(
+            new Sale("apples", 250),
+            await sql.QueryAsync<Sale>($"SELECT * FROM sales WHERE weight_g > {100}").SingleAsync());
+        Assert.Equal(
+            [new SqlColumn("ITEM", "STRING", IsKey: true), new SqlColumn("WEIGHT_G", "BIGINT")],
+            (await sql.DescribeAsync("sales")).Columns);
 
         var seen = new List<Sale>();
-        await foreach (var sale in sql.With("auto.offset.reset", "earliest").QueryAsync<Sale>("SELECT * FROM sales EMIT CHANGES"))
+        await foreach (var sale in sql.With("auto.offset.reset", "earliest")
+            .QueryAsync<Sale>("SELECT * FROM sales EMIT CHANGES"))
         {
             seen.Add(sale);
             if (seen.Count == 3)
@@ -57,10 +67,13 @@ public sealed class SqlClientOnNodeTests : IAsyncLifetime
         }
 
         Assert.Equal([new Sale("apples", 250), new Sale("pears", 90), new Sale("it's; --", 1)], seen);
-        Assert.Equal(1, await sql.QueryAsync<long>($"SELECT weight_g FROM sales WHERE item = {"it's; --"}").SingleAsync());
+        Assert.Equal(
+            1, await sql.QueryAsync<long>($"SELECT weight_g FROM sales WHERE item = {"it's; --"}").SingleAsync());
         Assert.Contains(
-            await sql.PrintAsync("PRINT 'sales' FROM BEGINNING LIMIT 1").ToListAsync(), line => line.Contains("apples", StringComparison.Ordinal));
-        var error = await Assert.ThrowsAsync<SqlClientException>(async () => await sql.QueryAsync("SELECT * FROM nothing").CountAsync());
+            await sql.PrintAsync("PRINT 'sales' FROM BEGINNING LIMIT 1").ToListAsync(),
+            line => line.Contains("apples", StringComparison.Ordinal));
+        var error = await Assert.ThrowsAsync<SqlClientException>(
+            async () => await sql.QueryAsync("SELECT * FROM nothing").CountAsync());
         Assert.Equal(40001, error.ErrorCode);
     }
 
@@ -74,19 +87,24 @@ public sealed class SqlClientOnNodeTests : IAsyncLifetime
             var terminal = new Terminal(output, output);
             string[] config = ["--config-file", Path.Combine(folder.FullName, "ksql-migrations.properties")];
             var migrations = new SqlMigrationsCommand();
-            Assert.Equal(ExitCodes.Success, await migrations.RunAsync(["new-project", folder.FullName, _server], terminal));
+            Assert.Equal(
+                ExitCodes.Success, await migrations.RunAsync(["new-project", folder.FullName, _server], terminal));
             Assert.Equal(ExitCodes.Success, await migrations.RunAsync([.. config, "create", "widgets"], terminal));
             await File.WriteAllTextAsync(
                 Path.Combine(folder.FullName, "migrations", "V000001__widgets.sql"),
                 "CREATE STREAM widgets (id INT KEY, colour STRING) WITH (KAFKA_TOPIC='${topic}', VALUE_FORMAT='JSON', PARTITIONS=1); INSERT INTO widgets VALUES (7, 'RED');");
-            Assert.True(await migrations.RunAsync([.. config, "apply", "--define", "topic=w"], terminal) == ExitCodes.Success, output.ToString());
-            Assert.True(await migrations.RunAsync([.. config, "apply"], terminal) == ExitCodes.Success, output.ToString());
+            Assert.True(
+                await migrations.RunAsync([.. config, "apply", "--define", "topic=w"], terminal) == ExitCodes.Success,
+                output.ToString());
+            Assert.True(
+                await migrations.RunAsync([.. config, "apply"], terminal) == ExitCodes.Success, output.ToString());
             Assert.Contains("There is nothing to do.", output.ToString(), StringComparison.Ordinal);
 
             output.GetStringBuilder().Clear();
             Assert.Equal(
                 ExitCodes.Success,
-                await new SqlCommand().RunAsync([_server, "--output", "csv", "-e", "SELECT * FROM widgets; LIST STREAMS;"], terminal));
+                await new SqlCommand()
+                    .RunAsync([_server, "--output", "csv", "-e", "SELECT * FROM widgets; LIST STREAMS;"], terminal));
             Assert.Contains("ID,COLOUR\n7,RED\n", output.ToString().ReplaceLineEndings("\n"), StringComparison.Ordinal);
             Assert.Contains("WIDGETS,w,KAFKA,JSON,false", output.ToString(), StringComparison.Ordinal);
         }

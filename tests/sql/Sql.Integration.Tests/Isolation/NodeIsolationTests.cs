@@ -26,8 +26,12 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
             """);
         var expected = $"insert {ServiceThread} {ServiceThread} {ServiceThread}";
 
-        Assert.Contains(expected, await node.SqlAsync("/query", "SELECT THREAD_OF(t) FROM copies EMIT CHANGES LIMIT 1;"), StringComparison.Ordinal);
-        Assert.Contains(expected, await node.SqlAsync("/query", "SELECT THREAD_OF(t) FROM copies;"), StringComparison.Ordinal);
+        Assert.Contains(
+            expected,
+            await node.SqlAsync("/query", "SELECT THREAD_OF(t) FROM copies EMIT CHANGES LIMIT 1;"),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            expected, await node.SqlAsync("/query", "SELECT THREAD_OF(t) FROM copies;"), StringComparison.Ordinal);
         Assert.Equal(expected, await node.ScalarAsync("SELECT max(thread_of(t)) FROM copies"));
     }
 
@@ -42,7 +46,9 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
             .ToLookup(thread => thread.Name, thread => thread.Niceness);
         Assert.Contains(Math.Min(defaultNiceness + 5, 19), threads[ServiceThread]);
         Assert.Equal([defaultNiceness], threads[".NET TP Worker"].Distinct());
-        Assert.Equal([defaultNiceness], threads[".NET Timer"].Concat(threads[".NET Sockets"]).Concat(threads[".NET TP Gate"]).Distinct());
+        Assert.Equal(
+            [defaultNiceness],
+            threads[".NET Timer"].Concat(threads[".NET Sockets"]).Concat(threads[".NET TP Gate"]).Distinct());
     }
 
     [Theory]
@@ -51,11 +57,13 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
     [InlineData("registry", "/subjects/large/versions", "schema", 3_000_000)]
     [InlineData("registry", "/subjects/large/versions", "schema", 600_000)]
     [InlineData("rest", "/topics/large", "records", 3_000_000)]
-    public async Task A_request_that_can_never_fit_is_refused_with_the_name_of_the_setting(string service, string path, string field, int bytes)
+    public async Task A_request_that_can_never_fit_is_refused_with_the_name_of_the_setting(
+        string service, string path, string field, int bytes)
     {
         var type = service == "rest" ? "application/vnd.kafka.json.v2+json" : "application/json";
 
-        var (status, text) = await node.PostAsync(service, path, $$"""{"{{field}}":"{{new string('x', bytes)}}"}""", type);
+        var (status, text) = await node.PostAsync(
+            service, path, $$"""{"{{field}}":"{{new string('x', bytes)}}"}""", type);
 
         Assert.Contains(ServiceMemory.Setting, text, StringComparison.Ordinal);
         Assert.Equal(413, status);
@@ -64,7 +72,9 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
     [Fact]
     public async Task A_streamed_body_may_exceed_the_budget_but_a_record_in_it_may_not()
     {
-        await node.SqlAsync("/ksql", "CREATE STREAM streamed (t VARCHAR) WITH (KAFKA_TOPIC='streamed', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        await node.SqlAsync(
+            "/ksql",
+            "CREATE STREAM streamed (t VARCHAR) WITH (KAFKA_TOPIC='streamed', VALUE_FORMAT='JSON', PARTITIONS=1);");
         var texts = Enumerable.Repeat(100_000, 40).Append(3_000_000).Select(length => new string('x', length)).ToList();
         await using var client = MilenaClient.Connect(node.Process.Address);
         var path = $"/v3/clusters/{(await client.Admin.DescribeClusterAsync()).Id}/topics/streamed/records";
@@ -84,17 +94,24 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
         var input = Path.Combine(node.Folder, "in.txt");
         var output = Path.Combine(node.Folder, "out.txt");
         await File.WriteAllLinesAsync(input, Enumerable.Range(0, 4000).Select(number => $"{number,5000}"));
-        foreach (var (type, topicKey, file) in new[] { ("FileStreamSource", "topic", input), ("FileStreamSink", "topics", output) })
+        foreach (var (type, topicKey, file) in new[]
+        {
+            ("FileStreamSource", "topic", input),
+            ("FileStreamSink", "topics", output),
+        })
         {
             var config = new JsonObject { ["connector.class"] = type, [topicKey] = "lines", ["file"] = file };
-            var created = await node.PostAsync("connect", "/connectors", new JsonObject { ["name"] = type, ["config"] = config }.ToJsonString());
+            var created = await node.PostAsync(
+                "connect", "/connectors", new JsonObject { ["name"] = type, ["config"] = config }.ToJsonString());
             Assert.True(created.Status == 201, created.Text);
         }
 
-        await Wait.UntilAsync(() => File.Exists(output) && File.ReadLines(output).Distinct().Count(line => line.Length == 5000) == 4000);
+        await Wait.UntilAsync(
+            () => File.Exists(output) && File.ReadLines(output).Distinct().Count(line => line.Length == 5000) == 4000);
 
         Assert.Equal(BudgetBytes, await node.MetricAsync("milena_services_memory_limit_bytes"));
-        await Wait.UntilAsync(() => node.MetricAsync("milena_services_memory_reserved_bytes"), bytes => bytes < BudgetBytes / 8);
+        await Wait.UntilAsync(
+            () => node.MetricAsync("milena_services_memory_reserved_bytes"), bytes => bytes < BudgetBytes / 8);
     }
 
     private static (string Name, int Niceness) ReadThread(string folder)
@@ -113,7 +130,15 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
     public sealed class SmallNode : IDisposable
     {
         private readonly HttpClient _http = new() { Timeout = Wait.Timeout };
-        private readonly Dictionary<string, string> _addresses = new[] { "sql", "postgres", "connect", "registry", "rest", "metrics" }
+        private readonly Dictionary<string, string> _addresses = new[]
+        {
+            "sql",
+            "postgres",
+            "connect",
+            "registry",
+            "rest",
+            "metrics",
+        }
             .ToDictionary(service => service, _ => $"127.0.0.1:{FreePorts.One()}");
 
         public SmallNode()
@@ -141,7 +166,8 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
                 """);
             Process.Start(
             [
-                .. _addresses.SelectMany(address => new[] { $"--{address.Key}-listen", address.Value }), .. NodeProcess.SmallCoordinators,
+                .. _addresses.SelectMany(address => new[] { $"--{address.Key}-listen", address.Value }),
+                .. NodeProcess.SmallCoordinators,
                 "--set", $"ksql.extension.dir={Folder}", "--set", $"{ServiceMemory.Setting}={BudgetBytes}",
             ]);
         }
@@ -150,15 +176,21 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
 
         public string Folder { get; } = Directory.CreateTempSubdirectory("milena-isolation-").FullName;
 
-        public async Task<(int Status, string Text)> PostAsync(string service, string path, string body, string type = "application/json")
+        public async Task<(int Status, string Text)> PostAsync(
+            string service, string path, string body, string type = "application/json")
         {
-            using var response = await _http.PostAsync($"http://{_addresses[service]}{path}", new StringContent(body, Encoding.UTF8, type));
+            using var response = await _http.PostAsync(
+                $"http://{_addresses[service]}{path}", new StringContent(body, Encoding.UTF8, type));
             return ((int)response.StatusCode, await response.Content.ReadAsStringAsync());
         }
 
         public async Task<string> SqlAsync(string path, string statements)
         {
-            var body = new JsonObject { ["ksql"] = statements, ["streamsProperties"] = new JsonObject { ["auto.offset.reset"] = "earliest" } };
+            var body = new JsonObject
+            {
+                ["ksql"] = statements,
+                ["streamsProperties"] = new JsonObject { ["auto.offset.reset"] = "earliest" },
+            };
             var (status, text) = await PostAsync("sql", path, body.ToJsonString());
             Assert.True(status == 200, text);
             return text;
@@ -176,7 +208,9 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
         public async Task<double> MetricAsync(string name)
         {
             var lines = (await _http.GetStringAsync($"http://{_addresses["metrics"]}/metrics")).Split('\n');
-            return double.Parse(lines.Single(line => line.StartsWith(name, StringComparison.Ordinal)).Split(' ')[^1], CultureInfo.InvariantCulture);
+            return double.Parse(
+                lines.Single(line => line.StartsWith(name, StringComparison.Ordinal)).Split(' ')[^1],
+                CultureInfo.InvariantCulture);
         }
 
         public void Dispose()

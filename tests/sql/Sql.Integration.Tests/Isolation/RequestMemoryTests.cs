@@ -19,7 +19,8 @@ public sealed class RequestMemoryTests
     [InlineData('x', 200_000, true, false, 413)]
     [InlineData('x', 200_000, false, true, 413)]
     [InlineData(',', 100_000, false, false, 413)]
-    public async Task A_body_needs_memory_unless_it_is_small(char content, int bytes, bool isExhausted, bool isChunked, int status)
+    public async Task A_body_needs_memory_unless_it_is_small(
+        char content, int bytes, bool isExhausted, bool isChunked, int status)
     {
         var memory = new ServiceMemory(1 << 20);
         using var others = memory.Open("Other work");
@@ -27,7 +28,11 @@ public sealed class RequestMemoryTests
         var api = new HttpApi("test", [], routes => routes.MapPost("/", RespondAsync));
         await using var host = await HttpHost.StartAsync(
             new IPEndPoint(IPAddress.Loopback, 0), api, NullLoggerFactory.Instance, new HttpLimits { Memory = memory });
-        using var http = new HttpClient { Timeout = Wait.Timeout, DefaultRequestHeaders = { TransferEncodingChunked = isChunked } };
+        using var http = new HttpClient
+        {
+            Timeout = Wait.Timeout,
+            DefaultRequestHeaders = { TransferEncodingChunked = isChunked },
+        };
 
         using var response = await http.PostAsync(host.Address, new StringContent(new string(content, bytes)));
 

@@ -3,7 +3,9 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>A source gets a column, and the query that groups it is replaced while rows are on the way to their groups.</summary>
+/// <summary>
+/// A source gets a column, and the query that groups it is replaced while rows are on the way to their groups.
+/// </summary>
 public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     /// <summary>The test reads the repartition topic at its end, so the query must not purge it.</summary>
@@ -11,7 +13,10 @@ public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<Broke
         + "CREATE OR REPLACE TABLE sums WITH (KAFKA_TOPIC='added_sums') AS SELECT colour, SUM(n) AS total FROM parts";
     private const string Repartition = "_confluent-ksql-added_query_CTAS_SUMS_1-Aggregate-GroupBy-repartition";
 
-    /// <summary>RED as a key within the query, and the row (RED, 5) without its time, partition and offset. All versions write these bytes.</summary>
+    /// <summary>
+    /// RED as a key within the query, and the row (RED, 5) without its time, partition and offset. All versions write
+    /// these bytes.
+    /// </summary>
     private static readonly byte[] Key = Convert.FromHexString("0100000003524544");
     private static readonly byte[] Row = Convert.FromHexString("0100000003524544" + "0100000005" + "000000");
 
@@ -48,14 +53,18 @@ public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<Broke
             rows.AddRange(await reader.NextBatchAsync(Wait.Token()));
         }
 
-        Assert.Equal(Enumerable.Repeat(Row, 5), rows.Where(row => row.Key!.SequenceEqual(Key)).Select(row => row.Value));
+        Assert.Equal(
+            Enumerable.Repeat(Row, 5), rows.Where(row => row.Key!.SequenceEqual(Key)).Select(row => row.Value));
     }
 
     /// <summary>One row comes from a node that still runs the first query, and one through the new query.</summary>
     private static async Task AssertSumAsync(SqlInTest sql, int round)
     {
         await sql.Client.SendAsync(Repartition, Key, Row);
-        await sql.RunAsync("INSERT INTO parts VALUES ('RED', 5, 'Bonn'); INSERT INTO parts VALUES ('LAST', 1, 'Bonn');");
-        Assert.Contains($"""["RED",{5 + (10 * round)}]""", await sql.WhenHasRowAsync("SELECT * FROM sums;", $"""["LAST",{round}]"""));
+        await sql.RunAsync(
+            "INSERT INTO parts VALUES ('RED', 5, 'Bonn'); INSERT INTO parts VALUES ('LAST', 1, 'Bonn');");
+        Assert.Contains(
+            $"""["RED",{5 + (10 * round)}]""",
+            await sql.WhenHasRowAsync("SELECT * FROM sums;", $"""["LAST",{round}]"""));
     }
 }

@@ -8,10 +8,13 @@ public sealed class BrokerFixture : IAsyncLifetime
 {
     private InProcessCluster _cluster = null!;
 
-    /// <summary>A new group does not wait for more members, and the coordinators have one partition each. That saves time.</summary>
+    /// <summary>
+    /// A new group does not wait for more members, and the coordinators have one partition each. That saves time.
+    /// </summary>
     public static IReadOnlyList<string> Arguments { get; } =
     [
-        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1", "--set", "transaction.state.log.num.partitions=1",
+        "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1", "--set",
+        "transaction.state.log.num.partitions=1",
     ];
 
     public MilenaClient Client { get; private set; } = null!;

@@ -6,7 +6,10 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>Windows and joins without a grace period over streams that other queries write from a history. A model gives the results.</summary>
+/// <summary>
+/// Windows and joins without a grace period over streams that other queries write from a history. A model gives the
+/// results.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -15,7 +18,8 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     private const string Window = "WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 0 SECONDS)";
 
     private static readonly string[] Colours = ["BLUE", "GREEN", "RED", "WHITE"];
-    private static readonly long BeginMs = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds() / MinuteMs * MinuteMs;
+    private static readonly long BeginMs = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds() / MinuteMs
+        * MinuteMs;
 
     private static readonly SqlOptions Options = SqlInTest.Defaults with
     {
@@ -26,7 +30,8 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         },
     };
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 10 : 1)];
+    public static TheoryData<int> Seeds =>
+        [.. Enumerable.Range(1, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 10 : 1)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -60,7 +65,8 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
 
         await WhenCountedAsync(sql, $"direct{seed}", parts);
         await WhenCountedAsync(sql, $"regrouped{seed}", parts);
-        await WhenCountedAsync(sql, $"shifted{seed}", parts.Select(part => part with { TimeMs = part.TimeMs + MinuteMs }));
+        await WhenCountedAsync(
+            sql, $"shifted{seed}", parts.Select(part => part with { TimeMs = part.TimeMs + MinuteMs }));
         await WhenCountedAsync(sql, $"all{seed}", parts.Concat(others));
         await sql.WhenRowsAsync($"SELECT COUNT(*) AS n FROM pairs{seed};", $"[{parts.Count}]");
 
@@ -119,7 +125,8 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         await using var sql = await SqlInTest.StartAsync(broker, "looped_", Options);
         foreach (var name in new[] { "ping", "pong", "side" })
         {
-            await sql.RunAsync($"CREATE STREAM {name} (id INT KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=2);");
+            await sql.RunAsync(
+                $"CREATE STREAM {name} (id INT KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=2);");
         }
 
         const string Join = "a JOIN side b WITHIN 1 SECOND GRACE PERIOD 0 SECONDS ON a.id = b.id";
@@ -146,7 +153,8 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     public async Task No_window_waits_for_a_query_that_a_paused_plan_has_replaced()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "replaced_", Options);
-        await using var host = new ClusterHost(sql.Client, sql.Schemas, Options, "nowhere", null, () => { }, NullLoggerFactory.Instance);
+        await using var host =
+            new ClusterHost(sql.Client, sql.Schemas, Options, "nowhere", null, () => { }, NullLoggerFactory.Instance);
         var engine = new Engine(host, new Dictionary<string, string>());
         const string Copy = "STREAM copied AS SELECT n FROM original";
         foreach (var statement in engine.Parse(
@@ -157,7 +165,8 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
 
         var upstream = await host.Writers.UpstreamOfAsync(engine.Queries[0], CancellationToken.None);
         Assert.Single(upstream.WritersOf("COPIED")!);
-        var replacement = (AddQuery)engine.Prepare(engine.Parse($"CREATE OR REPLACE {Copy} WHERE n > 0;")[0], engine.Settings)!;
+        var replacement =
+            (AddQuery)engine.Prepare(engine.Parse($"CREATE OR REPLACE {Copy} WHERE n > 0;")[0], engine.Settings)!;
         engine.Apply(replacement with { IsPaused = true }, 2, "");
         Assert.Empty(upstream.WritersOf("COPIED")!);
     }
@@ -173,24 +182,31 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
             INSERT INTO kept WITH (QUERY_ID='former') SELECT colour, id FROM former PARTITION BY colour;
             """);
         await sql.WhenCommittedAsync();
-        await sql.RunAsync($"TERMINATE former; CREATE TABLE later AS SELECT colour, COUNT(*) AS n FROM kept {Window} GROUP BY colour EMIT FINAL;");
+        await sql.RunAsync(
+            $"TERMINATE former; CREATE TABLE later AS SELECT colour, COUNT(*) AS n FROM kept {Window} GROUP BY colour EMIT FINAL;");
 
         var lastMs = parts.Max(part => part.TimeMs) / MinuteMs * MinuteMs;
         await WhenCountedAsync(sql, "later", parts.Where(part => part.TimeMs < lastMs));
     }
 
     private static Task WhenCountedAsync(SqlInTest sql, string table, IEnumerable<Part> parts) =>
-        sql.WhenRowsAsync($"SELECT colour, WINDOWSTART, n FROM {table} ORDER BY colour, WINDOWSTART;", ComputeExpectedRows(parts));
+        sql.WhenRowsAsync(
+            $"SELECT colour, WINDOWSTART, n FROM {table} ORDER BY colour, WINDOWSTART;", ComputeExpectedRows(parts));
 
     private static string[] ComputeExpectedRows(IEnumerable<Part> parts) =>
     [
-        .. parts.CountBy(part => (part.Colour, StartMs: part.TimeMs / MinuteMs * MinuteMs)).OrderBy(window => window.Key)
+        .. parts.CountBy(part => (part.Colour, StartMs: part.TimeMs / MinuteMs * MinuteMs))
+            .OrderBy(window => window.Key)
             .Select(window => $"""["{window.Key.Colour}",{window.Key.StartMs},{window.Value}]"""),
     ];
 
-    /// <summary>Creates a stream whose partitions are each in order and cover the same time. The tasks of the small ones run ahead.</summary>
+    /// <summary>
+    /// Creates a stream whose partitions are each in order and cover the same time. The tasks of the small ones run
+    /// ahead.
+    /// </summary>
     /// <param name="counts">The records of each partition.</param>
-    private static async Task<List<Part>> CreateStreamAsync(SqlInTest sql, string name, Random random, params int[] counts)
+    private static async Task<List<Part>> CreateStreamAsync(
+        SqlInTest sql, string name, Random random, params int[] counts)
     {
         await sql.RunAsync(
             $"CREATE STREAM {name} (id INT, colour STRING, ms BIGINT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={counts.Length});");
@@ -198,12 +214,19 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         var parts = new List<Part>();
         foreach (var (partition, count) in counts.Index())
         {
-            foreach (var timeMs in Enumerable.Range(0, count).Select(_ => BeginMs + random.NextInt64(Minutes * MinuteMs)).Order())
+            foreach (var timeMs in Enumerable.Range(0, count)
+                .Select(_ => BeginMs + random.NextInt64(Minutes * MinuteMs))
+                .Order())
             {
                 parts.Add(new Part(Colours[random.Next(Colours.Length)], timeMs));
-                var value = Encoding.UTF8.GetBytes($$"""{"id":{{parts.Count}},"colour":"{{parts[^1].Colour}}","ms":{{timeMs}}}""");
+                var value = Encoding.UTF8.GetBytes(
+                    $$"""{"id":{{parts.Count}},"colour":"{{parts[^1].Colour}}","ms":{{timeMs}}}""");
                 await sql.Client.Producer.PostAsync(
-                    name, null, value, partition: partition, timestamp: DateTimeOffset.FromUnixTimeMilliseconds(timeMs));
+                    name,
+                    null,
+                    value,
+                    partition: partition,
+                    timestamp: DateTimeOffset.FromUnixTimeMilliseconds(timeMs));
             }
         }
 

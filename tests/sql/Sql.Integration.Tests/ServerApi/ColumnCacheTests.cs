@@ -16,7 +16,12 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<BrokerFixture>, IAsyncLifetime
 {
     private readonly string _topic = $"cached-{Guid.NewGuid():N}";
-    private readonly PullQueryReader _reader = new(broker.Client) { BlockLength = 10, RecordsPerReader = 20, Memory = new ServiceMemory(1 << 30) };
+    private readonly PullQueryReader _reader = new(broker.Client)
+    {
+        BlockLength = 10,
+        RecordsPerReader = 20,
+        Memory = new ServiceMemory(1 << 30),
+    };
     private Engine _engine = null!;
 
     private TopicPartition Partition => new(_topic, 0);
@@ -26,7 +31,9 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
         await broker.Client.Admin.CreateTopicAsync(_topic, 1);
         using var host = new TestHost();
         _engine = new Engine(host, new Dictionary<string, string>());
-        _engine.Execute(_engine.Parse($"CREATE STREAM s (k STRING KEY, v INT) WITH (KAFKA_TOPIC='{_topic}', VALUE_FORMAT='JSON', PARTITIONS=1);")[0]);
+        _engine.Execute(
+            _engine.Parse(
+                $"CREATE STREAM s (k STRING KEY, v INT) WITH (KAFKA_TOPIC='{_topic}', VALUE_FORMAT='JSON', PARTITIONS=1);")[0]);
     }
 
     public async Task DisposeAsync()
@@ -61,7 +68,8 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
             await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
 
             // The markers of a transaction may be written after its end is confirmed.
-            await using var committed = broker.Client.CreateConsumer<byte[], byte[]>(options: new ConsumerOptions { ReadCommitted = true });
+            await using var committed = broker.Client.CreateConsumer<byte[], byte[]>(
+                options: new ConsumerOptions { ReadCommitted = true });
             await Wait.WhenAsync(
                 broker.NextChange,
                 async () => (await committed.EndOffsetsAsync([Partition]))[Partition] == (commits ? 77 : 51),
@@ -89,7 +97,9 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
         await broker.Client.Admin.AlterConfigAsync(ConfigResource.Topic(_topic), "cleanup.policy", "compact,delete");
         await Wait.WhenAsync(
             broker.NextChange,
-            async () => (await broker.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(_topic)))["cleanup.policy"].Value != "delete",
+            async () => (await broker.Client.Admin.DescribeConfigsAsync(
+                ConfigResource.Topic(_topic)))["cleanup.policy"].Value
+                != "delete",
             expected: "the topic is compacted");
         Assert.Equal("40 40", await SumAsync());
         Assert.Equal(0, _reader.Cache.Bytes);
@@ -100,12 +110,19 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
     {
         await WriteAsync(95, 1);
         await broker.Client.Admin.DeleteRecordsAsync(Partition, 33);
-        var source = _engine.Find("S") with { Keys = [], Decoder = _ => _ => throw new InvalidOperationException("A record was decoded.") };
+        var source = _engine.Find("S") with
+        {
+            Keys = [],
+            Decoder = _ => _ => throw new InvalidOperationException("A record was decoded."),
+        };
         var functions = _engine.Functions.With(new PgDialect(PlainSession.Of(_engine.Catalog)));
         for (var run = 0; run < 2; run++)
         {
-            var planner = new PullQueries.QueryPlanner(_ => source with { }, _ => false, functions, PullQueries.Run.Create(_reader, functions));
-            Assert.Equal([62L], await planner.Plan(PgParser.ParseSelect("SELECT count(*) FROM s").Expression!).Rows.SingleAsync());
+            var planner = new PullQueries.QueryPlanner(
+                _ => source with { }, _ => false, functions, PullQueries.Run.Create(_reader, functions));
+            Assert.Equal(
+                [62L],
+                await planner.Plan(PgParser.ParseSelect("SELECT count(*) FROM s").Expression!).Rows.SingleAsync());
             Assert.NotEqual(0, _reader.Cache.Bytes);
         }
     }
@@ -121,8 +138,13 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
         Assert.Throws<FormatException>(() => SqlOptions.Of(new Dictionary<string, string> { [name] = $"-{text}" }));
     }
 
-    private Task SendAsync(Producer producer, int count, int value) => Task.WhenAll(Enumerable.Range(0, count).Select(number =>
-        producer.SendAsync(_topic, Encoding.UTF8.GetBytes($"k{number}"), Encoding.UTF8.GetBytes($"{{\"v\":{value}}}"), partition: 0).AsTask()));
+    private Task SendAsync(Producer producer, int count, int value) =>
+        Task.WhenAll(Enumerable.Range(0, count).Select(number =>
+            producer.SendAsync(
+                _topic,
+                Encoding.UTF8.GetBytes($"k{number}"),
+                Encoding.UTF8.GetBytes($"{{\"v\":{value}}}"),
+                partition: 0).AsTask()));
 
     private async Task WriteAsync(int count, int value, ProducerOptions? options = null)
     {
@@ -132,7 +154,10 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
 
     private async Task<string> SumAsync() => string.Join(
         ' ',
-        await _engine.Ask(PgParser.ParseSelect("SELECT count(*), sum(v) FROM s"), _reader, new PgDialect(PlainSession.Of(_engine.Catalog)))
+        await _engine.Ask(
+            PgParser.ParseSelect("SELECT count(*), sum(v) FROM s"),
+            _reader,
+            new PgDialect(PlainSession.Of(_engine.Catalog)))
             .Rows.SingleAsync());
 
     /// <summary>Asks twice, so that the second response comes from the cache.</summary>

@@ -19,7 +19,8 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
         for (var round = 0; round < 10; round++)
         {
             var statement = $"CREATE STREAM s{round} (id INT KEY) WITH (KAFKA_TOPIC='same-name', VALUE_FORMAT='JSON', PARTITIONS=1);";
-            var responses = await Task.WhenAll(new[] { one, other }.Select(sql => sql.PostAsync("/ksql", new JsonObject { ["ksql"] = statement })));
+            var responses = await Task.WhenAll(
+                new[] { one, other }.Select(sql => sql.PostAsync("/ksql", new JsonObject { ["ksql"] = statement })));
             Assert.Equal([200, 400], responses.Select(response => response.Status).Order());
         }
     }
@@ -34,7 +35,8 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
             "ALTER STREAM orders ADD COLUMN price INT;", "ALTER STREAM orders ADD COLUMN weight INT;"
         }.Select(text => Prepare(engine, text)).ToList();
         Apply(engine, changes[0]);
-        Assert.Contains("PRICE", Assert.Throws<SqlException>(() => Apply(engine, changes[1])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "PRICE", Assert.Throws<SqlException>(() => Apply(engine, changes[1])).Message, StringComparison.Ordinal);
         Assert.Equal("`ID` INTEGER KEY, `ITEM` STRING, `PLACE` STRING, `PRICE` INTEGER", engine.Find("ORDERS").Schema);
     }
 
@@ -45,10 +47,15 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
         var engine = CreateEngine(host, Orders);
         var changes = new[] { "COUNT(*)", "SUM(id)" }.Select(
             value =>
-                Prepare(engine, $"CREATE OR REPLACE TABLE totals AS SELECT item, CAST({value} AS BIGINT) AS total FROM orders GROUP BY item;"))
+                Prepare(
+                    engine,
+                    $"CREATE OR REPLACE TABLE totals AS SELECT item, CAST({value} AS BIGINT) AS total FROM orders GROUP BY item;"))
                     .ToList();
         Apply(engine, changes[0]);
-        Assert.Contains("aggregate functions", Assert.Throws<SqlException>(() => Apply(engine, changes[1])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "aggregate functions",
+            Assert.Throws<SqlException>(() => Apply(engine, changes[1])).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -58,9 +65,13 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
         var engine = CreateEngine(host, Orders);
         var copy = Prepare(engine, "CREATE STREAM copy AS SELECT * FROM orders;");
         engine.Execute(engine.Parse("DROP STREAM orders;")[0]);
-        engine.Execute(engine.Parse(Orders.Replace("item STRING, place STRING", "place STRING, item STRING", StringComparison.Ordinal))[0]);
+        engine.Execute(
+            engine.Parse(
+                Orders.Replace("item STRING, place STRING", "place STRING, item STRING", StringComparison.Ordinal))[0]);
         Assert.Contains(
-            "ORDERS was changed by another statement", Assert.Throws<SqlException>(() => Apply(engine, copy)).Message, StringComparison.Ordinal);
+            "ORDERS was changed by another statement",
+            Assert.Throws<SqlException>(() => Apply(engine, copy)).Message,
+            StringComparison.Ordinal);
         Assert.Empty(engine.Queries);
     }
 

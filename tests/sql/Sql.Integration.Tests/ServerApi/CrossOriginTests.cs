@@ -5,7 +5,8 @@ using System.Text;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
-/// Pages of other sites run in the same browser, and could send statements to a node on the reader's own machine, or read its topics.
+/// Pages of other sites run in the same browser, and could send statements to a node on the reader's own machine, or
+/// read its topics.
 /// </summary>
 public sealed class CrossOriginTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -20,7 +21,8 @@ public sealed class CrossOriginTests(BrokerFixture broker) : IClassFixture<Broke
         socket.Options.SetRequestHeader("Origin", OtherSite);
         var request = Uri.EscapeDataString("""{"ksql":"PRINT orders FROM BEGINNING;"}""");
         await Assert.ThrowsAsync<WebSocketException>(
-            () => socket.ConnectAsync(new Uri($"ws://{sql.Address.Authority}/ws/query?request={request}"), CancellationToken.None));
+            () => socket.ConnectAsync(
+                new Uri($"ws://{sql.Address.Authority}/ws/query?request={request}"), CancellationToken.None));
         Assert.Equal(HttpStatusCode.Forbidden, socket.HttpStatusCode);
     }
 

@@ -17,9 +17,13 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
         var options = QueryOptions.Of(new SqlSettings(), NullLoggerFactory.Instance);
         ErrorResponse ResponseTo(Exception error) =>
             options.OnUnreadable(
-                new FailedRecord(new ConsumedRecord<byte[], byte[]>("widgets", 0, 0, DateTimeOffset.UnixEpoch, null, [0, 0, 0, 0, 1], []), error));
+                new FailedRecord(
+                    new ConsumedRecord<byte[], byte[]>(
+                        "widgets", 0, 0, DateTimeOffset.UnixEpoch, null, [0, 0, 0, 0, 1], []),
+                    error));
 
-        Assert.Equal(ErrorResponse.Fail, ResponseTo(new RegistryException(50001, "The registry's topic cannot be used")));
+        Assert.Equal(
+            ErrorResponse.Fail, ResponseTo(new RegistryException(50001, "The registry's topic cannot be used")));
         Assert.Equal(ErrorResponse.Fail, ResponseTo(new RegistryException(50002, "The operation timed out")));
         // No other attempt would read these.
         Assert.Equal(ErrorResponse.Continue, ResponseTo(new RegistryException(40403, "Schema 1 not found")));
@@ -29,10 +33,17 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
     [Fact]
     public void No_statement_takes_a_node_down_by_its_settings()
     {
-        Assert.Equal(100, QueryOptions.Of(new SqlSettings(KeyValuePair.Create("num.stream.threads", "1000000")), NullLoggerFactory.Instance).Threads);
-        var server = new SqlSettings(KeyValuePair.Create("ksql.properties.overrides.denylist", "ksql.service.id,ksql.streams.num.stream.threads"));
+        Assert.Equal(
+            100,
+            QueryOptions.Of(
+                new SqlSettings(KeyValuePair.Create("num.stream.threads", "1000000")),
+                NullLoggerFactory.Instance).Threads);
+        var server = new SqlSettings(
+            KeyValuePair.Create(
+                "ksql.properties.overrides.denylist", "ksql.service.id,ksql.streams.num.stream.threads"));
         QueryOptions.CheckDenyList(new Dictionary<string, string> { ["auto.offset.reset"] = "earliest" }, server);
-        Assert.Throws<SqlException>(() => QueryOptions.CheckDenyList(new Dictionary<string, string> { ["num.stream.threads"] = "2" }, server));
+        Assert.Throws<SqlException>(
+            () => QueryOptions.CheckDenyList(new Dictionary<string, string> { ["num.stream.threads"] = "2" }, server));
     }
 
     [Fact]
@@ -45,7 +56,10 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
             INSERT INTO b VALUES (1);
             """);
         var error = await sql.RejectAsync("DROP STREAM a DELETE TOPIC;", 40001);
-        Assert.Contains("shared_topic cannot be deleted while it also holds B", (string?)error["message"], StringComparison.Ordinal);
+        Assert.Contains(
+            "shared_topic cannot be deleted while it also holds B",
+            (string?)error["message"],
+            StringComparison.Ordinal);
         Assert.Equal(["[1]"], await sql.QueryAsync("SELECT * FROM b;"));
         await sql.RunAsync("DROP STREAM a; DROP STREAM b DELETE TOPIC;");
     }
@@ -63,10 +77,13 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
             CREATE STREAM named WITH (KAFKA_TOPIC='evolved_named') AS SELECT orders.id AS id, item, name FROM orders JOIN people ON orders.id = people.id;
             ALTER TABLE people ADD COLUMN town STRING;
             """);
-        await sql.RejectAsync("CREATE OR REPLACE STREAM named WITH (KAFKA_TOPIC='evolved_named') AS SELECT orders.id AS id, item, name, town FROM orders JOIN people ON orders.id = people.id;", 40001);
+        await sql.RejectAsync(
+            "CREATE OR REPLACE STREAM named WITH (KAFKA_TOPIC='evolved_named') AS SELECT orders.id AS id, item, name, town FROM orders JOIN people ON orders.id = people.id;",
+            40001);
         // Both would be read with the columns of one of them.
         await sql.RejectAsync(
-            "CREATE STREAM both AS SELECT orders.id AS id, item, reason FROM orders JOIN returns WITHIN 1 HOUR ON orders.id = returns.id;", 40001);
+            "CREATE STREAM both AS SELECT orders.id AS id, item, reason FROM orders JOIN returns WITHIN 1 HOUR ON orders.id = returns.id;",
+            40001);
         await sql.RunAsync("INSERT INTO orders VALUES (1, 'tea');");
         await sql.WhenRowsAsync("SELECT item, name FROM named;", """["tea","Ann"]""");
     }

@@ -18,21 +18,31 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         ("STREAM {0} AS SELECT id, 6 / grams FROM parcels", null),
         ("STREAM {0} AS SELECT * FROM parcels WHERE CAST(code AS INT) IS NOT NULL", null),
         ("STREAM {0} AS SELECT * FROM parcels p JOIN codes c ON p.code = c.code", null),
-        ("STREAM {0} AS SELECT * FROM parcels WHERE grams >= 0 AND CAST(code AS INT) > 0", "1 at 1 in CODE: an expression cannot be computed"),
-        ("STREAM {0} AS SELECT * FROM parcels WHERE 6 / grams > 0", "1 at 1 in GRAMS: an expression cannot be computed"),
-        ("STREAM {0} AS SELECT id, EXPLODE(GENERATE_SERIES(1, 6 / grams)) FROM parcels", "1 at 1 in GRAMS: an expression cannot be computed"),
+        ("STREAM {0} AS SELECT * FROM parcels WHERE grams >= 0 AND CAST(code AS INT) > 0",
+            "1 at 1 in CODE: an expression cannot be computed"),
+        ("STREAM {0} AS SELECT * FROM parcels WHERE 6 / grams > 0",
+            "1 at 1 in GRAMS: an expression cannot be computed"),
+        ("STREAM {0} AS SELECT id, EXPLODE(GENERATE_SERIES(1, 6 / grams)) FROM parcels",
+            "1 at 1 in GRAMS: an expression cannot be computed"),
         ("STREAM {0} AS SELECT * FROM timed", "2 at 5 in SENT: it has no time from 1970 on"),
-        ("STREAM {0} WITH (TIMESTAMP='sent') AS SELECT * FROM parcels", "1 at 1 in SENT: its result has no time from 1970 on"),
-        ("STREAM {0} AS SELECT * FROM parcels p LEFT JOIN codes c ON p.code = c.code", "1 at 3 in CODE: the key of the join is null"),
-        ("STREAM {0} AS SELECT * FROM parcels p JOIN codes c ON p.id = c.code", "1 at 2 in ID: the key of the join is null"),
-        ("TABLE {0} AS SELECT code, COUNT(*) FROM parcels GROUP BY code", "1 at 3 in CODE: an expression of GROUP BY is null"),
+        ("STREAM {0} WITH (TIMESTAMP='sent') AS SELECT * FROM parcels",
+            "1 at 1 in SENT: its result has no time from 1970 on"),
+        ("STREAM {0} AS SELECT * FROM parcels p LEFT JOIN codes c ON p.code = c.code",
+            "1 at 3 in CODE: the key of the join is null"),
+        ("STREAM {0} AS SELECT * FROM parcels p JOIN codes c ON p.id = c.code",
+            "1 at 2 in ID: the key of the join is null"),
+        ("TABLE {0} AS SELECT code, COUNT(*) FROM parcels GROUP BY code",
+            "1 at 3 in CODE: an expression of GROUP BY is null"),
         ("TABLE {0} AS SELECT id, COUNT(*) FROM parcels WINDOW HOPPING (SIZE 4 MINUTES, ADVANCE BY 1 MINUTE, GRACE PERIOD 1 SECOND) GROUP BY id",
             "2 at 4 in : its window is closed"),
         ("TABLE {0} AS SELECT * FROM latest", "1 at 2 in : a table needs keys"),
-        ("TABLE {0} AS SELECT code, COUNT(*) FROM latest GROUP BY code", "2 at 3 in CODE: an expression of GROUP BY is null"),
+        ("TABLE {0} AS SELECT code, COUNT(*) FROM latest GROUP BY code",
+            "2 at 3 in CODE: an expression of GROUP BY is null"),
         // The bad row is replaced later, which computes with it again.
-        ("TABLE {0} AS SELECT grams, COUNT(*) FROM latest WHERE CAST(code AS INT) > 0 GROUP BY grams", "2 at 2 in : a table needs keys"),
-        ("TABLE {0} AS SELECT * FROM latest l JOIN codes c ON CAST(6 / l.grams AS STRING) = c.code", "2 at 2 in : a table needs keys"),
+        ("TABLE {0} AS SELECT grams, COUNT(*) FROM latest WHERE CAST(code AS INT) > 0 GROUP BY grams",
+            "2 at 2 in : a table needs keys"),
+        ("TABLE {0} AS SELECT * FROM latest l JOIN codes c ON CAST(6 / l.grams AS STRING) = c.code",
+            "2 at 2 in : a table needs keys"),
     ];
 
     [Fact]
@@ -41,14 +51,17 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         var logs = new CapturedLogs();
         await using var sql = await SqlInTest.StartAsync(broker, "kinds_", logs: logs);
         await CreateParcelsAsync(sql, "kinds");
-        var statements = Queries.Select((query, index) => $"CREATE {string.Format(null, query.Statement, $"kind{index}")};");
+        var statements = Queries.Select(
+            (query, index) => $"CREATE {string.Format(null, query.Statement, $"kind{index}")};");
         var settings = new JsonObject { ["auto.offset.reset"] = "earliest", ["commit.interval.ms"] = "100" };
         var created = await sql.RunAsync(string.Join('\n', statements), settings);
         await sql.WhenCommittedAsync();
 
-        var listed = (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray().ToDictionary(query => (string)query!["id"]!);
+        var listed = (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray()
+            .ToDictionary(query => (string)query!["id"]!);
         var ids = created.Select(result => (string)result!["commandStatus"]!["queryId"]!).ToList();
-        Assert.Equal(Queries.Select(query => query.Dropped), ids.Select(id => Summarize(listed[id]!["droppedRecords"])));
+        Assert.Equal(
+            Queries.Select(query => query.Dropped), ids.Select(id => Summarize(listed[id]!["droppedRecords"])));
         await logs.WhenLoggedAsync(
             $"The query {ids[4]} drops records, 1 so far on this node. The last: topic kinds, partition 0, offset 1, field CODE");
     }
@@ -73,8 +86,10 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         await sql.WhenCommittedAsync();
 
         var queries = (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!.AsArray();
-        var dropped = queries.ToDictionary(query => (string)query!["id"]!, query => Summarize(query!["droppedRecords"]));
-        Assert.Equal("17 at 5 in : it was deleted before it was read, and reading went on at offset 22", dropped["LATE"]);
+        var dropped = queries.ToDictionary(
+            query => (string)query!["id"]!, query => Summarize(query!["droppedRecords"]));
+        Assert.Equal(
+            "17 at 5 in : it was deleted before it was read, and reading went on at offset 22", dropped["LATE"]);
         Assert.Null(dropped["FRESH"]);
     }
 
@@ -91,9 +106,17 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         await first.WhenAsync(
             async () => (await first.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject(),
             nodes => nodes.Count(node => node.Value!["activeStandbyPerQuery"]!.AsObject().Count == 1) == 2);
-        foreach (var (value, partition) in new[] { ("\"130 g\"", 0), ("1", 0), ("2", 1), ("\"130 g\"", 1), ("\"130 g\"", 1) })
+        foreach (var (value, partition) in new[]
         {
-            await first.Client.SendAsync<string, string>("summed", null, $$"""{"weight_g":{{value}}}""", partition: partition);
+            ("\"130 g\"", 0),
+            ("1", 0),
+            ("2", 1),
+            ("\"130 g\"", 1),
+            ("\"130 g\"", 1),
+        })
+        {
+            await first.Client.SendAsync<string, string>(
+                "summed", null, $$"""{"weight_g":{{value}}}""", partition: partition);
         }
 
         await first.WhenCommittedAsync();
@@ -114,8 +137,10 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         (string Topic, string Format, string Columns, string KeyType, string Value, string Cause)[] cases =
         [
             ("json", "JSON", "n INT", "INT", """{"n":"130 g"}""", "field N: its value cannot be read as INTEGER"),
-            ("nested", "JSON", "n STRUCT<h INT>", "INT", """{"n":{"h":[]}}""", "field N->H: its value cannot be read as INTEGER"),
-            ("wide", "JSON", "n DECIMAL(2, 1)", "INT", """{"n":130}""", "field N: its value cannot be read as DECIMAL(2, 1)"),
+            ("nested", "JSON", "n STRUCT<h INT>", "INT", """{"n":{"h":[]}}""",
+                "field N->H: its value cannot be read as INTEGER"),
+            ("wide", "JSON", "n DECIMAL(2, 1)", "INT", """{"n":130}""",
+                "field N: its value cannot be read as DECIMAL(2, 1)"),
             ("broken", "JSON", "n INT", "INT", "{", "offset 0: its value cannot be read as JSON"),
             ("line", "DELIMITED", "m STRING, n INT", "INT", "a,130 g", "field N: its value cannot be read as INTEGER"),
             ("bytes", "KAFKA", "n BIGINT", "INT", "130", "field N: its value cannot be read as BIGINT"),
@@ -133,7 +158,8 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
             var select = $"SELECT * FROM s_{topic};";
             await using var pull = await client.OpenQueryAsync(select);
             Assert.Empty(await pull.ToListAsync());
-            Assert.StartsWith($"1 record was dropped: topic {topic}, partition 0, offset 0", pull.Warning, StringComparison.Ordinal);
+            Assert.StartsWith(
+                $"1 record was dropped: topic {topic}, partition 0, offset 0", pull.Warning, StringComparison.Ordinal);
             Assert.Contains(cause, pull.Warning, StringComparison.Ordinal);
         }
 
@@ -147,9 +173,12 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         [
             ("SELECT * FROM parcels WHERE grams > 2", null),
             ("SELECT * FROM parcels WHERE CAST(code AS INT) > 0", "field CODE: an expression cannot be computed"),
-            ("SELECT * FROM parcels WHERE CAST(id AS INT) > 0 AND id = 'c'", "field ID: an expression cannot be computed"),
-            ("SELECT EXPLODE(GENERATE_SERIES(1, 6 / grams)) FROM parcels", "field GRAMS: an expression cannot be computed"),
-            ("SELECT * FROM parcels p JOIN timed t ON 6 / p.grams = t.grams WHERE t.id = 'a'", "an expression cannot be computed"),
+            ("SELECT * FROM parcels WHERE CAST(id AS INT) > 0 AND id = 'c'",
+                "field ID: an expression cannot be computed"),
+            ("SELECT EXPLODE(GENERATE_SERIES(1, 6 / grams)) FROM parcels",
+                "field GRAMS: an expression cannot be computed"),
+            ("SELECT * FROM parcels p JOIN timed t ON 6 / p.grams = t.grams WHERE t.id = 'a'",
+                "an expression cannot be computed"),
             ("SELECT COUNT(*) FROM timed", "offset 1, field SENT: it has no time"),
             ("SELECT COUNT(*) FROM latest", "offset 2: a table needs keys"),
         ];
@@ -170,9 +199,12 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         await using var sql = await SqlInTest.StartAsync(broker, "others_");
         await CreateParcelsAsync(sql, "others");
 
-        using var response = await sql.Http.PostAsJsonAsync("/query-stream", new { sql = "SELECT COUNT(*) FROM timed;" });
+        using var response =
+            await sql.Http.PostAsJsonAsync("/query-stream", new { sql = "SELECT COUNT(*) FROM timed;" });
         Assert.Equal(["1"], response.Headers.GetValues("Milena-Dropped-Records"));
-        Assert.Equal(["[4]"], (await response.Content.ReadAsStringAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..]);
+        Assert.Equal(
+            ["[4]"],
+            (await response.Content.ReadAsStringAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..]);
 
         await using var connection = new NpgsqlConnection(
             $"Host=127.0.0.1;Port={sql.ListenForPostgres()};Username=alice;Timeout=180;Command Timeout=180;GSS Encryption Mode=Disable");
@@ -181,13 +213,18 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         await connection.OpenAsync();
         await using var command = new NpgsqlCommand("SELECT count(*) FROM timed", connection);
         Assert.Equal(4L, await command.ExecuteScalarAsync());
-        Assert.Equal(["WARNING: 1 record was dropped: topic others, partition 0, offset 1, field SENT: it has no time from 1970 on."], notices);
+        Assert.Equal(
+            [
+                "WARNING: 1 record was dropped: topic others, partition 0, offset 1, field SENT: it has no time from 1970 on.",
+            ],
+            notices);
     }
 
     /// <summary>The warning comes although no row does, and the status has the count meanwhile.</summary>
     private static async Task AssertPushWarnsAsync(SqlInTest sql, SqlClient client, string cause)
     {
-        await using var push = await client.With("auto.offset.reset", "earliest").OpenQueryAsync("SELECT * FROM s_json EMIT CHANGES LIMIT 1;");
+        await using var push = await client.With("auto.offset.reset", "earliest")
+            .OpenQueryAsync("SELECT * FROM s_json EMIT CHANGES LIMIT 1;");
         var warned = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         push.Warned += warning => warned.TrySetResult(warning);
         var rows = push.ToListAsync().AsTask();
@@ -199,7 +236,9 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
     }
 
     private static string? Summarize(JsonNode? dropped) =>
-        dropped?["last"] is { } last ? $"{dropped["total"]} at {last["offset"]} in {last["field"]}: {last["cause"]}" : null;
+        dropped?["last"] is { } last
+            ? $"{dropped["total"]} at {last["offset"]} in {last["field"]}: {last["cause"]}"
+            : null;
 
     private static async Task CreateParcelsAsync(SqlInTest sql, string topic)
     {

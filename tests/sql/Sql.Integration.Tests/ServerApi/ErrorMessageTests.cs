@@ -21,15 +21,18 @@ public sealed class ErrorMessageTests(BrokerFixture broker) : IClassFixture<Brok
             ("CREATE STREAM others WITH (KAFKA_TOPIC='mistakes', PARTITIONS=9) AS SELECT * FROM mistakes_one;",
                 "exists with 2 partitions, and PARTITIONS says 9."),
             ("CREATE TABLE others AS SELECT a, b, COUNT(*) FROM mistakes GROUP BY a, b;", "WITH (KEY_FORMAT='JSON')"),
-            ("SET 'num.stream.threads'='many'; CREATE STREAM others AS SELECT * FROM mistakes;", "whole number above 0"),
-            ("SET 'processing.guarantee'='twice'; CREATE STREAM others AS SELECT * FROM mistakes;", "at_least_once or exactly_once_v2"),
+            ("SET 'num.stream.threads'='many'; CREATE STREAM others AS SELECT * FROM mistakes;",
+                "whole number above 0"),
+            ("SET 'processing.guarantee'='twice'; CREATE STREAM others AS SELECT * FROM mistakes;",
+                "at_least_once or exactly_once_v2"),
             ("SET 'processing.guarantee'='exactly_once'; SET 'commit.interval.ms'='20000'; CREATE STREAM others AS SELECT * FROM mistakes;",
                 "transaction.timeout.ms"),
             ("CREATE STREAM others AS SELECT * FROM mistakes WHERE a = \"fig\";", "single quotes"),
         ];
         foreach (var (statement, message) in wrong)
         {
-            Assert.Contains(message, (string?)(await sql.RejectAsync(statement, 40001))["message"], StringComparison.Ordinal);
+            Assert.Contains(
+                message, (string?)(await sql.RejectAsync(statement, 40001))["message"], StringComparison.Ordinal);
         }
     }
 }

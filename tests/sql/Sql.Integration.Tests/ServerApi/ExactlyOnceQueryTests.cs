@@ -35,7 +35,8 @@ public sealed class ExactlyOnceQueryTests(BrokerFixture broker) : IClassFixture<
 
             await sql.RunAsync("INSERT INTO parts VALUES ('RED'); INSERT INTO parts VALUES ('RED');");
             await sql.WhenRowsAsync("SELECT * FROM counts;", $"""["RED",{2 * start}]""");
-            var known = (await sql.Client.Admin.ListTransactionsAsync()).Select(transaction => transaction.TransactionalId);
+            var known = (await sql.Client.Admin.ListTransactionsAsync())
+                .Select(transaction => transaction.TransactionalId);
             // Each start of a node has its own transactional id.
             var prefix = $"_confluent-ksql-{service}query_CTAS_COUNTS";
             var countBefore = transactions.Count;

@@ -17,7 +17,8 @@ public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<
     public async Task Two_servers_count_all_of_an_uneven_history_and_go_on_after_a_restart_with_their_local_state()
     {
         var folder = Directory.CreateTempSubdirectory("milena-sql-state-").FullName;
-        SqlOptions CreateOptions(string node) => SqlInTest.Defaults with { StateDirectory = Path.Combine(folder, node) };
+        SqlOptions CreateOptions(string node) =>
+            SqlInTest.Defaults with { StateDirectory = Path.Combine(folder, node) };
         string[] ListStateFiles() => Directory.GetFiles(folder, "entries", SearchOption.AllDirectories);
 
         await using (var one = await SqlInTest.StartAsync(broker, Service, CreateOptions("one")))
@@ -43,8 +44,12 @@ public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<
         {
             await SendAsync(again.Client, 1, Begin.AddDays(1), 10);
             await again.WhenRowsAsync(Counts, """["RED",11]""", """["RED",20000]""");
-            var changelog = (await again.Client.Admin.ListTopicsAsync()).Single(topic => topic.Name.EndsWith("-changelog", StringComparison.Ordinal));
-            Assert.Equal("-1", (await again.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(changelog.Name)))["retention.ms"].Value);
+            var changelog = (await again.Client.Admin.ListTopicsAsync())
+                .Single(topic => topic.Name.EndsWith("-changelog", StringComparison.Ordinal));
+            Assert.Equal(
+                "-1",
+                (await again.Client.Admin.DescribeConfigsAsync(
+                    ConfigResource.Topic(changelog.Name)))["retention.ms"].Value);
             await again.RunAsync("TERMINATE ALL;");
         }
 
@@ -61,7 +66,8 @@ public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<
     {
         for (var i = 0; i < count; i++)
         {
-            await client.Producer.PostAsync($"{Service}parts", null, Encoding.UTF8.GetBytes("""{"colour":"RED"}"""), partition: partition,
+            await client.Producer.PostAsync(
+                $"{Service}parts", null, Encoding.UTF8.GetBytes("""{"colour":"RED"}"""), partition: partition,
                 timestamp: time);
         }
 

@@ -14,7 +14,9 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>Queries read only the partitions, offsets, times, keys and columns that they need, and no response changes by that.</summary>
+/// <summary>
+/// Queries read only the partitions, offsets, times, keys and columns that they need, and no response changes by that.
+/// </summary>
 public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private const int Partitions = 3;
@@ -36,7 +38,12 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         var times = await FillAsync(topic, random);
         var engine = CreateEngine(topic);
         var other = CreateEngine(topic);
-        await using var reader = new PullQueryReader(broker.Client) { MaxReaders = 4, RecordsPerReader = 20, BlockLength = 8 };
+        await using var reader = new PullQueryReader(broker.Client)
+        {
+            MaxReaders = 4,
+            RecordsPerReader = 20,
+            BlockLength = 8,
+        };
         await using var single = new PullQueryReader(broker.Client) { MaxReaders = 1 };
         var pruned = new Counted(reader);
         var whole = new Replayed(single);
@@ -44,7 +51,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         for (var round = 0; round < 80; round++)
         {
             var source = random.GetItems(["s", "s", "s", "timed", "t"], 1)[0];
-            var where = string.Join(" AND ", Enumerable.Range(0, random.Next(1, 3)).Select(_ => GenerateCondition(random, times)));
+            var where = string.Join(
+                " AND ", Enumerable.Range(0, random.Next(1, 3)).Select(_ => GenerateCondition(random, times)));
             var query = random.GetItems(
                 [
                     $"SELECT rowpartition, rowoffset, v FROM {{0}} WHERE {where}",
@@ -59,7 +67,9 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
             var everything = $"(SELECT *, rowtime, rowpartition, rowoffset FROM {source}) x";
             var expected = await QueryAsync(engine, query.Replace("{0}", everything, StringComparison.Ordinal), whole);
             var actual = await QueryAsync(other, query.Replace("{0}", source, StringComparison.Ordinal), pruned);
-            Assert.True(expected.SequenceEqual(actual), $"Seed {seed}, {source}: {query}\n{string.Join("; ", expected)}\n{string.Join("; ", actual)}");
+            Assert.True(
+                expected.SequenceEqual(actual),
+                $"Seed {seed}, {source}: {query}\n{string.Join("; ", expected)}\n{string.Join("; ", actual)}");
 
             // The counting reader hides the record batches. This one reads them, and learns its own summaries.
             actual = await QueryAsync(engine, query.Replace("{0}", source, StringComparison.Ordinal), reader);
@@ -75,19 +85,26 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     public async Task Only_the_partitions_offsets_and_times_that_WHERE_allows_are_fetched()
     {
         const string topic = "fetched";
-        await broker.Client.Admin.CreateTopicAsync(topic, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+        await broker.Client.Admin.CreateTopicAsync(
+            topic, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
         await using (var producer = broker.Client.CreateProducer(new ProducerOptions()))
         {
             await Task.WhenAll(
-                Enumerable.Range(0, 300).Select(i => SendAsync(producer, topic, "k", $"{{\"v\":{i}}}", i % Partitions, BeginMs + (i * 1000))));
+                Enumerable.Range(0, 300)
+                    .Select(
+                        i => SendAsync(producer, topic, "k", $"{{\"v\":{i}}}", i % Partitions, BeginMs + (i * 1000))));
         }
 
         var engine = CreateEngine(topic);
         await using var reader = new PullQueryReader(broker.Client);
         foreach (var (where, count) in new[]
         {
-            ("rowtime >= now() - interval '30 seconds'", 30), ("rowtime > '2025-01-01'", 0), ("rowpartition IN (0, 2)", 200),
-            ("rowoffset BETWEEN 10 AND 19 AND rowpartition = 1", 10), ("rowpartition = 7", 0), ("95.5 < rowoffset", 12),
+            ("rowtime >= now() - interval '30 seconds'", 30),
+            ("rowtime > '2025-01-01'", 0),
+            ("rowpartition IN (0, 2)", 200),
+            ("rowoffset BETWEEN 10 AND 19 AND rowpartition = 1", 10),
+            ("rowpartition = 7", 0),
+            ("95.5 < rowoffset", 12),
         })
         {
             var counted = new Counted(reader);
@@ -96,7 +113,10 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         }
 
         var ofKsql = new Counted(reader);
-        Assert.Equal(5, await engine.RunPullQuery("SELECT v FROM s WHERE ROWTIME >= '2024-01-01T00:04:55';", ofKsql).Rows.CountAsync());
+        Assert.Equal(
+            5,
+            await engine.RunPullQuery("SELECT v FROM s WHERE ROWTIME >= '2024-01-01T00:04:55';", ofKsql)
+                .Rows.CountAsync());
         Assert.Equal(5, ofKsql.Read);
     }
 
@@ -126,15 +146,19 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
 
         async Task WriteAsync(Func<int, int> valueOf)
         {
-            await client.Admin.CreateTopicAsync(topic, 1, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
+            await client.Admin.CreateTopicAsync(
+                topic, 1, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
             await using var producer = client.CreateProducer(new ProducerOptions());
-            await Task.WhenAll(Enumerable.Range(0, 100).Select(i => SendAsync(producer, topic, $"k{i % 2}", $"{{\"v\":{valueOf(i)}}}", 0, BeginMs)));
+            await Task.WhenAll(
+                Enumerable.Range(0, 100)
+                    .Select(i => SendAsync(producer, topic, $"k{i % 2}", $"{{\"v\":{valueOf(i)}}}", 0, BeginMs)));
         }
 
         async Task<(string, int)> CountAsync(string where)
         {
             var counted = new Counted(reader);
-            return (Assert.Single(await QueryAsync(engine, $"SELECT count(*) FROM s WHERE {where}", counted)), counted.Read);
+            return (Assert.Single(await QueryAsync(engine, $"SELECT count(*) FROM s WHERE {where}", counted)),
+                counted.Read);
         }
     }
 
@@ -142,7 +166,11 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     public async Task The_idle_copy_of_a_table_is_released_without_another_query()
     {
         await FillAsync("idle", new Random(1));
-        await using var reader = new PullQueryReader(broker.Client) { Memory = new ServiceMemory(64 << 20), Idle = TimeSpan.Zero };
+        await using var reader = new PullQueryReader(broker.Client)
+        {
+            Memory = new ServiceMemory(64 << 20),
+            Idle = TimeSpan.Zero,
+        };
         await QueryAsync(CreateEngine("idle"), "SELECT count(*) FROM t", reader);
         Assert.NotEqual(0, reader.Memory.ReservedBytes);
         await reader.SweepAsync(CancellationToken.None);
@@ -154,7 +182,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     {
         await FillAsync("too-large", new Random(1));
         await using var reader = new PullQueryReader(broker.Client) { Memory = new ServiceMemory(500) };
-        var error = await Assert.ThrowsAsync<SqlException>(() => QueryAsync(CreateEngine("too-large"), "SELECT count(*) FROM t", reader));
+        var error = await Assert.ThrowsAsync<SqlException>(
+            () => QueryAsync(CreateEngine("too-large"), "SELECT count(*) FROM t", reader));
         Assert.Equal(("53200", 0), (error.State, reader.Memory.ReservedBytes));
         Assert.Contains("too-large", error.Message, StringComparison.Ordinal);
     }
@@ -179,7 +208,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         string Sign() => Signs[random.Next(Signs.Length)];
         string Key() => $"'k{random.Next(14)}'";
         long Ms() => times[random.Next(times.Count)] + random.Next(-1, 2);
-        string Time() => $"'{DateTime.UnixEpoch.AddMilliseconds(Ms()).AddMicroseconds(random.Next(2) * 500):yyyy-MM-dd HH:mm:ss.ffffff}'";
+        string Time() =>
+            $"'{DateTime.UnixEpoch.AddMilliseconds(Ms()).AddMicroseconds(random.Next(2) * 500):yyyy-MM-dd HH:mm:ss.ffffff}'";
         string Offset() => (random.Next(-10, 2 * Records / Partitions) / 2m).ToString(CultureInfo.InvariantCulture);
         return random.Next(22) switch
         {
@@ -193,7 +223,15 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
             8 => $"rowpartition IN ({random.Next(Partitions)}, {(random.Next(2) == 0 ? "NULL" : "2")})",
             9 => $"id {Sign()} {Key()}",
             10 => random.Next(2) == 0 ? $"id IN ({Key()}, {Key()})" : $"id = ANY (ARRAY[{Key()}, {Key()}])",
-            11 => random.GetItems(["id IS NULL", "rowtime > NULL", "rowoffset % 3 = rowpartition", "rowoffset::text > '5'", "note LIKE '%1'"], 1)[0],
+            11 => random.GetItems(
+                [
+                    "id IS NULL",
+                    "rowtime > NULL",
+                    "rowoffset % 3 = rowpartition",
+                    "rowoffset::text > '5'",
+                    "note LIKE '%1'",
+                ],
+                1)[0],
             12 => $"v {Sign()} {random.Next(100)}",
             13 => $"NOT ({GenerateCondition(random, times)})",
             14 or 15 or 16 => $"made {Sign()} {Ms()}",
@@ -207,7 +245,9 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     {
         var context = PlainSession.Of(engine.Catalog, now: DateTimeOffset.FromUnixTimeMilliseconds(BeginMs + 300_000));
         var rows = await engine.Ask(PgParser.ParseSelect(query), topics, new PgDialect(context)).Rows
-            .Select(row => string.Join(' ', row.Select(value => value is List<object?> items ? string.Join(',', items) : value)))
+            .Select(
+                row => string.Join(
+                    ' ', row.Select(value => value is List<object?> items ? string.Join(',', items) : value)))
             .ToListAsync();
         return query.Contains("ORDER BY", StringComparison.Ordinal) ? rows : [.. rows.Order(StringComparer.Ordinal)];
     }
@@ -221,13 +261,18 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         return producer.SendAsync(topic, keyBytes, valueBytes, partition: partition, timestamp: timestamp).AsTask();
     }
 
-    /// <summary>Writes records with times out of order, unreadable ones, tombstones and aborted transactions, and deletes the first ones.</summary>
+    /// <summary>
+    /// Writes records with times out of order, unreadable ones, tombstones and aborted transactions, and deletes the
+    /// first ones.
+    /// </summary>
     /// <returns>The timestamps.</returns>
     private async Task<List<long>> FillAsync(string topic, Random random)
     {
         var client = broker.Client;
         await client.Admin.CreateTopicAsync(
-            topic, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1", ["index.interval.bytes"] = "100" });
+            topic,
+            Partitions,
+            configs: new Dictionary<string, string> { ["retention.ms"] = "-1", ["index.interval.bytes"] = "100" });
         await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = topic });
         var times = new List<long>();
         var sent = new List<Task>();
@@ -249,7 +294,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
                     _ => $"{{\"v\": {random.Next(100)}, \"note\": \"n{random.Next(20)}\", \"made\": {made}, \"seen\": {seen}}}",
                 };
 
-                // A key stays in one partition, so that the table is well defined. It is not the one that its hash names.
+                // A key stays in one partition, so that the table is well defined. It is not the one that its hash
+                // names.
                 var key = random.Next(13);
                 sent.Add(SendAsync(producer, topic, key == 12 ? null : $"k{key}", value, key % Partitions, times[^1]));
             }
@@ -259,12 +305,15 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         }
 
         // The markers of a transaction may be written after its end is confirmed.
-        await using var committed = client.CreateConsumer<byte[], byte[]>(options: new ConsumerOptions { ReadCommitted = true });
+        await using var committed = client.CreateConsumer<byte[], byte[]>(
+            options: new ConsumerOptions { ReadCommitted = true });
         await using var all = client.CreateConsumer<byte[], byte[]>();
-        List<TopicPartition> partitions = [.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(topic, partition))];
+        List<TopicPartition> partitions =
+            [.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(topic, partition))];
         await Wait.WhenAsync(
             broker.NextChange,
-            async () => (await committed.EndOffsetsAsync(partitions)).Values.Sum() == (await all.EndOffsetsAsync(partitions)).Values.Sum(),
+            async () => (await committed.EndOffsetsAsync(partitions)).Values.Sum()
+                == (await all.EndOffsetsAsync(partitions)).Values.Sum(),
             expected: "all transactions have ended");
         await client.Admin.DeleteRecordsAsync(partitions[0], 17);
         return times;
@@ -278,7 +327,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         public async IAsyncEnumerable<StoredRecord> ReadAsync(
             Source source, byte[]? key, [EnumeratorCancellation] CancellationToken cancellation)
         {
-            _read[source.Name] = _read.GetValueOrDefault(source.Name) ?? await topics.ReadAsync(source, null, cancellation).ToListAsync(cancellation);
+            _read[source.Name] = _read.GetValueOrDefault(source.Name)
+                ?? await topics.ReadAsync(source, null, cancellation).ToListAsync(cancellation);
             foreach (var record in _read[source.Name])
             {
                 yield return record;

@@ -15,9 +15,11 @@ public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<
             """);
         (string Column, string Value)[] wrong =
         [
-            ("id", "99999999999"), ("id", "1.5"), ("id", "'a'"), ("id", "1/0"), ("n", "1.5"), ("n", "1e30"), ("price", "1.999"), ("price", "1000"),
+            ("id", "99999999999"), ("id", "1.5"), ("id", "'a'"), ("id", "1/0"), ("n", "1.5"), ("n", "1e30"),
+            ("price", "1.999"), ("price", "1000"),
             ("price", "'1.999'"),
-            ("made", "'yesterday'"), ("good", "'maybe'"), ("sizes", "ARRAY[1, 99999999999]"), ("rowtime", "-5"), ("rowtime", "99999999999999999"),
+            ("made", "'yesterday'"), ("good", "'maybe'"), ("sizes", "ARRAY[1, 99999999999]"), ("rowtime", "-5"),
+            ("rowtime", "99999999999999999"),
         ];
         foreach (var (column, value) in wrong)
         {
@@ -32,21 +34,29 @@ public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<
 
         string[] rows =
         [
-            """{"id":99999999999}""", """{"id":1.5}""", """{"n":1e30}""", """{"price":1.999}""", """{"sizes":[1,99999999999]}""",
+            """{"id":99999999999}""", """{"id":1.5}""", """{"n":1e30}""", """{"price":1.999}""",
+            """{"sizes":[1,99999999999]}""",
             """{"rowtime":-5}""", """{"rowtime":99999999999999999}""", """{"id":1,"ID":2}""",
         ];
         foreach (var row in rows)
         {
-            var response = await sql.SendAsync(HttpMethod.Post, "/inserts-stream", $$"""{"target":"parts"}{{"\n"}}{{row}}{{"\n"}}""");
-            Assert.StartsWith("""{"status":"error","seq":0,"error_code":4000""", response.Text, StringComparison.Ordinal);
+            var response = await sql.SendAsync(
+                HttpMethod.Post, "/inserts-stream", $$"""{"target":"parts"}{{"\n"}}{{row}}{{"\n"}}""");
+            Assert.StartsWith(
+                """{"status":"error","seq":0,"error_code":4000""", response.Text, StringComparison.Ordinal);
         }
 
         await sql.RunAsync("INSERT INTO parts VALUES ('7', 5.0, 1.5, '2026-05-01', 'true', ARRAY[1, 2]);");
-        Assert.Equal(["""[7,5,1.50,"2026-05-01T00:00:00.000",true,[1,2]]"""], await sql.QueryAsync("SELECT * FROM parts;"));
+        Assert.Equal(
+            ["""[7,5,1.50,"2026-05-01T00:00:00.000",true,[1,2]]"""], await sql.QueryAsync("SELECT * FROM parts;"));
     }
 
     [Theory]
-    [InlineData("summing", "TABLE", "id, 'NO' AS big, SUM(price) AS n FROM summing GROUP BY id", "180.0 does not fit.*CAST them to DECIMAL.23, 1")]
+    [InlineData(
+        "summing",
+        "TABLE",
+        "id, 'NO' AS big, SUM(price) AS n FROM summing GROUP BY id",
+        "180.0 does not fit.*CAST them to DECIMAL.23, 1")]
     [InlineData("copying", "STREAM", "id, big, price AS n FROM copying", "offset 3.*YES.*WHERE leaves the record out")]
     public async Task A_query_that_stops_at_a_record_does_not_repeat_earlier_rows_in_every_attempt(
         string name, string kind, string select, string reason)
@@ -97,13 +107,22 @@ public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<
         var schema = await sql.Schemas.RegisterAsync("lacking-value", new SchemaDefinition(SchemaFormat.Avro, """
             {"type":"record","name":"Part","fields":[{"name":"name","type":"string"},{"name":"kind","type":{"type":"enum","name":"Kind","symbols":["A","B"]}}]}
             """));
-        await sql.RunAsync($"CREATE STREAM lacking WITH (KAFKA_TOPIC='lacking', VALUE_FORMAT='AVRO', PARTITIONS=1, VALUE_SCHEMA_ID={schema.Id});");
-        foreach (var (row, cause) in new[] { ("(`name`) VALUES ('bolt')", "kind"), ("(`name`, `kind`) VALUES ('bolt', 'Z')", "Z is no value") })
+        await sql.RunAsync(
+            $"CREATE STREAM lacking WITH (KAFKA_TOPIC='lacking', VALUE_FORMAT='AVRO', PARTITIONS=1, VALUE_SCHEMA_ID={schema.Id});");
+        foreach (var (row, cause) in new[]
         {
-            Assert.Contains(cause, (string?)(await sql.RejectAsync($"INSERT INTO lacking {row};", 40001))["message"], StringComparison.Ordinal);
+            ("(`name`) VALUES ('bolt')", "kind"),
+            ("(`name`, `kind`) VALUES ('bolt', 'Z')", "Z is no value"),
+        })
+        {
+            Assert.Contains(
+                cause,
+                (string?)(await sql.RejectAsync($"INSERT INTO lacking {row};", 40001))["message"],
+                StringComparison.Ordinal);
         }
 
-        var response = await sql.SendAsync(HttpMethod.Post, "/inserts-stream", "{\"target\":\"lacking\"}\n{\"`name`\":\"bolt\"}\n");
+        var response = await sql.SendAsync(
+            HttpMethod.Post, "/inserts-stream", "{\"target\":\"lacking\"}\n{\"`name`\":\"bolt\"}\n");
         Assert.StartsWith("""{"status":"error","seq":0,"error_code":4000""", response.Text, StringComparison.Ordinal);
     }
 }

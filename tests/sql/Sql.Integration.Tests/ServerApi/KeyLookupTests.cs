@@ -22,23 +22,50 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
 {
     private const int Partitions = 3;
 
-    private static readonly Dictionary<string, string> Indexed = new() { [KeyIndexes.Setting] = "true", ["retention.ms"] = "-1" };
+    private static readonly Dictionary<string, string> Indexed = new()
+    {
+        [KeyIndexes.Setting] = "true",
+        ["retention.ms"] = "-1",
+    };
 
-    /// <summary>Each has keys that differ in their bytes and not in their value, or that cannot be read, where the format allows that.</summary>
+    /// <summary>
+    /// Each has keys that differ in their bytes and not in their value, or that cannot be read, where the format allows
+    /// that.
+    /// </summary>
     private static readonly Dictionary<string, KeyKind> Kinds = new()
     {
         ["string"] = new(
             "STRING", "KAFKA", UsesIndex: true, [.. Texts("a", "A", "a ", "", "é", "1", "\uFFFD"), [0xff], [0xfe]],
-            ["'a'", "'A'", "'a '", "''", "'é'", "'1'", "1", "'\uFFFD'", "'none'", "NULL", "lower('A')", "CAST('a ' AS char(2))"]),
+            [
+                "'a'", "'A'", "'a '", "''", "'é'", "'1'", "1", "'\uFFFD'", "'none'", "NULL", "lower('A')",
+                "CAST('a ' AS char(2))",
+            ]),
         ["int"] = new(
             "INT", "KAFKA", UsesIndex: true, [Int(0), Int(1), Int(2), Int(-1), Int(int.MaxValue), Long(1), []],
             ["0", "1", "2", "-1", "2147483647", "4294967297", "1.0", "1.5", "'1'", "1 + 1", "'4294967297'", "NULL"]),
         ["bigint"] = new(
-            "BIGINT", "KAFKA", UsesIndex: true, [Long(0), Long(1), Long(-1), Long(1L << 53), Long((1L << 53) + 1), Int(1)],
-            ["0", "1", "-1", "7", "9007199254740992", "9007199254740993", "CAST(9007199254740992 AS double precision)", "9.007199254740992e15"]),
-        ["bytes"] = new("BYTES", "KAFKA", UsesIndex: true, [[], [0], [0xff], [0xfe]], ["''", @"'\x00'", @"'\xff'", "TO_BYTES('fe', 'hex')"]),
-        ["double"] = new("DOUBLE", "KAFKA", UsesIndex: false, [Long(0), Long(long.MinValue), Long(0x3ff0L << 48)], ["0", "0.0", "1", "1.0"]),
-        ["json"] = new("STRING", "JSON", UsesIndex: false, Texts("\"a\"", " \"a\" ", "\"\\u0061\"", "\"b\""), ["'a'", "'b'"]),
+            "BIGINT",
+            "KAFKA",
+            UsesIndex: true,
+            [Long(0), Long(1), Long(-1), Long(1L << 53), Long((1L << 53) + 1), Int(1)],
+            [
+                "0", "1", "-1", "7", "9007199254740992", "9007199254740993",
+                "CAST(9007199254740992 AS double precision)", "9.007199254740992e15",
+            ]),
+        ["bytes"] = new(
+            "BYTES",
+            "KAFKA",
+            UsesIndex: true,
+            [[], [0], [0xff], [0xfe]],
+            ["''", @"'\x00'", @"'\xff'", "TO_BYTES('fe', 'hex')"]),
+        ["double"] = new(
+            "DOUBLE",
+            "KAFKA",
+            UsesIndex: false,
+            [Long(0), Long(long.MinValue), Long(0x3ff0L << 48)],
+            ["0", "0.0", "1", "1.0"]),
+        ["json"] = new(
+            "STRING", "JSON", UsesIndex: false, Texts("\"a\"", " \"a\" ", "\"\\u0061\"", "\"b\""), ["'a'", "'b'"]),
         ["delimited"] = new("INT", "DELIMITED", UsesIndex: false, Texts("1", "01", "\"1\"", "2"), ["1", "2"]),
     };
 
@@ -77,7 +104,8 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         }
 
         await WhenStableAsync(topic);
-        await broker.Client.Admin.DeleteRecordsAsync(new TopicPartition(topic, Murmur2Hash.PartitionOf(kind.Keys[0], Partitions)), 3);
+        await broker.Client.Admin.DeleteRecordsAsync(
+            new TopicPartition(topic, Murmur2Hash.PartitionOf(kind.Keys[0], Partitions)), 3);
         await using (var open = await transactional.BeginTransactionAsync())
         {
             // The records behind the open transaction are committed, and a scan does not show them yet.
@@ -91,7 +119,8 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         await CompareAsync(kind.UsesIndex, rounds: kind.UsesIndex ? 40 : 5);
 
         // Without the index, a key may be in any partition.
-        await broker.Client.Admin.AlterConfigsAsync(ConfigResource.Topic(topic), [ConfigChange.Set(KeyIndexes.Setting, "false")]);
+        await broker.Client.Admin.AlterConfigsAsync(
+            ConfigResource.Topic(topic), [ConfigChange.Set(KeyIndexes.Setting, "false")]);
         await WhenIndexIsOffAsync(topic);
         await Task.WhenAll(kind.Keys.Select(key => plain.SendAsync(topic, key, NextValue(0), partition: 0).AsTask()));
         await CompareAsync(usesIndex: false, rounds: 5, sources: ["s"]);
@@ -100,7 +129,12 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
 
         Task WriteAsync(Producer producer, int count) => Task.WhenAll(random.GetItems(kind.Keys, count).Select(key =>
         {
-            var value = random.Next(10) switch { 0 => null, 1 => "{"u8.ToArray(), _ => NextValue(Murmur2Hash.PartitionOf(key, Partitions)) };
+            var value = random.Next(10) switch
+            {
+                0 => null,
+                1 => "{"u8.ToArray(),
+                _ => NextValue(Murmur2Hash.PartitionOf(key, Partitions)),
+            };
             return producer.SendAsync(topic, key, value).AsTask();
         }));
 
@@ -114,14 +148,17 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
             {
                 var isPostgres = random.Next(2) == 0;
                 var source = random.GetItems(sources ?? ["s", "t"], 1)[0];
-                var where = GenerateCondition(random, kind) + random.GetItems(["", "", " AND v % 2 = 0", $" AND v > {random.Next(written)}"], 1)[0];
+                var where = GenerateCondition(random, kind)
+                    + random.GetItems(["", "", " AND v % 2 = 0", $" AND v > {random.Next(written)}"], 1)[0];
 
                 // No condition is handed down into a subquery.
                 var order = source == "t" ? " ORDER BY v" : "";
-                var expected = await QueryAsync(engine, $"SELECT p, v FROM (SELECT * FROM {source}) x WHERE {where}{order}", isPostgres, whole);
+                var expected = await QueryAsync(
+                    engine, $"SELECT p, v FROM (SELECT * FROM {source}) x WHERE {where}{order}", isPostgres, whole);
                 var query = $"SELECT p, v FROM {source} WHERE {where}{order}";
                 var actual = await QueryAsync(engine, query, isPostgres, observed);
-                Assert.True(expected == actual, $"{(isPostgres ? "PostgreSQL" : "ksqlDB")}: {query}\n{expected}\n{actual}");
+                Assert.True(
+                    expected == actual, $"{(isPostgres ? "PostgreSQL" : "ksqlDB")}: {query}\n{expected}\n{actual}");
                 withRows += expected is "" or "error" ? 0 : 1;
             }
 
@@ -137,11 +174,16 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
     {
         const string topic = "lookup-pages";
         await broker.Client.Admin.CreateTopicAsync(topic, 1, configs: Indexed);
-        await Task.WhenAll(Enumerable.Range(0, 3000).Select(i => broker.Client.SendAsync(topic, $"k{i % 3}", $$"""{"p":0,"v":{{i}}}""").AsTask()));
+        await Task.WhenAll(
+            Enumerable.Range(0, 3000)
+                .Select(i => broker.Client.SendAsync(topic, $"k{i % 3}", $$"""{"p":0,"v":{{i}}}""").AsTask()));
         await using var reader = new PullQueryReader(broker.Client) { Memory = new ServiceMemory(64 << 20) };
         var observed = new Observed(reader);
         var found = await QueryAsync(
-            CreateEngine(topic, Kinds["string"]), "SELECT p, v FROM s WHERE id IN ('k2', 'k0') AND rowoffset BETWEEN 5 AND 2900", true, observed);
+            CreateEngine(topic, Kinds["string"]),
+            "SELECT p, v FROM s WHERE id IN ('k2', 'k0') AND rowoffset BETWEEN 5 AND 2900",
+            true,
+            observed);
         Assert.Equal(string.Join("; ", Enumerable.Range(5, 2896).Where(i => i % 3 != 1).Select(i => $"0 {i}")), found);
         Assert.Equal((1, 0), (observed.Lookups, reader.Memory.ReservedBytes));
     }
@@ -157,7 +199,10 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         await using var reader = new PullQueryReader(client);
         foreach (var source in new[] { "s", "t" })
         {
-            Assert.Equal("0 7", await QueryAsync(CreateEngine(topic, Kinds["string"]), $"SELECT p, v FROM {source} WHERE id = 'a'", true, reader));
+            Assert.Equal(
+                "0 7",
+                await QueryAsync(
+                    CreateEngine(topic, Kinds["string"]), $"SELECT p, v FROM {source} WHERE id = 'a'", true, reader));
         }
 
         Assert.Equal(1, transport.Refused);
@@ -192,7 +237,8 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         using var host = new TestHost();
         var engine = new Engine(host, new Dictionary<string, string>());
         var rest = $"KEY, p INT, v INT) WITH (KAFKA_TOPIC='{topic}', KEY_FORMAT='{kind.Format}', VALUE_FORMAT='JSON', PARTITIONS={Partitions});";
-        foreach (var statement in engine.Parse($"CREATE STREAM s (id {kind.Type} {rest} CREATE SOURCE TABLE t (id {kind.Type} PRIMARY {rest}"))
+        foreach (var statement in engine.Parse(
+            $"CREATE STREAM s (id {kind.Type} {rest} CREATE SOURCE TABLE t (id {kind.Type} PRIMARY {rest}"))
         {
             engine.Execute(statement);
         }
@@ -200,7 +246,10 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         return engine;
     }
 
-    /// <returns>The rows by partition, each in its own order. Not every literal is valid in both dialects, so an error is a result too.</returns>
+    /// <returns>
+    /// The rows by partition, each in its own order. Not every literal is valid in both dialects, so an error is a
+    /// result too.
+    /// </returns>
     private static async Task<string> QueryAsync(Engine engine, string query, bool isPostgres, ITopicReader topics)
     {
         try
@@ -208,7 +257,8 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
             var result = isPostgres
                 ? engine.Ask(PgParser.ParseSelect(query), topics, new PgDialect(PlainSession.Of(engine.Catalog)))
                 : engine.RunPullQuery($"{query};", topics);
-            return string.Join("; ", (await result.Rows.ToListAsync()).OrderBy(row => row[0]).Select(row => string.Join(' ', row)));
+            return string.Join(
+                "; ", (await result.Rows.ToListAsync()).OrderBy(row => row[0]).Select(row => string.Join(' ', row)));
         }
         catch (SqlException)
         {
@@ -219,17 +269,23 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
     /// <summary>The markers of a transaction may be written after its end is confirmed.</summary>
     private Task WhenStableAsync(string topic)
     {
-        return Wait.WhenAsync(broker.NextChange, async () => await EndsAsync(true) == await EndsAsync(false), expected: "no transaction is open");
+        return Wait.WhenAsync(
+            broker.NextChange,
+            async () => await EndsAsync(true) == await EndsAsync(false),
+            expected: "no transaction is open");
 
         async Task<long?> EndsAsync(bool readCommitted) =>
-            (await broker.Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, readCommitted)).Values.Sum(end => end.Offset);
+            (await broker.Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, readCommitted))
+                .Values.Sum(end => end.Offset);
     }
 
     /// <summary>The setting reaches each partition by itself, and nothing announces that.</summary>
     private async Task WhenIndexIsOffAsync(string topic)
     {
         await using var probe = new PullQueryReader(broker.Client);
-        foreach (var key in Enumerable.Range(0, 100).Select(Int).DistinctBy(key => Murmur2Hash.PartitionOf(key, Partitions)))
+        foreach (var key in Enumerable.Range(0, 100)
+            .Select(Int)
+            .DistinctBy(key => Murmur2Hash.PartitionOf(key, Partitions)))
         {
             await Wait.UntilAsync(async () => !await probe.HasKeyIndexAsync(topic, key, CancellationToken.None));
         }
@@ -245,7 +301,8 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         public async IAsyncEnumerable<StoredRecord> ReadAsync(
             Source source, byte[]? key, [EnumeratorCancellation] CancellationToken cancellation)
         {
-            _read[source.Name] = _read.GetValueOrDefault(source.Name) ?? await topics.ReadAsync(source, null, cancellation).ToListAsync(cancellation);
+            _read[source.Name] = _read.GetValueOrDefault(source.Name)
+                ?? await topics.ReadAsync(source, null, cancellation).ToListAsync(cancellation);
             foreach (var record in _read[source.Name])
             {
                 yield return record;
@@ -291,7 +348,8 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
 
             public short VersionOf(ApiKey key) => inner.VersionOf(key);
 
-            public Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+            public Task<Answer<T>> AskAsync<T>(
+                ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
                 where T : IResponseMessage
             {
                 if (key != ApiKey.ReadKey)
@@ -303,7 +361,8 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
                 throw new NotSupportedException();
             }
 
-            public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => inner.TellAsync(key, request, cancellation);
+            public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
+                inner.TellAsync(key, request, cancellation);
 
             public ValueTask DisposeAsync() => inner.DisposeAsync();
         }

@@ -15,7 +15,8 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     [SkippableFact]
     public async Task A_session_survives_a_message_and_a_row_above_the_budget()
     {
-        await using var sql = await SqlInTest.StartAsync(broker, "budget-wire", SqlInTest.Defaults with { Memory = _memory });
+        await using var sql =
+            await SqlInTest.StartAsync(broker, "budget-wire", SqlInTest.Defaults with { Memory = _memory });
         var script = $"SELECT '{new string('x', 4 << 20)}';\nSELECT x, x, x, x, x, x, x FROM repeat('x', 500000) x;\nSELECT 'alive';";
         Assert.Matches("(?s)53200.*53200.*alive", await PostgresInTest.PsqlAsync(sql.ListenForPostgres(), script));
     }
@@ -23,10 +24,12 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     [Fact]
     public async Task Cursors_and_prepared_statements_hold_their_memory_and_can_be_closed_while_the_budget_is_full()
     {
-        await using var sql = await SqlInTest.StartAsync(broker, "budget-session", SqlInTest.Defaults with { Memory = _memory });
+        await using var sql =
+            await SqlInTest.StartAsync(broker, "budget-session", SqlInTest.Defaults with { Memory = _memory });
         await using var connection = await ConnectAsync(sql);
 
-        await connection.ExecuteAsync("DECLARE kept CURSOR WITH HOLD FOR SELECT length(repeat('x', 1500000)) FROM generate_series(1, 9)");
+        await connection.ExecuteAsync(
+            "DECLARE kept CURSOR WITH HOLD FOR SELECT length(repeat('x', 1500000)) FROM generate_series(1, 9)");
         await connection.ExecuteAsync("FETCH 1 FROM kept");
         await connection.ExecuteAsync($"PREPARE large AS SELECT '{new string('x', 100_000)}'");
         Assert.InRange(_memory.ReservedBytes, 3_200_000, _memory.MaxBytes);
@@ -43,12 +46,16 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     [InlineData("windowed", "WINDOW TUMBLING (SIZE 1 DAY)")]
     public async Task State_above_the_budget_ends_a_push_query_but_no_persistent_query(string name, string window)
     {
-        await using var sql = await SqlInTest.StartAsync(broker, $"budget-{name}", SqlInTest.Defaults with { Memory = _memory });
-        await sql.RunAsync($"CREATE STREAM s (id INT KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
-        await sql.RunAsync(string.Concat(Enumerable.Range(1, 200).Select(id => $"INSERT INTO s VALUES ({id}, 50000);")));
+        await using var sql =
+            await SqlInTest.StartAsync(broker, $"budget-{name}", SqlInTest.Defaults with { Memory = _memory });
+        await sql.RunAsync(
+            $"CREATE STREAM s (id INT KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        await sql.RunAsync(
+            string.Concat(Enumerable.Range(1, 200).Select(id => $"INSERT INTO s VALUES ({id}, 50000);")));
         var query = $"SELECT id, LEN(MAX(LPAD('x', n, 'x'))) AS n FROM s {window} GROUP BY id EMIT CHANGES";
 
-        var response = await sql.PostAsync("/query", new JsonObject { ["ksql"] = $"{query} LIMIT 200;", ["streamsProperties"] = Earliest() });
+        var response = await sql.PostAsync(
+            "/query", new JsonObject { ["ksql"] = $"{query} LIMIT 200;", ["streamsProperties"] = Earliest() });
         Assert.Contains(ServiceMemory.Setting, response.Text, StringComparison.Ordinal);
 
         await sql.RunAsync($"CREATE TABLE t WITH (KAFKA_TOPIC='{name}-results') AS {query};", Earliest());
@@ -59,12 +66,16 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     [Theory]
     [InlineData("stream", "", "")]
     [InlineData("table", "SUM", "GROUP BY id")]
-    public async Task A_persistent_query_that_restarts_for_lack_of_memory_repeats_no_result(string kind, string function, string grouping)
+    public async Task A_persistent_query_that_restarts_for_lack_of_memory_repeats_no_result(
+        string kind, string function, string grouping)
     {
         await using var sql = await StartWithStreamAsync($"restart-{kind}");
-        await sql.RunAsync("INSERT INTO s (id, n) VALUES (1, 1); INSERT INTO s (id, n) VALUES (2, 2); INSERT INTO s (id, n) VALUES (3, 100000);");
+        await sql.RunAsync(
+            "INSERT INTO s (id, n) VALUES (1, 1); INSERT INTO s (id, n) VALUES (2, 2); INSERT INTO s (id, n) VALUES (3, 100000);");
         var value = $"{function}(LEN(ARRAY_JOIN(GENERATE_SERIES(1, n), LPAD('x', n * 30, 'x'))))";
-        await sql.RunAsync($"CREATE {kind} r WITH (KAFKA_TOPIC='once-{kind}') AS SELECT id, {value} AS v FROM s {grouping};", Earliest());
+        await sql.RunAsync(
+            $"CREATE {kind} r WITH (KAFKA_TOPIC='once-{kind}') AS SELECT id, {value} AS v FROM s {grouping};",
+            Earliest());
 
         var node = await sql.NodeAsync();
         var failures = node.Failures.Values.ToHashSet();
@@ -96,7 +107,8 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     public async Task Repeated_scans_of_a_table_release_their_memory()
     {
         await using var sql = await StartWithStreamAsync("scanned");
-        await sql.RunAsync("CREATE TABLE latest (id INT PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='scanned', VALUE_FORMAT='JSON');");
+        await sql.RunAsync(
+            "CREATE TABLE latest (id INT PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='scanned', VALUE_FORMAT='JSON');");
         await using var connection = await ConnectAsync(sql);
         await connection.ExecuteAsync("INSERT INTO latest SELECT n, n FROM generate_series(1, 2000) n");
         _memory.MaxBytes = 3 << 20;
@@ -118,7 +130,8 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     [Theory]
     [InlineData("sorted", "SELECT repeat('x', 20000 + n) FROM generate_series(1, 1000) n ORDER BY 1")]
     [InlineData("inserted", "INSERT INTO s (id, t) SELECT n, repeat('x', 100000) FROM generate_series(1, 200) n")]
-    public async Task A_statement_that_fills_the_budget_itself_writes_nothing_and_is_not_advised_to_retry(string name, string statement)
+    public async Task A_statement_that_fills_the_budget_itself_writes_nothing_and_is_not_advised_to_retry(
+        string name, string statement)
     {
         await using var sql = await StartWithStreamAsync(name);
         await using var connection = await ConnectAsync(sql);
@@ -142,8 +155,11 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
             await sql.RejectAsync("INSERT INTO s (id, t) VALUES (3, LPAD('x', 9000000, 'x'));", 40001);
             var partial = await sql.RejectAsync($"INSERT INTO s (id) VALUES (1); {Large}", 40001);
             Assert.Contains("Begin at statement 2", (string?)partial["message"], StringComparison.Ordinal);
-            Assert.Equal(503, (await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT id FROM s;" })).Status);
-            Assert.Equal(503, (await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT id FROM s EMIT CHANGES;" })).Status);
+            Assert.Equal(
+                503, (await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT id FROM s;" })).Status);
+            Assert.Equal(
+                503,
+                (await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT id FROM s EMIT CHANGES;" })).Status);
         }
 
         await sql.RunAsync(Large);
@@ -153,7 +169,8 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     [Theory]
     [InlineData("parsed", "[", "{},", "{}]")]
     [InlineData("encoded", "\"", "ää", "\"")]
-    public async Task A_stream_of_inserts_writes_nothing_behind_a_row_above_the_budget(string name, string start, string item, string end)
+    public async Task A_stream_of_inserts_writes_nothing_behind_a_row_above_the_budget(
+        string name, string start, string item, string end)
     {
         await using var sql = await StartWithStreamAsync(name);
         _memory.MaxBytes = 1;
@@ -164,7 +181,10 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
             {"id":3}
 
             """;
-        Assert.Contains(ServiceMemory.Setting, (await sql.SendAsync(HttpMethod.Post, "/inserts-stream", body)).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            ServiceMemory.Setting,
+            (await sql.SendAsync(HttpMethod.Post, "/inserts-stream", body)).Text,
+            StringComparison.Ordinal);
         _memory.MaxBytes = 8 << 20;
         await sql.RunAsync("INSERT INTO s (id) VALUES (4);");
         Assert.Equal(["[1]", "[4]"], await sql.QueryAsync("SELECT id FROM s;"));
@@ -175,11 +195,14 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     {
         await using (var first = await StartWithStreamAsync("replayed"))
         {
-            await first.RunAsync($"CREATE STREAM replayed_out AS SELECT id, LEN(UCASE(t + '{new string('x', 50_000)}')) AS n FROM s;", Earliest());
+            await first.RunAsync(
+                $"CREATE STREAM replayed_out AS SELECT id, LEN(UCASE(t + '{new string('x', 50_000)}')) AS n FROM s;",
+                Earliest());
         }
 
         _memory.MaxBytes = 1;
-        await using var sql = await SqlInTest.StartAsync(broker, "budget-replayed", SqlInTest.Defaults with { Memory = _memory });
+        await using var sql =
+            await SqlInTest.StartAsync(broker, "budget-replayed", SqlInTest.Defaults with { Memory = _memory });
         await sql.RunAsync("INSERT INTO s (id, t) VALUES (1, 'x');");
         await sql.WhenCommittedAsync();
         _memory.MaxBytes = 8 << 20;
@@ -200,7 +223,8 @@ public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<Brok
     {
         var options = SqlInTest.Defaults with { Memory = _memory, MinRetryBackoff = TimeSpan.FromMilliseconds(100) };
         var sql = await SqlInTest.StartAsync(broker, $"budget-{name}", options);
-        await sql.RunAsync($"CREATE STREAM s (id INT KEY, n INT, t STRING) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        await sql.RunAsync(
+            $"CREATE STREAM s (id INT KEY, n INT, t STRING) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
         return sql;
     }
 }

@@ -5,13 +5,16 @@ using Milena.Sql.Server.Mirroring;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>Both sides are on one broker, and the test commits the offsets that a mirror would copy with the source's groups.</summary>
+/// <summary>
+/// Both sides are on one broker, and the test commits the offsets that a mirror would copy with the source's groups.
+/// </summary>
 public sealed class MirroredQueryIdentityTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Theory]
     [InlineData("single", "RESUME CTAS_TOTALS_1;")]
     [InlineData("all", "RESUME ALL;")]
-    public async Task A_copied_query_computes_its_state_in_a_group_that_no_other_cluster_has_and_keeps_it(string name, string resume)
+    public async Task A_copied_query_computes_its_state_in_a_group_that_no_other_cluster_has_and_keeps_it(
+        string name, string resume)
     {
         var service = $"{name}_";
         var sourceService = $"{name}-source_";
@@ -20,7 +23,8 @@ public sealed class MirroredQueryIdentityTests(BrokerFixture broker) : IClassFix
         await broker.Client.Admin.CreateTopicAsync($"_confluent-ksql-{sourceService}_command_topic", partitions: 1);
         foreach (var statement in Statements(name))
         {
-            await broker.Client.SendAsync($"_confluent-ksql-{sourceService}_command_topic", "key", $$"""{"statement":"{{statement}}"}""");
+            await broker.Client.SendAsync(
+                $"_confluent-ksql-{sourceService}_command_topic", "key", $$"""{"statement":"{{statement}}"}""");
         }
 
         await using (var sql = await SqlInTest.StartAsync(broker, service))
@@ -30,8 +34,10 @@ public sealed class MirroredQueryIdentityTests(BrokerFixture broker) : IClassFix
                 broker.Client, broker.Client, sql.Schemas, new SqlOptions { ServiceId = service }, sourceService,
                 (_, _, _, _) => throw new InvalidOperationException("No topic is mirrored, so no query gets offsets."));
             await mirror.CopyAsync(new Dictionary<string, MirroredSqlTopic>(), default);
-            await sql.WhenAsync(() => sql.RunAsync("SHOW QUERIES;"), shown => shown[0]!["queries"]!.AsArray().Count == 1);
-            var error = await sql.RejectAsync(Statements(name)[1].Replace("CREATE", "CREATE OR REPLACE", StringComparison.Ordinal), 40001);
+            await sql.WhenAsync(
+                () => sql.RunAsync("SHOW QUERIES;"), shown => shown[0]!["queries"]!.AsArray().Count == 1);
+            var error = await sql.RejectAsync(
+                Statements(name)[1].Replace("CREATE", "CREATE OR REPLACE", StringComparison.Ordinal), 40001);
             Assert.Contains("RESUME or TERMINATE it", (string?)error["message"], StringComparison.Ordinal);
 
             await sql.RunAsync($"{resume} INSERT INTO orders VALUES (1);");
@@ -44,16 +50,19 @@ public sealed class MirroredQueryIdentityTests(BrokerFixture broker) : IClassFix
         await restarted.RunAsync($"{resume} INSERT INTO orders VALUES (1);");
         await restarted.WhenRowsAsync("SELECT * FROM totals;", "[1,5]");
         var topics = await broker.Client.Admin.ListTopicsAsync();
-        Assert.Single(topics, topic => topic.Name.StartsWith($"_confluent-ksql-{service}query_", StringComparison.Ordinal)
-            && topic.Name.EndsWith("-repartition", StringComparison.Ordinal));
+        Assert.Single(
+            topics, topic => topic.Name.StartsWith($"_confluent-ksql-{service}query_", StringComparison.Ordinal)
+                && topic.Name.EndsWith("-repartition", StringComparison.Ordinal));
     }
 
     [Fact]
     public async Task A_query_that_is_created_again_after_a_failover_does_not_get_the_group_of_the_source()
     {
         await CreateOrdersAsync("again", "again_query_CTAS_TOTALS_1");
-        await using var sql = await SqlInTest.StartAsync(broker, "again_", SqlInTest.Defaults with { IdentitySlot = () => 42 });
-        var created = await sql.RunAsync(string.Concat(Statements("again")), new() { ["auto.offset.reset"] = "earliest" });
+        await using var sql =
+            await SqlInTest.StartAsync(broker, "again_", SqlInTest.Defaults with { IdentitySlot = () => 42 });
+        var created =
+            await sql.RunAsync(string.Concat(Statements("again")), new() { ["auto.offset.reset"] = "earliest" });
         Assert.Equal("CTAS_TOTALS_1_M42", (string?)created[1]!["commandStatus"]!["queryId"]);
         await sql.WhenRowsAsync("SELECT * FROM totals;", "[1,3]");
     }

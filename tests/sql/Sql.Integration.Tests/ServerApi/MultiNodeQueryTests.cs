@@ -28,7 +28,9 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             Assert.Equal(
                 new[] { one, other }.Select(sql => sql.Address.Authority).Order(StringComparer.Ordinal),
                 nodes.Select(node => node.Key).Order(StringComparer.Ordinal));
-            Assert.Equal(["""{"topic":"several_parts","partition":0}""", """{"topic":"several_parts","partition":1}"""], partitions);
+            Assert.Equal(
+                ["""{"topic":"several_parts","partition":0}""", """{"topic":"several_parts","partition":1}"""],
+                partitions);
             await one.RunAsync("PAUSE ALL;");
             // The other one hears of it later. Then both have left the query's group, and still know of each other.
             await WhenStatusCountAsync(other, "PAUSED", 2, one);
@@ -74,12 +76,19 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             },
             expected: "both nodes tell their counts");
         Assert.Contains(
-            "consumer-total-bytes: 18 consumer-total-messages: 4 last-message: 2", (string?)parts["statistics"], StringComparison.Ordinal);
+            "consumer-total-bytes: 18 consumer-total-messages: 4 last-message: 2",
+            (string?)parts["statistics"],
+            StringComparison.Ordinal);
         Assert.StartsWith("consumer-failed-messages: 1 ", (string?)parts["errorStats"], StringComparison.Ordinal);
         Assert.Empty(red["clusterErrorStats"]!.AsArray());
 
         static double[] Counts(JsonNode source, string name) =>
-            [.. source["clusterStatistics"]!.AsArray().Where(node => (string?)node!["name"] == name).Select(node => (double)node!["value"]!).Order()];
+            [
+                .. source["clusterStatistics"]!.AsArray()
+                    .Where(node => (string?)node!["name"] == name)
+                    .Select(node => (double)node!["value"]!)
+                    .Order(),
+            ];
     }
 
     [Fact]
@@ -103,7 +112,8 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
         Assert.Contains(
             errors,
             error =>
-                error!.StartsWith($"{other.Address.Authority}: ", StringComparison.Ordinal) && error.Contains("offset 0", StringComparison.Ordinal));
+                error!.StartsWith($"{other.Address.Authority}: ", StringComparison.Ordinal)
+                    && error.Contains("offset 0", StringComparison.Ordinal));
         Assert.Equal(2, errors.Count);
     }
 
@@ -121,11 +131,14 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
         JsonObject ReportOf(string host) => new()
         {
             ["ksqlHost"] = host,
-            ["hostStoreLags"] = JsonNode.Parse("""{"stateStoreLags":{"Q#S":{"lagByPartition":{"0":{"currentOffsetPosition":2,"endOffsetPosition":5,"offsetLag":3}}}},"updateTimeMs":1}"""),
+            ["hostStoreLags"] = JsonNode.Parse(
+                """{"stateStoreLags":{"Q#S":{"lagByPartition":{"0":{"currentOffsetPosition":2,"endOffsetPosition":5,"offsetLag":3}}}},"updateTimeMs":1}"""),
         };
         Assert.True((bool)(await sql.PostAsync("/lag", ReportOf("elsewhere:1"))).Json["isOk"]!);
         Assert.True(
-            (bool)(await sql.PostAsync("/heartbeat", new JsonObject { ["hostInfo"] = other.Address.Authority, ["timestamp"] = 1 })).Json["isOk"]!);
+            (bool)(await sql.PostAsync(
+                "/heartbeat",
+                new JsonObject { ["hostInfo"] = other.Address.Authority, ["timestamp"] = 1 })).Json["isOk"]!);
         Assert.Equal(400, (await sql.PostAsync("/heartbeat", new JsonObject())).Status);
         Assert.Equal(400, (await sql.PostAsync("/lag", new JsonObject { ["ksqlHost"] = "a:1" })).Status);
         // Retries, because the other node's own report or a rebalance may come between the two requests.
@@ -144,12 +157,16 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             (int?)all[other.Address.Authority]?["hostStoreLags"]?["stateStoreLags"]?["Q#S"]?["lagByPartition"]?["0"]?["offsetLag"];
     }
 
-    private static async Task<JsonObject> GetNodesAsync(SqlInTest sql) => (await sql.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
+    private static async Task<JsonObject> GetNodesAsync(SqlInTest sql) =>
+        (await sql.GetAsync("/clusterStatus")).Json["clusterStatus"]!.AsObject();
 
     private static Task<JsonObject> WhenBothHavePartitionsAsync(SqlInTest sql) =>
-        sql.WhenAsync(() => GetNodesAsync(sql), nodes => nodes.Count(node => node.Value!["activeStandbyPerQuery"]!.AsObject().Count == 1) == 2);
+        sql.WhenAsync(
+            () => GetNodesAsync(sql),
+            nodes => nodes.Count(node => node.Value!["activeStandbyPerQuery"]!.AsObject().Count == 1) == 2);
 
-    private static Task<JsonNode> WhenStatusCountAsync(SqlInTest sql, string status, int count, params SqlInTest[] others) => sql.WhenAsync(
+    private static Task<JsonNode> WhenStatusCountAsync(
+        SqlInTest sql, string status, int count, params SqlInTest[] others) => sql.WhenAsync(
         async () => (await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]!,
         queries => queries.AsArray().Any(query => (int?)query!["statusCount"]![status] == count),
         others);

@@ -21,7 +21,8 @@ public sealed class NexmarkTests(BrokerFixture broker) : IClassFixture<BrokerFix
 
         foreach (var query in NexmarkQueries.All)
         {
-            await Wait.WhenAsync(broker.NextChange, () => site.HasCommittedAsync(query, query.Name), expected: $"{query.Name} commits");
+            await Wait.WhenAsync(
+                broker.NextChange, () => site.HasCommittedAsync(query, query.Name), expected: $"{query.Name} commits");
             var expected = await site.QueryOnceAsync(query);
             Assert.True(expected.Rows > 0, $"{query.Name} has no rows.");
             Assert.Equal((query.Name, expected), (query.Name, await site.ReadAsync(query, query.Name)));

@@ -10,11 +10,15 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>A node that lacks memory, a registry or a function, or that is slow, neither leaves anything out nor does anything twice.</summary>
+/// <summary>
+/// A node that lacks memory, a registry or a function, or that is slow, neither leaves anything out nor does anything
+/// twice.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
-    private static readonly SqlOptions Eager = SqlInTest.Defaults with { MinRetryBackoff = TimeSpan.FromMilliseconds(50) };
+    private static readonly SqlOptions Eager =
+        SqlInTest.Defaults with { MinRetryBackoff = TimeSpan.FromMilliseconds(50) };
 
     /// <remarks>The assembly stays loaded until the tests end, and Windows cannot delete a loaded file.</remarks>
     private static readonly Lazy<SqlOptions> WithFunctions = new(() =>
@@ -68,7 +72,9 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='greedy_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
             INSERT INTO numbers VALUES (1);
             """);
-        Assert.Equal(500, (await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT GREEDY(n) FROM numbers;" })).Status);
+        Assert.Equal(
+            500,
+            (await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT GREEDY(n) FROM numbers;" })).Status);
     }
 
     [Theory]
@@ -81,14 +87,19 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
         {
             if (Interlocked.Exchange(ref failures, 0) > 0)
             {
-                throw failure == "memory" ? new InsufficientMemoryException() : new RegistryException(50001, "The registry's topic cannot be used");
+                throw failure == "memory"
+                    ? new InsufficientMemoryException()
+                    : new RegistryException(50001, "The registry's topic cannot be used");
             }
         });
         const string Schema = """{"type":"record","name":"Row","fields":[{"name":"n","type":"int"}]}""";
         await sql.Schemas.RegisterAsync($"{failure}-value", new SchemaDefinition(SchemaFormat.Avro, Schema));
         await sql.RunAsync("SHOW STREAMS;");
         // Without a plan, as ksqlDB writes it.
-        var command = new JsonObject { ["statement"] = $"CREATE STREAM numbers WITH (KAFKA_TOPIC='{failure}', VALUE_FORMAT='AVRO', PARTITIONS=1);" };
+        var command = new JsonObject
+        {
+            ["statement"] = $"CREATE STREAM numbers WITH (KAFKA_TOPIC='{failure}', VALUE_FORMAT='AVRO', PARTITIONS=1);",
+        };
         await sql.Client.SendAsync($"_confluent-ksql-{failure}-replay__command_topic", "key", command.ToJsonString());
         await sql.RunAsync("CREATE TYPE later AS INT; DESCRIBE numbers;");
         Assert.Equal(0, failures);
@@ -107,7 +118,10 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
             }
         });
         await sql.RunAsync("SHOW STREAMS;");
-        var command = new JsonObject { ["statement"] = "CREATE STREAM numbers WITH (KAFKA_TOPIC='unreadable', VALUE_FORMAT='AVRO', PARTITIONS=1);" };
+        var command = new JsonObject
+        {
+            ["statement"] = "CREATE STREAM numbers WITH (KAFKA_TOPIC='unreadable', VALUE_FORMAT='AVRO', PARTITIONS=1);",
+        };
         await sql.Client.SendAsync("_confluent-ksql-unreadable__command_topic", "key", command.ToJsonString());
         await sql.RunAsync("CREATE TYPE later AS INT;");
         Assert.Equal(1, lookUps);
@@ -136,10 +150,12 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
         await using var sql = await SqlInTest.StartAsync(broker, "later_", logs: logs);
         await sql.RunAsync("SHOW STREAMS;");
         const string Topic = "_confluent-ksql-later__command_topic";
-        var plan = KeyValuePair.Create<string, byte[]?>("milena.plan", Encoding.UTF8.GetBytes("""{"change":"of-tomorrow"}"""));
+        var plan = KeyValuePair.Create<string, byte[]?>(
+            "milena.plan", Encoding.UTF8.GetBytes("""{"change":"of-tomorrow"}"""));
         await sql.Client.SendAsync(Topic, "first", """{"statement":"CREATE TYPE one AS INT;"}""", [plan]);
         await sql.Client.SendAsync(Topic, "second", """{"statement":"CREATE TYPE two AS INT;"}""");
-        await logs.Messages.WhenAsync(lines => lines.Count(line => line.Contains("Update this node", StringComparison.Ordinal)) > 1);
+        await logs.Messages.WhenAsync(
+            lines => lines.Count(line => line.Contains("Update this node", StringComparison.Ordinal)) > 1);
 
         Assert.Empty((await sql.RunAsync("SHOW TYPES;"))[0]!["types"]!.AsObject());
     }
@@ -193,7 +209,8 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
         }
 
         Assert.Empty(await broker.Client.Admin.ListGroupOffsetsAsync("_confluent-ksql-aborted_query_CSAS_COPIES_1"));
-        Assert.Single((await broker.Client.Admin.DescribeGroupAsync("_confluent-ksql-aborted_query_CSAS_COPIES_1")).Members);
+        Assert.Single(
+            (await broker.Client.Admin.DescribeGroupAsync("_confluent-ksql-aborted_query_CSAS_COPIES_1")).Members);
     }
 
     [Fact]
@@ -231,7 +248,8 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
         var old = Assert.Single(await MembersAsync());
         await using (var after = await SqlInTest.StartAsync(broker, "back_", options))
         {
-            Assert.DoesNotContain(old, await after.WhenAsync(MembersAsync, members => members.Exists(member => member != old)));
+            Assert.DoesNotContain(
+                old, await after.WhenAsync(MembersAsync, members => members.Exists(member => member != old)));
             await after.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
         }
 

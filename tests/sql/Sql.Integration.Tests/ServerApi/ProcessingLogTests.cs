@@ -21,7 +21,8 @@ public sealed class ProcessingLogTests(BrokerFixture broker) : IClassFixture<Bro
             ["ksql.logging.processing.stream.auto.create"] = "true",
             ["ksql.logging.processing.rows.include"] = $"{hasRows}",
         };
-        await using var sql = await SqlInTest.StartAsync(broker, service, SqlInTest.Defaults with { Settings = settings });
+        await using var sql =
+            await SqlInTest.StartAsync(broker, service, SqlInTest.Defaults with { Settings = settings });
         await sql.RunAsync($"""
             CREATE STREAM parts (id INT KEY, colour STRING, n INT) WITH (KAFKA_TOPIC='{service}parts', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE TABLE sums WITH (KAFKA_TOPIC='{service}sums') AS SELECT colour, SUM(6 / n) AS total FROM parts
@@ -49,7 +50,10 @@ public sealed class ProcessingLogTests(BrokerFixture broker) : IClassFixture<Bro
             """["ERROR"]""");
 
         string Unreadable(string target, string bytes, int offset) => new JsonArray(
-            target, $"{service}parts", hasRows ? bytes : null, $"The {target} of the record of {service}parts-0 at offset {offset} cannot be read.")
+            target,
+            $"{service}parts",
+            hasRows ? bytes : null,
+            $"The {target} of the record of {service}parts-0 at offset {offset} cannot be read.")
             .ToJsonString();
     }
 
@@ -58,7 +62,8 @@ public sealed class ProcessingLogTests(BrokerFixture broker) : IClassFixture<Bro
     {
         await broker.Client.Admin.CreateTopicAsync("named_log", 1);
         var settings = new Dictionary<string, string> { ["ksql.logging.processing.topic.name"] = "named_log" };
-        await using var sql = await SqlInTest.StartAsync(broker, "named_", SqlInTest.Defaults with { Settings = settings });
+        await using var sql =
+            await SqlInTest.StartAsync(broker, "named_", SqlInTest.Defaults with { Settings = settings });
         await sql.RunAsync("""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='named_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
             INSERT INTO numbers VALUES (1);

@@ -21,8 +21,12 @@ public sealed class PullQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         Assert.Equal(["[2]", "[2]"], await sql.QueryAsync("SELECT COUNT(*) FROM WIDGETS GROUP BY LINE;"));
         Assert.Equal(
             ["""["RED",2]""", """["BLUE",1]"""],
-            await sql.QueryAsync("SELECT colour, COUNT(*) AS n FROM widgets GROUP BY colour HAVING MAX(weight_g) > 100 ORDER BY n DESC;"));
-        Assert.Equal(["""[3,240]""", """[2,230]"""], await sql.QueryAsync("SELECT w.id, t.total FROM widgets w JOIN totals t ON w.line = t.line WHERE w.weight_g > (SELECT AVG(weight_g) FROM widgets) ORDER BY w.id DESC;"));
+            await sql.QueryAsync(
+                "SELECT colour, COUNT(*) AS n FROM widgets GROUP BY colour HAVING MAX(weight_g) > 100 ORDER BY n DESC;"));
+        Assert.Equal(
+            ["""[3,240]""", """[2,230]"""],
+            await sql.QueryAsync(
+                "SELECT w.id, t.total FROM widgets w JOIN totals t ON w.line = t.line WHERE w.weight_g > (SELECT AVG(weight_g) FROM widgets) ORDER BY w.id DESC;"));
 
         var response = await sql.PostAsync(
             "/query",
@@ -38,7 +42,8 @@ public sealed class PullQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task Each_path_takes_the_names_of_the_others_for_a_query_and_its_settings()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "names_");
-        await sql.RunAsync("CREATE STREAM names (id INT KEY, n INT) WITH (KAFKA_TOPIC='names', VALUE_FORMAT='JSON', PARTITIONS=1); INSERT INTO names VALUES (1, 5);");
+        await sql.RunAsync(
+            "CREATE STREAM names (id INT KEY, n INT) WITH (KAFKA_TOPIC='names', VALUE_FORMAT='JSON', PARTITIONS=1); INSERT INTO names VALUES (1, 5);");
         foreach (var path in new[] { "/query", "/query-stream" })
         {
             foreach (var (text, settings) in new[] { ("ksql", "streamsProperties"), ("sql", "properties") })

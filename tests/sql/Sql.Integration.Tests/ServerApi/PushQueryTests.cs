@@ -16,7 +16,9 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     {
         await using var sql = await StartAsync("array");
         using var reader = await OpenAsync(
-            sql, "/query", new JsonObject { ["ksql"] = "SELECT name, amount * 2 AS twice FROM sales EMIT CHANGES LIMIT 2;" });
+            sql,
+            "/query",
+            new JsonObject { ["ksql"] = "SELECT name, amount * 2 AS twice FROM sales EMIT CHANGES LIMIT 2;" });
         Assert.Equal("[{\"header\":{\"queryId\":", (await ReadLineAsync(reader))[..22]);
         await sql.RunAsync("INSERT INTO sales VALUES (1, 'tea', 5);");
         Assert.Equal("""{"row":{"columns":["tea",10]}},""", await ReadLineAsync(reader));
@@ -36,29 +38,40 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         using var reader = await OpenAsync(
             sql,
             "/query-stream",
-            new JsonObject { ["sql"] = "SELECT COUNT(*) AS n FROM sales GROUP BY name EMIT CHANGES LIMIT 3;", ["properties"] = properties });
+            new JsonObject
+            {
+                ["sql"] = "SELECT COUNT(*) AS n FROM sales GROUP BY name EMIT CHANGES LIMIT 3;",
+                ["properties"] = properties,
+            });
         var header = JsonNode.Parse(await ReadLineAsync(reader))!;
-        Assert.Equal("""["N"] ["BIGINT"]""", $"{header["columnNames"]!.ToJsonString()} {header["columnTypes"]!.ToJsonString()}");
-        Assert.Equal(["[1]", "[1]", "[2]"], [await ReadLineAsync(reader), await ReadLineAsync(reader), await ReadLineAsync(reader)]);
+        Assert.Equal(
+            """["N"] ["BIGINT"]""", $"{header["columnNames"]!.ToJsonString()} {header["columnTypes"]!.ToJsonString()}");
+        Assert.Equal(
+            ["[1]", "[1]", "[2]"],
+            [await ReadLineAsync(reader), await ReadLineAsync(reader), await ReadLineAsync(reader)]);
     }
 
     [Fact]
     public async Task A_query_is_closed_by_its_id()
     {
         await using var sql = await StartAsync("close");
-        using var reader = await OpenAsync(sql, "/query-stream", new JsonObject { ["sql"] = "SELECT * FROM sales EMIT CHANGES;" });
+        using var reader =
+            await OpenAsync(sql, "/query-stream", new JsonObject { ["sql"] = "SELECT * FROM sales EMIT CHANGES;" });
         var id = (string?)JsonNode.Parse(await ReadLineAsync(reader))!["queryId"];
         Assert.Equal(200, (await sql.PostAsync("/close-query", new JsonObject { ["queryId"] = id })).Status);
         Assert.Null(await reader.ReadLineAsync().InTime());
-        Assert.Equal(40000, (int?)(await sql.PostAsync("/close-query", new JsonObject { ["queryId"] = id })).Json["error_code"]);
+        Assert.Equal(
+            40000, (int?)(await sql.PostAsync("/close-query", new JsonObject { ["queryId"] = id })).Json["error_code"]);
     }
 
     [Fact]
     public async Task Tables_tell_which_entries_are_gone()
     {
         await using var sql = await StartAsync("gone");
-        await sql.RunAsync("CREATE TABLE names (id INT PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='names', VALUE_FORMAT='JSON', PARTITIONS=1);");
-        using var reader = await OpenAsync(sql, "/query", new JsonObject { ["ksql"] = "SELECT name, id FROM names EMIT CHANGES LIMIT 2;" });
+        await sql.RunAsync(
+            "CREATE TABLE names (id INT PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='names', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        using var reader = await OpenAsync(
+            sql, "/query", new JsonObject { ["ksql"] = "SELECT name, id FROM names EMIT CHANGES LIMIT 2;" });
         await ReadLineAsync(reader);
         await sql.RunAsync("INSERT INTO names VALUES (1, 'tea');");
         Assert.Equal("""{"row":{"columns":["tea",1]}},""", await ReadLineAsync(reader));
@@ -70,7 +83,8 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task A_node_refuses_more_readers_than_it_may_have()
     {
         await using var sql = await StartAsync("many", SqlInTest.Defaults with { MaxReaders = 1 });
-        using var reader = await OpenAsync(sql, "/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
+        using var reader =
+            await OpenAsync(sql, "/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
         await ReadLineAsync(reader);
         var rejected = await sql.PostAsync("/query", new JsonObject { ["ksql"] = "SELECT * FROM sales EMIT CHANGES;" });
         Assert.Equal((400, 40003), (rejected.Status, (int?)rejected.Json["error_code"]));
@@ -89,7 +103,9 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         };
         using var response = await client.GetAsync(new Uri("/info", UriKind.Relative));
         Assert.Equal((HttpStatusCode.OK, HttpVersion.Version20), (response.StatusCode, response.Version));
-        Assert.Equal("RUNNING", (string?)JsonNode.Parse(await response.Content.ReadAsStringAsync())!["KsqlServerInfo"]!["serverStatus"]);
+        Assert.Equal(
+            "RUNNING",
+            (string?)JsonNode.Parse(await response.Content.ReadAsStringAsync())!["KsqlServerInfo"]!["serverStatus"]);
     }
 
     [Fact]
@@ -98,8 +114,12 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         await using var sql = await StartAsync("socket");
         using var socket = new ClientWebSocket();
         var request = Uri.EscapeDataString("""{"ksql":"SELECT name FROM sales EMIT CHANGES LIMIT 1;"}""");
-        await socket.ConnectAsync(new Uri($"ws://{sql.Address.Authority}/ws/query?request={request}"), CancellationToken.None);
-        Assert.StartsWith("""[{"name":"NAME","schema":{"type":"STRING",""", await ReceiveMessageAsync(socket), StringComparison.Ordinal);
+        await socket.ConnectAsync(
+            new Uri($"ws://{sql.Address.Authority}/ws/query?request={request}"), CancellationToken.None);
+        Assert.StartsWith(
+            """[{"name":"NAME","schema":{"type":"STRING",""",
+            await ReceiveMessageAsync(socket),
+            StringComparison.Ordinal);
         await sql.RunAsync("INSERT INTO sales VALUES (1, 'tea', 5);");
         Assert.Equal("""{"row":{"columns":["tea"]}}""", await ReceiveMessageAsync(socket));
         Assert.Equal("", await ReceiveMessageAsync(socket));
@@ -140,7 +160,10 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         };
         request.Content = new OpenContent("""{"target":"sales"}""" + "\n" + """{"id":"three"}""" + "\n", hasEnded.Task);
         using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).InTime();
-        Assert.StartsWith("""{"status":"error","seq":0""", await response.Content.ReadAsStringAsync().InTime(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            """{"status":"error","seq":0""",
+            await response.Content.ReadAsStringAsync().InTime(),
+            StringComparison.Ordinal);
         hasEnded.SetResult();
     }
 

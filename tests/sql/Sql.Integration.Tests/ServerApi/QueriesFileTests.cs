@@ -26,7 +26,10 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
         {
             await one.RunAsync("INSERT INTO parts VALUES ('RED'); INSERT INTO parts VALUES ('BLUE');");
             await other.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
-            Assert.Contains("takes no others", (string?)(await one.RejectAsync("DROP TABLE counts;", 40001))["message"], StringComparison.Ordinal);
+            Assert.Contains(
+                "takes no others",
+                (string?)(await one.RejectAsync("DROP TABLE counts;", 40001))["message"],
+                StringComparison.Ordinal);
             Assert.Equal(200, (await one.GetAsync("/healthcheck")).Status);
             await one.WhenCommittedAsync();
         }
@@ -39,32 +42,41 @@ public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<Broke
     [Fact]
     public async Task A_wrong_statement_is_reported_with_its_place()
     {
-        await File.WriteAllTextAsync(_file, "SET 'auto.offset.reset' = 'earliest';\n\n-- Not allowed:\nDROP STREAM parts;");
+        await File.WriteAllTextAsync(
+            _file, "SET 'auto.offset.reset' = 'earliest';\n\n-- Not allowed:\nDROP STREAM parts;");
         await using var sql = await StartAsync();
         var response = await sql.GetAsync("/info");
         Assert.Equal(400, response.Status);
-        Assert.Contains($"{Path.GetFileName(_file)}, line 4: a file of statements takes CREATE", response.Text, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{Path.GetFileName(_file)}, line 4: a file of statements takes CREATE",
+            response.Text,
+            StringComparison.Ordinal);
         Assert.Contains(
             "there is no such file",
-            Assert.Throws<FormatException>(() => SqlOptions.Of(new Dictionary<string, string> { ["ksql.queries.file"] = "/none.sql" })).Message,
+            Assert.Throws<FormatException>(
+                () => SqlOptions.Of(new Dictionary<string, string> { ["ksql.queries.file"] = "/none.sql" })).Message,
             StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_statement_waits_for_a_registry_that_does_not_respond()
     {
-        await File.WriteAllTextAsync(_file, "CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='file_numbers', VALUE_FORMAT='AVRO', PARTITIONS=1);");
+        await File.WriteAllTextAsync(
+            _file,
+            "CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='file_numbers', VALUE_FORMAT='AVRO', PARTITIONS=1);");
         var failures = 1;
-        await using var sql = await SqlInTest.StartAsync(broker, "patient_", SqlInTest.Defaults with { QueriesFile = _file }, onLookUp: () =>
-        {
-            if (Interlocked.Exchange(ref failures, 0) > 0)
+        await using var sql = await SqlInTest.StartAsync(
+            broker, "patient_", SqlInTest.Defaults with { QueriesFile = _file }, onLookUp: () =>
             {
-                throw new RegistryException(50001, "The registry's topic cannot be used");
-            }
-        });
+                if (Interlocked.Exchange(ref failures, 0) > 0)
+                {
+                    throw new RegistryException(50001, "The registry's topic cannot be used");
+                }
+            });
         await sql.RunAsync("DESCRIBE numbers;");
         Assert.Equal(0, failures);
     }
 
-    private Task<SqlInTest> StartAsync() => SqlInTest.StartAsync(broker, "file_", SqlInTest.Defaults with { QueriesFile = _file });
+    private Task<SqlInTest> StartAsync() =>
+        SqlInTest.StartAsync(broker, "file_", SqlInTest.Defaults with { QueriesFile = _file });
 }

@@ -17,7 +17,9 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
     {
         const string Service = "ended_";
         await using var sql = await StartAsync(Service);
-        await sql.RunAsync(CreateCountingScript(Service) + $"CREATE STREAM red WITH (KAFKA_TOPIC='{Service}red') AS SELECT * FROM parts WHERE colour = 'RED';");
+        await sql.RunAsync(
+            CreateCountingScript(Service)
+                + $"CREATE STREAM red WITH (KAFKA_TOPIC='{Service}red') AS SELECT * FROM parts WHERE colour = 'RED';");
         await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
         await sql.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
         await sql.WhenRowsAsync("SELECT * FROM red;", """["RED"]""");
@@ -27,7 +29,9 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
         Assert.Contains(topics, topic => topic.EndsWith("-changelog", StringComparison.Ordinal));
 
         await sql.RunAsync("TERMINATE ALL;");
-        await WhenGoneAsync(sql, async () => [.. await ListQueryGroupsAsync(sql, Service), .. await ListInternalTopicsAsync(sql, Service)]);
+        await WhenGoneAsync(
+            sql,
+            async () => [.. await ListQueryGroupsAsync(sql, Service), .. await ListInternalTopicsAsync(sql, Service)]);
         // The results stay.
         await sql.WhenRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");
     }
@@ -40,7 +44,8 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
         await using (var sql = await StartAsync(Service))
         {
             await sql.RunAsync(
-                CreateCountingScript(Service) + $"CREATE STREAM doomed (n INT) WITH (KAFKA_TOPIC='{Service}doomed', VALUE_FORMAT='AVRO', PARTITIONS=1);");
+                CreateCountingScript(Service)
+                    + $"CREATE STREAM doomed (n INT) WITH (KAFKA_TOPIC='{Service}doomed', VALUE_FORMAT='AVRO', PARTITIONS=1);");
             await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
             await sql.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
             internalTopics = await ListInternalTopicsAsync(sql, Service);
@@ -49,8 +54,10 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
 
             // A node writes its statement before it deletes the topic, so the topic stays if the node dies in between.
             var topic = await sql.Client.Admin.DescribeTopicAsync($"{Service}doomed");
-            var plan = SavedPlan.Write(new RemoveSource("DOOMED", IsTable: false, DeletesTopic: true, (topic.Name, topic.Id)));
-            var command = Command.Of("DROP STREAM doomed DELETE TOPIC;", new Dictionary<string, string>(), new Dictionary<string, string>());
+            var plan = SavedPlan.Write(
+                new RemoveSource("DOOMED", IsTable: false, DeletesTopic: true, (topic.Name, topic.Id)));
+            var command = Command.Of(
+                "DROP STREAM doomed DELETE TOPIC;", new Dictionary<string, string>(), new Dictionary<string, string>());
             await sql.Client.SendAsync(
                 $"_confluent-ksql-{Service}_command_topic",
                 "stream/DOOMED/drop",
@@ -61,7 +68,8 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
                 sql,
                 async () =>
                 [
-                    .. (await sql.RunAsync("SHOW STREAMS;"))[0]!["streams"]!.AsArray().Select(stream => (string)stream!["name"]!)
+                    .. (await sql.RunAsync("SHOW STREAMS;"))[0]!["streams"]!.AsArray()
+                        .Select(stream => (string)stream!["name"]!)
                         .Where(name => name == "DOOMED")
                 ]);
             Assert.Equal(topic.Id, (await sql.Client.Admin.DescribeTopicAsync(topic.Name)).Id);
@@ -82,7 +90,8 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
                 .. (await next.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
                     .Where(name => name == $"{Service}doomed" || internalTopics.Contains(name))
             ]);
-        await Assert.ThrowsAsync<RegistryException>(async () => await next.Schemas.GetVersionAsync($"{Service}doomed-value"));
+        await Assert.ThrowsAsync<RegistryException>(
+            async () => await next.Schemas.GetVersionAsync($"{Service}doomed-value"));
         await next.WhenRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");
     }
 
@@ -90,11 +99,13 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
     public async Task A_topic_goes_with_its_schemas()
     {
         await using var sql = await StartAsync("schemas_");
-        await sql.RunAsync("CREATE STREAM a (k INT KEY, n INT) WITH (KAFKA_TOPIC='with_schemas', FORMAT='AVRO', PARTITIONS=1);");
+        await sql.RunAsync(
+            "CREATE STREAM a (k INT KEY, n INT) WITH (KAFKA_TOPIC='with_schemas', FORMAT='AVRO', PARTITIONS=1);");
         await sql.RunAsync("DROP STREAM a DELETE TOPIC;");
         foreach (var part in new[] { "key", "value" })
         {
-            await Assert.ThrowsAsync<RegistryException>(async () => await sql.Schemas.GetVersionAsync($"with_schemas-{part}"));
+            await Assert.ThrowsAsync<RegistryException>(
+                async () => await sql.Schemas.GetVersionAsync($"with_schemas-{part}"));
         }
     }
 
@@ -107,11 +118,16 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
             CREATE STREAM b WITH (KAFKA_TOPIC='loops_b') AS SELECT * FROM a;
             CREATE STREAM c WITH (KAFKA_TOPIC='loops_c') AS SELECT * FROM a;
             """);
-        Assert.Contains("A -> B -> A", await WarningAsync("INSERT INTO a SELECT n + 1 AS n FROM b WHERE n < 3;"), StringComparison.Ordinal);
+        Assert.Contains(
+            "A -> B -> A",
+            await WarningAsync("INSERT INTO a SELECT n + 1 AS n FROM b WHERE n < 3;"),
+            StringComparison.Ordinal);
         Assert.Equal("", await WarningAsync("INSERT INTO c SELECT * FROM b;"));
 
         async Task<string> WarningAsync(string statement) =>
-            string.Concat((await sql.RunAsync(statement))[0]!["warnings"]!.AsArray().Select(warning => (string?)warning!["message"]));
+            string.Concat(
+                (await sql.RunAsync(statement))[0]!["warnings"]!.AsArray()
+                    .Select(warning => (string?)warning!["message"]));
     }
 
     [Fact]
@@ -127,7 +143,12 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
         await leftovers.DeleteTopicAsync("meanwhile", recreated.Id);
         await WhenGoneAsync(
             sql,
-            async () => [.. (await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Where(name => name == "meanwhile")]);
+            async () =>
+            [
+                .. (await sql.Client.Admin.ListTopicsAsync())
+                    .Select(topic => topic.Name)
+                    .Where(name => name == "meanwhile"),
+            ]);
     }
 
     private static string CreateCountingScript(string service) => $"""
@@ -148,7 +169,8 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
                 .Where(name => name.StartsWith($"_confluent-ksql-{service}query_", StringComparison.Ordinal))
         ];
 
-    private static Task<List<string>> WhenGoneAsync(SqlInTest sql, Func<Task<List<string>>> find) => sql.WhenAsync(find, left => left.Count == 0);
+    private static Task<List<string>> WhenGoneAsync(SqlInTest sql, Func<Task<List<string>>> find) =>
+        sql.WhenAsync(find, left => left.Count == 0);
 
     private Task<SqlInTest> StartAsync(string service) => SqlInTest.StartAsync(broker, service);
 }

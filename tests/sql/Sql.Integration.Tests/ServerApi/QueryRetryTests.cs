@@ -28,7 +28,9 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
         return runs;
     }
 
-    /// <remarks>The bad record changes the count before its result fails. When it is skipped, the count must be without it.</remarks>
+    /// <remarks>
+    /// The bad record changes the count before its result fails. When it is skipped, the count must be without it.
+    /// </remarks>
     [Theory]
     [MemberData(nameof(Runs))]
     public async Task Each_row_is_written_once_and_the_state_lacks_the_failed_record(string guarantee, int seed)
@@ -38,32 +40,51 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
         var random = new Random(seed);
         var keys = Enumerable.Range(0, 2000).Select(_ => random.Next(Keys)).ToList();
         var badAt = random.Next(keys.Count);
-        var values = keys.Select((key, index) => (Key: key, Value: index == badAt ? """{"mark":"BAD"}""" : """{"mark":"OK"}"""));
-        var positions = await Task.WhenAll(values.Select(async record => await sql.Client.SendAsync(name, record.Key, record.Value)));
+        var values = keys.Select(
+            (key, index) => (Key: key, Value: index == badAt ? """{"mark":"BAD"}""" : """{"mark":"OK"}"""));
+        var positions = await Task.WhenAll(
+            values.Select(async record => await sql.Client.SendAsync(name, record.Key, record.Value)));
         var query = await CreateQueryAsync(
-            sql, name, "TABLE", "id, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks GROUP BY id", ("processing.guarantee", guarantee));
+            sql,
+            name,
+            "TABLE",
+            "id, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks GROUP BY id",
+            ("processing.guarantee", guarantee));
         await WhenFailedAsync(sql, query, attempts: 3);
 
         await sql.RunAsync($"PAUSE {query};");
         var group = (string)(await sql.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["consumerGroupId"]!;
-        var behindBad = new Dictionary<TopicPartition, long> { [new(name, positions[badAt].Partition)] = positions[badAt].Offset + 1 };
-        await Wait.WhenAsync(broker.NextChange, () => sql.Client.Admin.AlterGroupOffsetsAsync(group, behindBad), result => result.Errors.Count == 0);
+        var behindBad = new Dictionary<TopicPartition, long>
+        {
+            [new(name, positions[badAt].Partition)] = positions[badAt].Offset + 1,
+        };
+        await Wait.WhenAsync(
+            broker.NextChange,
+            () => sql.Client.Admin.AlterGroupOffsetsAsync(group, behindBad),
+            result => result.Errors.Count == 0);
         await sql.RunAsync($"RESUME {query};");
         await sql.WhenCommittedAsync();
 
         keys.RemoveAt(badAt);
-        var expected = keys.CountBy(key => key).SelectMany(key => Enumerable.Range(1, key.Value).Select(count => $"[{key.Key},{count}]"));
-        var last = await sql.WhenAsync(() => sql.QueryAsync("SELECT id, n FROM written;"), rows => rows.Count >= keys.Count);
+        var expected = keys.CountBy(key => key)
+            .SelectMany(key => Enumerable.Range(1, key.Value).Select(count => $"[{key.Key},{count}]"));
+        var last =
+            await sql.WhenAsync(() => sql.QueryAsync("SELECT id, n FROM written;"), rows => rows.Count >= keys.Count);
         Assert.Equal(expected.Order(StringComparer.Ordinal), last.Order(StringComparer.Ordinal));
     }
 
     [Theory]
-    [InlineData("exploded", "STREAM", "id, EXPLODE(SPLIT(mark, ' ')) AS mark, ROWOFFSET AS n FROM marks", "OK OK BAD", 4)]
     [InlineData(
-        "closed", "TABLE", "id, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id "
+        "exploded", "STREAM", "id, EXPLODE(SPLIT(mark, ' ')) AS mark, ROWOFFSET AS n FROM marks", "OK OK BAD", 4)]
+    [InlineData(
+        "closed",
+        "TABLE",
+        "id, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id "
             + "EMIT FINAL", "BAD", 2)]
     [InlineData(
-        "regrouped", "TABLE", "id + 1 AS k, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id + 1 "
+        "regrouped",
+        "TABLE",
+        "id + 1 AS k, LATEST_BY_OFFSET(mark) AS mark, COUNT(*) AS n FROM marks WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY id + 1 "
             + "EMIT FINAL", "BAD", 2)]
     public async Task Results_that_come_with_the_failing_one_are_not_written_in_each_attempt(
         string name, string kind, string select, string badMark, int rows)
@@ -85,7 +106,8 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
     {
         const string Name = "rejected";
         await using var sql = await StartAsync(Name, partitions: 1);
-        await sql.Client.Admin.CreateTopicAsync($"{Name}_results", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "5000" });
+        await sql.Client.Admin.CreateTopicAsync(
+            $"{Name}_results", 1, configs: new Dictionary<string, string> { ["max.message.bytes"] = "5000" });
         var noise = new byte[6000];
         new Random(1).NextBytes(noise);
         foreach (var mark in new[] { "OK", "OK", Convert.ToHexString(noise), "OK" })
@@ -105,18 +127,22 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
         Assert.Equal(count, await CountResultsAsync(sql, Name));
     }
 
-    /// <remarks>The records pass through a repartition topic, which must not get them again in the next attempt.</remarks>
+    /// <remarks>
+    /// The records pass through a repartition topic, which must not get them again in the next attempt.
+    /// </remarks>
     [Fact]
     public async Task Regrouped_counts_are_right_after_the_broker_has_rejected_a_result()
     {
         const string Name = "recounted";
         const string Limit = "max.message.bytes";
         await using var sql = await StartAsync(Name, partitions: 2);
-        await sql.Client.Admin.CreateTopicAsync($"{Name}_results", 2, configs: new Dictionary<string, string> { [Limit] = "5000" });
+        await sql.Client.Admin.CreateTopicAsync(
+            $"{Name}_results", 2, configs: new Dictionary<string, string> { [Limit] = "5000" });
         var noise = new byte[6000];
         new Random(1).NextBytes(noise);
         await Task.WhenAll(Enumerable.Range(0, 40).Select(async id =>
-            await sql.Client.SendAsync(Name, id, $$"""{"mark":"{{(id == 0 ? Convert.ToHexString(noise) : "OK")}}"}""")));
+            await sql.Client.SendAsync(
+                Name, id, $$"""{"mark":"{{(id == 0 ? Convert.ToHexString(noise) : "OK")}}"}""")));
         var created = await sql.RunAsync(
             $"""
             SET 'auto.offset.reset' = 'earliest';
@@ -128,14 +154,17 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
         await sql.Client.Admin.AlterConfigAsync(ConfigResource.Topic($"{Name}_results"), Limit, "100000");
         await sql.WhenCommittedAsync();
 
-        Assert.Equal(["[0,20]", "[1,20]"], (await sql.QueryAsync("SELECT k, n FROM results;")).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["[0,20]", "[1,20]"], (await sql.QueryAsync("SELECT k, n FROM results;")).Order(StringComparer.Ordinal));
     }
 
     private static async Task<long> CountResultsAsync(SqlInTest sql, string name) =>
-        (await sql.Client.Admin.ListOffsetsAsync($"{name}_results", OffsetSpec.Latest)).Sum(end => end.Value.Offset ?? 0);
+        (await sql.Client.Admin.ListOffsetsAsync($"{name}_results", OffsetSpec.Latest))
+            .Sum(end => end.Value.Offset ?? 0);
 
     /// <returns>The query's id.</returns>
-    private static async Task<string> CreateQueryAsync(SqlInTest sql, string name, string kind, string select, params (string Name, string Value)[] more)
+    private static async Task<string> CreateQueryAsync(
+        SqlInTest sql, string name, string kind, string select, params (string Name, string Value)[] more)
     {
         var schema = await sql.Schemas.RegisterAsync($"{name}-given", new SchemaDefinition(SchemaFormat.Avro, Results));
         var settings = new JsonObject { ["auto.offset.reset"] = "earliest", ["commit.interval.ms"] = "200" };
@@ -169,7 +198,8 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
     private async Task<SqlInTest> StartAsync(string name, int partitions)
     {
         var pause = TimeSpan.FromMilliseconds(50);
-        var sql = await SqlInTest.StartAsync(broker, $"{name}_", SqlInTest.Defaults with { MinRetryBackoff = pause, MaxRetryBackoff = pause });
+        var sql = await SqlInTest.StartAsync(
+            broker, $"{name}_", SqlInTest.Defaults with { MinRetryBackoff = pause, MaxRetryBackoff = pause });
         await sql.RunAsync(
             $"CREATE STREAM marks (id INT KEY, mark STRING) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS={partitions});");
         return sql;

@@ -11,13 +11,16 @@ public sealed class QuerySettingsTests
     [InlineData("ksql.streams.consumer.heartbeat.interval.ms", "250", 250)]
     [InlineData("heartbeat.interval.ms", "60000", 15_000)]
     [InlineData("other", "1", 3000)]
-    public void The_heartbeat_interval_takes_effect_up_to_a_third_of_the_session_timeout(string name, string value, int expectedMs)
+    public void The_heartbeat_interval_takes_effect_up_to_a_third_of_the_session_timeout(
+        string name, string value, int expectedMs)
     {
         var settings = new SqlSettings(KeyValuePair.Create(name, value));
 
         QueryOptions.Check(settings);
 
-        Assert.Equal(expectedMs, QueryOptions.Of(settings, NullLoggerFactory.Instance).Consumer.HeartbeatInterval.TotalMilliseconds);
+        Assert.Equal(
+            expectedMs,
+            QueryOptions.Of(settings, NullLoggerFactory.Instance).Consumer.HeartbeatInterval.TotalMilliseconds);
     }
 
     [Theory]

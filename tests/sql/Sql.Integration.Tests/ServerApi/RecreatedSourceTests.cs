@@ -11,7 +11,8 @@ public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<B
         const string create = "CREATE TABLE prices AS SELECT id, MAX(price) AS price FROM bids GROUP BY id;";
         await using var sql = await SqlInTest.StartAsync(broker, "new-table_");
         await sql.RunAsync(
-            "CREATE STREAM bids (id INT KEY, price INT) WITH (KAFKA_TOPIC='bids', VALUE_FORMAT='JSON', PARTITIONS=1);" + create
+            "CREATE STREAM bids (id INT KEY, price INT) WITH (KAFKA_TOPIC='bids', VALUE_FORMAT='JSON', PARTITIONS=1);"
+                + create
                 + "INSERT INTO bids VALUES (1, 100);");
         await sql.WhenRowsAsync("SELECT * FROM prices;", "[1,100]");
         await sql.RunAsync("DROP TABLE prices DELETE TOPIC;" + create + "INSERT INTO bids VALUES (2, 200);");
@@ -54,8 +55,10 @@ public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<B
     public async Task A_table_is_asked_in_partitions_that_its_topic_got_later()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "grown_");
-        await sql.RunAsync("CREATE STREAM sales (id INT KEY, price INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON', PARTITIONS=1);");
-        await sql.RunAsync("CREATE TABLE grown WITH (KAFKA_TOPIC='grown') AS SELECT id, MAX(price) AS price FROM sales GROUP BY id;");
+        await sql.RunAsync(
+            "CREATE STREAM sales (id INT KEY, price INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        await sql.RunAsync(
+            "CREATE TABLE grown WITH (KAFKA_TOPIC='grown') AS SELECT id, MAX(price) AS price FROM sales GROUP BY id;");
         Assert.Empty(await sql.QueryAsync("SELECT * FROM grown;"));
         await broker.Client.Admin.CreatePartitionsAsync("grown", 2);
         await using (var client = broker.CreateClient())
@@ -71,8 +74,10 @@ public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<B
     {
         await using (var sql = await SqlInTest.StartAsync(broker, "new-topic_"))
         {
-            await sql.RunAsync("CREATE STREAM events (id INT KEY, n INT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON', PARTITIONS=1);");
-            await sql.RunAsync("INSERT INTO events VALUES (1, 1); INSERT INTO events VALUES (2, 1); CREATE STREAM copies AS SELECT * FROM events; INSERT INTO events VALUES (3, 1);");
+            await sql.RunAsync(
+                "CREATE STREAM events (id INT KEY, n INT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON', PARTITIONS=1);");
+            await sql.RunAsync(
+                "INSERT INTO events VALUES (1, 1); INSERT INTO events VALUES (2, 1); CREATE STREAM copies AS SELECT * FROM events; INSERT INTO events VALUES (3, 1);");
             await sql.WhenRowsAsync("SELECT id FROM copies;", "[3]");
         }
 
@@ -99,12 +104,14 @@ public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<B
         await using var sql = await SqlInTest.StartAsync(broker, "names_");
         foreach (var name in new[] { "offers", "chosen" })
         {
-            await sql.RunAsync($"CREATE STREAM {name} (id INT KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
+            await sql.RunAsync(
+                $"CREATE STREAM {name} (id INT KEY, n INT) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
         }
 
         await sql.RunAsync(insert + "INSERT INTO offers VALUES (1, 1);");
         await sql.WhenRowsAsync("SELECT id FROM chosen;", "[1]");
-        await sql.RunAsync("TERMINATE choice; INSERT INTO offers VALUES (2, 1);" + insert + "INSERT INTO offers VALUES (3, 1);");
+        await sql.RunAsync(
+            "TERMINATE choice; INSERT INTO offers VALUES (2, 1);" + insert + "INSERT INTO offers VALUES (3, 1);");
         await sql.WhenRowsAsync("SELECT id FROM chosen;", "[1]", "[3]");
     }
 }

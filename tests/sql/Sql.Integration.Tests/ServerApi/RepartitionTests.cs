@@ -21,9 +21,12 @@ public sealed class RepartitionTests(BrokerFixture broker) : IClassFixture<Broke
         // Each entry of b has a partner in a by its key, and another one by its value.
         await sql.RunAsync(
             string.Concat(
-                Enumerable.Range(0, Count).Select(i => $"INSERT INTO b VALUES ({i}, {i * 10});INSERT INTO a VALUES ({i}, {(i + 7) % Count});")));
+                Enumerable.Range(0, Count)
+                    .Select(
+                        i => $"INSERT INTO b VALUES ({i}, {i * 10});INSERT INTO a VALUES ({i}, {(i + 7) % Count});")));
         // Half of the stream is there before its query begins.
-        string Insert(int from) => string.Concat(Enumerable.Range(from, Count / 2).Select(i => $"INSERT INTO s VALUES ({i}, {i});"));
+        string Insert(int from) =>
+            string.Concat(Enumerable.Range(from, Count / 2).Select(i => $"INSERT INTO s VALUES ({i}, {i});"));
         await sql.RunAsync(Insert(0));
         await sql.RunAsync(
             $"""
@@ -39,12 +42,14 @@ public sealed class RepartitionTests(BrokerFixture broker) : IClassFixture<Broke
         await sql.RunAsync(Insert(Count / 2));
         if (right == "AVRO")
         {
-            // This table comes through a topic of the query, so the stream waits for it: until the table has later records in each partition.
-            // They must not pass the first ones on the way.
+            // This table comes through a topic of the query, so the stream waits for it: until the table has later
+            // records in each partition. They must not pass the first ones on the way.
             await sql.WhenCommittedAsync($"_confluent-ksql-join_{left}_{right}query_CSAS_SEEN_5", $"b_{left}_{right}");
             var later = DateTimeOffset.UtcNow.AddMinutes(1).ToUnixTimeMilliseconds();
             await sql.RunAsync(
-                string.Concat(Enumerable.Range(0, Count).Select(i => $"INSERT INTO b (ROWTIME, id, vb) VALUES ({later}, {i}, {i * 10});")));
+                string.Concat(
+                    Enumerable.Range(0, Count)
+                        .Select(i => $"INSERT INTO b (ROWTIME, id, vb) VALUES ({later}, {i}, {i * 10});")));
         }
 
         await sql.WhenRowsAsync("SELECT COUNT(*) AS n, SUM(vb) AS total FROM seen;", $"[{Count},1900]");

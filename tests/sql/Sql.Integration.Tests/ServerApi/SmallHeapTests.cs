@@ -19,13 +19,15 @@ public sealed class SmallHeapTests
         var script = "CREATE STREAM s (v STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=1);"
             + "INSERT INTO s VALUES (LPAD('a', 500000, 'b'));"
             + $"CREATE STREAM big AS SELECT v, EXPLODE(GENERATE_SERIES(1, {Rows})) e FROM s;";
-        using var body = new StringContent($$$"""{"ksql":"{{{script}}}","streamsProperties":{"auto.offset.reset":"earliest"}}""");
+        using var body =
+            new StringContent($$$"""{"ksql":"{{{script}}}","streamsProperties":{"auto.offset.reset":"earliest"}}""");
         using var response = await http.PostAsync($"http://{address}/ksql", body);
         Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
 
         await using var client = MilenaClient.Connect(node.Address);
         var end = new Dictionary<TopicPartition, OffsetSpec> { [new("BIG", 0)] = OffsetSpec.Latest };
-        await Wait.UntilAsync(() => client.Admin.ListOffsetsAsync(end), ends => ends.Values.Single().Value.Offset >= Rows);
+        await Wait.UntilAsync(
+            () => client.Admin.ListOffsetsAsync(end), ends => ends.Values.Single().Value.Offset >= Rows);
         Assert.DoesNotContain("OutOfMemory", node.Output, StringComparison.Ordinal);
     }
 }

@@ -58,8 +58,11 @@ internal sealed partial class SqlInTest : IAsyncDisposable
         Action? onLookUp = null,
         ILoggerFactory? logs = null)
     {
-        var server = await SqlServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), (options ?? Defaults) with { ServiceId = service }, logs);
-        var client = transport is null ? broker.CreateClient() : MilenaClient.Connect(transport, broker.BootstrapServers);
+        var server = await SqlServer.BindAsync(
+            new IPEndPoint(IPAddress.Loopback, 0), (options ?? Defaults) with { ServiceId = service }, logs);
+        var client = transport is null
+            ? broker.CreateClient()
+            : MilenaClient.Connect(transport, broker.BootstrapServers);
         var sql = new SqlInTest(broker, client, server);
         sql._schemas.Open(sql.Client);
         server.Open(sql.Client, onLookUp is null ? sql._schemas : new WatchedRegistry(sql._schemas, onLookUp));
@@ -75,7 +78,8 @@ internal sealed partial class SqlInTest : IAsyncDisposable
     /// <returns>An entity for each that has one.</returns>
     public async Task<JsonArray> RunAsync(string statements, JsonObject? properties = null)
     {
-        var response = await PostAsync("/ksql", new JsonObject { ["ksql"] = statements, ["streamsProperties"] = properties });
+        var response =
+            await PostAsync("/ksql", new JsonObject { ["ksql"] = statements, ["streamsProperties"] = properties });
         Assert.True(response.Status == 200, response.Text);
         return response.Json.AsArray();
     }
@@ -102,23 +106,33 @@ internal sealed partial class SqlInTest : IAsyncDisposable
     public Task WhenRowsAsync(string query, params string[] rows) =>
         WhenResultAsync(query, found => found.SequenceEqual(rows), string.Join(' ', rows));
 
-    /// <summary>Completes with all rows when a query gives this one, which shows that all records before that row's are processed.</summary>
+    /// <summary>
+    /// Completes with all rows when a query gives this one, which shows that all records before that row's are
+    /// processed.
+    /// </summary>
     public async Task<IReadOnlyList<string>> WhenHasRowAsync(string query, string row)
     {
         await WhenResultAsync(query, found => found.Contains(row), row);
         return await QueryAsync(query);
     }
 
-    /// <summary>Reads a value after each change of this server, of the others and of the broker, until it is the expected one.</summary>
-    /// <remarks>For statements, the states of queries, groups, commits and topics. New records are no such change.</remarks>
+    /// <summary>
+    /// Reads a value after each change of this server, of the others and of the broker, until it is the expected one.
+    /// </summary>
+    /// <remarks>
+    /// For statements, the states of queries, groups, commits and topics. New records are no such change.
+    /// </remarks>
     public async Task<T> WhenAsync<T>(Func<Task<T>> read, Func<T, bool> isExpected, params SqlInTest[] others)
     {
         var nodes = await Task.WhenAll(others.Append(this).Select(sql => sql.NodeAsync()));
-        return await Wait.WhenAsync(() => Task.WhenAny([_broker.NextChange(), .. nodes.Select(node => node.NextChange())]), read, isExpected);
+        return await Wait.WhenAsync(
+            () => Task.WhenAny([_broker.NextChange(), .. nodes.Select(node => node.NextChange())]), read, isExpected);
     }
 
     /// <summary>Completes when all queries have processed and committed their input.</summary>
-    /// <remarks>A server that stops during a rebalance may fail to commit, and its successor then counts records again.</remarks>
+    /// <remarks>
+    /// A server that stops during a rebalance may fail to commit, and its successor then counts records again.
+    /// </remarks>
     public async Task WhenCommittedAsync()
     {
         var node = await NodeAsync();
@@ -127,7 +141,9 @@ internal sealed partial class SqlInTest : IAsyncDisposable
             var group = node.Options.GroupOf(plan);
             await WhenCommittedAsync(group, plan.Sources.Select(source => source.Topic));
             var repartitionTopics = (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
-                .Where(name => name.StartsWith($"{group}-", StringComparison.Ordinal) && name.EndsWith("-repartition", StringComparison.Ordinal));
+                .Where(
+                    name => name.StartsWith($"{group}-", StringComparison.Ordinal)
+                        && name.EndsWith("-repartition", StringComparison.Ordinal));
             await WhenCommittedAsync(group, repartitionTopics);
         }
     }
@@ -137,12 +153,15 @@ internal sealed partial class SqlInTest : IAsyncDisposable
     {
         foreach (var topic in topics)
         {
-            var ends = (await Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest)).Where(end => end.Value.Offset > 0).ToList();
+            var ends = (await Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest))
+                .Where(end => end.Value.Offset > 0)
+                .ToList();
             await Wait.WhenAsync(
                 _broker.NextChange,
                 () => Client.Admin.ListGroupOffsetsAsync(group),
                 committed => ends.TrueForAll(
-                    end => committed.TryGetValue(new TopicPartition(topic, end.Key), out var position) && position.Offset >= end.Value.Offset),
+                    end => committed.TryGetValue(new TopicPartition(topic, end.Key), out var position)
+                        && position.Offset >= end.Value.Offset),
                 expected: $"{group} has committed all of {topic}");
         }
     }
@@ -165,7 +184,10 @@ internal sealed partial class SqlInTest : IAsyncDisposable
         }
 
         using var response = await Http.SendAsync(request);
-        return new Response((int)response.StatusCode, await response.Content.ReadAsStringAsync(), response.Content.Headers.ContentType?.MediaType);
+        return new Response(
+            (int)response.StatusCode,
+            await response.Content.ReadAsStringAsync(),
+            response.Content.Headers.ContentType?.MediaType);
     }
 
     public async ValueTask DisposeAsync()
@@ -194,7 +216,8 @@ internal sealed partial class SqlInTest : IAsyncDisposable
             }
             catch (OperationCanceledException)
             {
-                throw new TimeoutException($"Not within {Wait.Timeout}: {query} gives {expected}\n{string.Join(' ', rows)}");
+                throw new TimeoutException(
+                    $"Not within {Wait.Timeout}: {query} gives {expected}\n{string.Join(' ', rows)}");
             }
         }
     }

@@ -22,7 +22,9 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
             CREATE STREAM copies WITH (KAFKA_TOPIC='deep{max}_copies') AS SELECT * FROM deep;
             """);
         // The test reads JSON as clients do, 64 levels deep. Nothing is cut off.
-        Assert.All(await sql.RunAsync(Responses), response => Assert.Contains("INTEGER\"", response!.ToJsonString(), StringComparison.Ordinal));
+        Assert.All(
+            await sql.RunAsync(Responses),
+            response => Assert.Contains("INTEGER\"", response!.ToJsonString(), StringComparison.Ordinal));
         foreach (var statement in new[]
         {
             "CREATE STREAM deeper (a ARRAY<deepest>) WITH (KAFKA_TOPIC='deeper', VALUE_FORMAT='JSON', PARTITIONS=1);",
@@ -31,7 +33,8 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
             "CREATE TYPE deeper AS ARRAY<deepest>;",
         })
         {
-            Assert.Contains("may have 57", (string?)(await sql.RejectAsync(statement, 40001))["message"], StringComparison.Ordinal);
+            Assert.Contains(
+                "may have 57", (string?)(await sql.RejectAsync(statement, 40001))["message"], StringComparison.Ordinal);
         }
 
         Assert.DoesNotContain(await sql.Client.Admin.ListTopicsAsync(), topic => topic.Name == "deeper");
@@ -54,7 +57,10 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
     {
         const int Rows = 1000;
         var requests = 0;
-        var transport = new WatchedTransport { Asking = (key, _) => Interlocked.Add(ref requests, key == ApiKey.Produce ? 1 : 0) };
+        var transport = new WatchedTransport
+        {
+            Asking = (key, _) => Interlocked.Add(ref requests, key == ApiKey.Produce ? 1 : 0),
+        };
         await using var sql = await SqlInTest.StartAsync(broker, "batch_", transport: transport);
         await sql.RunAsync($"""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='batch_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
@@ -62,8 +68,11 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
             CREATE STREAM later WITH (KAFKA_TOPIC='batch_later') AS SELECT * FROM numbers;
             """);
         Assert.InRange(requests, 1, Rows / 2);
-        await sql.RejectAsync($"INSERT INTO numbers VALUES ({Rows}); INSERT INTO numbers VALUES ('x'); INSERT INTO numbers VALUES (-1);", 40001);
-        Assert.Equal(Enumerable.Range(0, Rows + 1).Select(n => $"[{n}]"), await sql.QueryAsync("SELECT * FROM numbers;"));
+        await sql.RejectAsync(
+            $"INSERT INTO numbers VALUES ({Rows}); INSERT INTO numbers VALUES ('x'); INSERT INTO numbers VALUES (-1);",
+            40001);
+        Assert.Equal(
+            Enumerable.Range(0, Rows + 1).Select(n => $"[{n}]"), await sql.QueryAsync("SELECT * FROM numbers;"));
         await sql.WhenRowsAsync("SELECT * FROM later;", $"[{Rows}]");
     }
 
@@ -71,7 +80,8 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
     public async Task What_is_too_large_is_refused_with_the_name_of_its_limit()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "large_");
-        await sql.Client.Admin.CreateTopicAsync("large_texts", 1, null, new Dictionary<string, string> { ["max.message.bytes"] = "2000" });
+        await sql.Client.Admin.CreateTopicAsync(
+            "large_texts", 1, null, new Dictionary<string, string> { ["max.message.bytes"] = "2000" });
         await sql.RunAsync("CREATE STREAM texts (t STRING) WITH (KAFKA_TOPIC='large_texts', VALUE_FORMAT='JSON');");
         var large = new string('x', 1 << 20);
         foreach (var (statement, limit) in new[]

@@ -6,7 +6,10 @@ using Milena.Sql.Server.Mirroring;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>The source is a command topic in ksqlDB's form on the same broker, so both sides have the same records at the same offsets.</summary>
+/// <summary>
+/// The source is a command topic in ksqlDB's form on the same broker, so both sides have the same records at the same
+/// offsets.
+/// </summary>
 public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private MilenaClient Client => broker.Client;
@@ -22,12 +25,25 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         }
 
         await WriteCommandAsync("old_", "type/SIZE/create", "CREATE TYPE size AS INT;");
-        await WriteCommandAsync("old_", "stream/`THINGS`/create", "CREATE STREAM things (n size) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='JSON');");
-        await WriteCommandAsync("old_", "stream/`GONE`/create", "CREATE STREAM gone WITH (PARTITIONS=1) AS SELECT * FROM things;", "CSAS_GONE_1");
+        await WriteCommandAsync(
+            "old_",
+            "stream/`THINGS`/create",
+            "CREATE STREAM things (n size) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='JSON');");
+        await WriteCommandAsync(
+            "old_",
+            "stream/`GONE`/create",
+            "CREATE STREAM gone WITH (PARTITIONS=1) AS SELECT * FROM things;",
+            "CSAS_GONE_1");
         await WriteCommandAsync("old_", "stream/GONE/drop", "DROP STREAM gone;");
-        await WriteCommandAsync("old_", "stream/`BIG`/create", "CREATE STREAM big AS SELECT * FROM things WHERE n > 1;", "CSAS_BIG_17");
-        await WriteCommandAsync("old_", "table/`COUNTS`/create", "CREATE TABLE counts AS SELECT n, COUNT(*) FROM things GROUP BY n;", "CTAS_COUNTS_19");
-        await WriteCommandAsync("old_", "stream/`ODD`/create", "CREATE STREAM odd AS SELECT of_a_jar(n) FROM things;", "CSAS_ODD_21");
+        await WriteCommandAsync(
+            "old_", "stream/`BIG`/create", "CREATE STREAM big AS SELECT * FROM things WHERE n > 1;", "CSAS_BIG_17");
+        await WriteCommandAsync(
+            "old_",
+            "table/`COUNTS`/create",
+            "CREATE TABLE counts AS SELECT n, COUNT(*) FROM things GROUP BY n;",
+            "CTAS_COUNTS_19");
+        await WriteCommandAsync(
+            "old_", "stream/`ODD`/create", "CREATE STREAM odd AS SELECT of_a_jar(n) FROM things;", "CSAS_ODD_21");
         for (var n = 1; n <= 4; n++)
         {
             await Client.SendAsync<string, string>("things", null, $$"""{"N":{{n}}}""");
@@ -37,13 +53,16 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         (await Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-old_query_CSAS_BIG_17", read)).ThrowIfFailed();
 
         var notes = await mirror.CopyAsync(Topics(switched: false, "things", "BIG", "COUNTS"), default);
-        Assert.Equal([("ODD", true), ("CSAS_BIG_17", false), ("CTAS_COUNTS_19", false)], notes.Select(note => (note.Subject, note.NeedsUser)));
+        Assert.Equal(
+            [("ODD", true), ("CSAS_BIG_17", false), ("CTAS_COUNTS_19", false)],
+            notes.Select(note => (note.Subject, note.NeedsUser)));
         await WhenQueriesAsync(sql, "CSAS_BIG_17 PAUSED", "CTAS_COUNTS_19 PAUSED");
         Assert.Empty(await sql.QueryAsync("SELECT * FROM big;"));
         Assert.DoesNotContain("GONE", (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name));
 
         // Another node has taken over the mirror's work.
-        mirror = new StatementMirror(Client, Client, sql.Schemas, new SqlOptions { ServiceId = "moved_" }, "old_", CommitAsync);
+        mirror = new StatementMirror(
+            Client, Client, sql.Schemas, new SqlOptions { ServiceId = "moved_" }, "old_", CommitAsync);
         notes = await mirror.CopyAsync(Topics(switched: true, "things", "BIG", "COUNTS"), default);
         Assert.Equal([("ODD", true), ("CTAS_COUNTS_19", true)], notes.Select(note => (note.Subject, note.NeedsUser)));
         await sql.WhenRowsAsync("SELECT * FROM big;", "[3]", "[4]");
@@ -51,7 +70,9 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         // The source is taken down.
         await WriteCommandAsync("old_", "terminate/ALL/execute", "TERMINATE ALL;");
         await WriteCommandAsync("old_", "stream/BIG/drop", "DROP STREAM big DELETE TOPIC;");
-        Assert.Contains(await mirror.CopyAsync(Topics(switched: true, "things", "BIG", "COUNTS"), default), note => note.Subject == "BIG");
+        Assert.Contains(
+            await mirror.CopyAsync(Topics(switched: true, "things", "BIG", "COUNTS"), default),
+            note => note.Subject == "BIG");
         await sql.RunAsync("RESUME CTAS_COUNTS_19; INSERT INTO things VALUES (5);");
         await sql.WhenRowsAsync("SELECT * FROM big;", "[3]", "[4]", "[5]");
         await sql.WhenRowsAsync("SELECT * FROM counts WHERE n = 1;", "[1,1]");
@@ -90,7 +111,10 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         await sql.RunAsync("CREATE STREAM a (mine INT) WITH (KAFKA_TOPIC='mine', VALUE_FORMAT='JSON', PARTITIONS=1);");
         foreach (var name in new[] { "A", "B", "C" })
         {
-            await WriteCommandAsync("other_", $"stream/`{name}`/create", $"CREATE STREAM {name} (n INT) WITH (KAFKA_TOPIC='t{name}', VALUE_FORMAT='JSON');");
+            await WriteCommandAsync(
+                "other_",
+                $"stream/`{name}`/create",
+                $"CREATE STREAM {name} (n INT) WITH (KAFKA_TOPIC='t{name}', VALUE_FORMAT='JSON');");
         }
 
         await WriteCommandAsync("other_", "stream/`C`/create", "INSERT INTO c SELECT * FROM a;", "INSERTQUERY_1");
@@ -117,8 +141,12 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         var mirror = await OpenMirrorAsync(sql, "early_", "first_");
         string[] topics = ["parts", "COPY"];
         await Client.Admin.EnsureTopicsAsync(topics.Select(topic => new NewTopic(topic, 1)));
-        await WriteCommandAsync("first_", "stream/`PARTS`/create", "CREATE STREAM parts (n INT) WITH (KAFKA_TOPIC='parts', VALUE_FORMAT='JSON');");
-        await WriteCommandAsync("first_", "stream/`COPY`/create", "CREATE STREAM `COPY` AS SELECT * FROM parts;", "CSAS_COPY_1");
+        await WriteCommandAsync(
+            "first_",
+            "stream/`PARTS`/create",
+            "CREATE STREAM parts (n INT) WITH (KAFKA_TOPIC='parts', VALUE_FORMAT='JSON');");
+        await WriteCommandAsync(
+            "first_", "stream/`COPY`/create", "CREATE STREAM `COPY` AS SELECT * FROM parts;", "CSAS_COPY_1");
         await mirror.CopyAsync(Topics(switched: false, topics), default);
         await WhenQueriesAsync(sql, "CSAS_COPY_1 PAUSED");
 
@@ -144,7 +172,8 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
     {
         await sql.RunAsync("SHOW STREAMS;");
         await Client.Admin.CreateTopicAsync($"_confluent-ksql-{source}_command_topic", partitions: 1);
-        return new StatementMirror(Client, Client, sql.Schemas, new SqlOptions { ServiceId = service }, source, CommitAsync);
+        return new StatementMirror(
+            Client, Client, sql.Schemas, new SqlOptions { ServiceId = service }, source, CommitAsync);
     }
 
     private async Task<(bool IsSet, string? Pending)> CommitAsync(
@@ -154,12 +183,16 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         return (true, null);
     }
 
-    private async Task WriteCommandAsync(string service, string key, string statement, string? queryId = null) => await Client.SendAsync(
-        $"_confluent-ksql-{service}_command_topic",
-        $"\"{key}\"",
-        new JsonObject
-        {
-            ["statement"] = statement,
-            ["plan"] = new JsonObject { ["queryPlan"] = queryId is null ? null : new JsonObject { ["queryId"] = queryId } },
-        }.ToJsonString());
+    private async Task WriteCommandAsync(string service, string key, string statement, string? queryId = null) =>
+        await Client.SendAsync(
+            $"_confluent-ksql-{service}_command_topic",
+            $"\"{key}\"",
+            new JsonObject
+            {
+                ["statement"] = statement,
+                ["plan"] = new JsonObject
+                {
+                    ["queryPlan"] = queryId is null ? null : new JsonObject { ["queryId"] = queryId },
+                },
+            }.ToJsonString());
 }

@@ -15,9 +15,11 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
         await using (var sql = await StartAsync("restart"))
         {
             var entities = await sql.RunAsync(
-                DeclareWidgets("restart") + "CREATE STREAM widgets_red WITH (KAFKA_TOPIC='red') AS SELECT * FROM widgets WHERE colour='RED';");
+                DeclareWidgets("restart")
+                    + "CREATE STREAM widgets_red WITH (KAFKA_TOPIC='red') AS SELECT * FROM widgets WHERE colour='RED';");
             Assert.Equal(["Stream created", "Created query with ID CSAS_WIDGETS_RED_1"], entities.Select(MessageOf));
-            await sql.RunAsync("INSERT INTO widgets VALUES (1, 'RED', 100); INSERT INTO widgets VALUES (2, 'BLUE', 130); INSERT INTO widgets VALUES (3, 'RED', 140);");
+            await sql.RunAsync(
+                "INSERT INTO widgets VALUES (1, 'RED', 100); INSERT INTO widgets VALUES (2, 'BLUE', 130); INSERT INTO widgets VALUES (3, 'RED', 140);");
             await sql.WhenRowsAsync("SELECT id, weight_g FROM widgets_red WHERE weight_g > 100;", "[3,140]");
         }
 
@@ -32,8 +34,11 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task A_wrong_statement_is_named_with_its_reason_and_those_before_it_stay()
     {
         await using var sql = await StartAsync("wrong");
-        var error = await sql.RejectAsync(DeclareWidgets("wrong") + "CREATE STREAM red AS SELECT * FROM widgetz;", 40001);
-        Assert.Equal(("statement_error", "CREATE STREAM red AS SELECT * FROM widgetz;"), ((string?)error["@type"], (string?)error["statementText"]));
+        var error =
+            await sql.RejectAsync(DeclareWidgets("wrong") + "CREATE STREAM red AS SELECT * FROM widgetz;", 40001);
+        Assert.Equal(
+            ("statement_error", "CREATE STREAM red AS SELECT * FROM widgetz;"),
+            ((string?)error["@type"], (string?)error["statementText"]));
         Assert.Contains("WIDGETZ does not exist", (string?)error["message"], StringComparison.Ordinal);
         Assert.Equal("Stream created", MessageOf(Assert.Single(error["entities"]!.AsArray())));
     }
@@ -51,7 +56,8 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     {
         await using var sql = await StartAsync("large");
         await sql.RunAsync(DeclareWidgets("large"));
-        var error = await sql.RejectAsync($"CREATE STREAM s AS SELECT * FROM widgets WHERE {new string('(', 1 << 20)}id = 1;", 40001);
+        var error = await sql.RejectAsync(
+            $"CREATE STREAM s AS SELECT * FROM widgets WHERE {new string('(', 1 << 20)}id = 1;", 40001);
         Assert.InRange(((string)error["message"]!).Length, 1, 1000);
     }
 
@@ -60,11 +66,17 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     {
         await using var one = await StartAsync("shared");
         await using var other = await StartAsync("shared");
-        var created = await one.RunAsync(DeclareWidgets("shared") + "CREATE TABLE counts AS SELECT colour, COUNT(*) AS n FROM widgets GROUP BY colour;");
+        var created = await one.RunAsync(
+            DeclareWidgets("shared")
+                + "CREATE TABLE counts AS SELECT colour, COUNT(*) AS n FROM widgets GROUP BY colour;");
         var after = (long)created[1]!["commandSequenceNumber"]!;
-        var response = await other.PostAsync("/ksql", new JsonObject { ["ksql"] = "SHOW TABLES;", ["commandSequenceNumber"] = after });
+        var response = await other.PostAsync(
+            "/ksql", new JsonObject { ["ksql"] = "SHOW TABLES;", ["commandSequenceNumber"] = after });
         Assert.Equal("COUNTS", (string?)response.Json[0]!["tables"]![0]!["name"]);
-        Assert.Contains("already exists", (string?)(await other.RejectAsync(DeclareWidgets("shared"), 40001))["message"], StringComparison.Ordinal);
+        Assert.Contains(
+            "already exists",
+            (string?)(await other.RejectAsync(DeclareWidgets("shared"), 40001))["message"],
+            StringComparison.Ordinal);
 
         await one.RunAsync(
             "INSERT INTO widgets VALUES (1, 'RED', 1); INSERT INTO widgets VALUES (2, 'RED', 1); INSERT INTO widgets VALUES (3, 'BLUE', 1);");
@@ -81,8 +93,10 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
         {
             ("\"stream/`ORDERS`/create\"",
                 "CREATE STREAM ORDERS (ID INTEGER KEY, ITEM STRING) WITH (KAFKA_TOPIC='taken-over', KEY_FORMAT='KAFKA', VALUE_FORMAT='JSON');"),
-            ("\"stream/`TEA`/create\"", "CREATE STREAM TEA WITH (KAFKA_TOPIC='tea', PARTITIONS=1, REPLICAS=1) AS SELECT *\\nFROM ORDERS ORDERS\\nWHERE (ORDERS.ITEM = 'tea')\\nEMIT CHANGES;"),
-            ("\"stream/`WEIGHTS`/create\"", "CREATE STREAM WEIGHTS (ID INTEGER KEY, G INTEGER) WITH (KAFKA_TOPIC='taken-over', KEY_FORMAT='KAFKA', VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=7);"),
+            ("\"stream/`TEA`/create\"",
+                "CREATE STREAM TEA WITH (KAFKA_TOPIC='tea', PARTITIONS=1, REPLICAS=1) AS SELECT *\\nFROM ORDERS ORDERS\\nWHERE (ORDERS.ITEM = 'tea')\\nEMIT CHANGES;"),
+            ("\"stream/`WEIGHTS`/create\"",
+                "CREATE STREAM WEIGHTS (ID INTEGER KEY, G INTEGER) WITH (KAFKA_TOPIC='taken-over', KEY_FORMAT='KAFKA', VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=7);"),
             ("\"stream/`LATER`/create\"", "This is no SQL."),
         })
         {
@@ -110,12 +124,15 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
             })
         {
             await broker.Client.SendAsync(
-                "_confluent-ksql-past__command_topic", "key", new JsonObject { ["statement"] = statement }.ToJsonString());
+                "_confluent-ksql-past__command_topic",
+                "key",
+                new JsonObject { ["statement"] = statement }.ToJsonString());
         }
 
         await using var sql = await SqlInTest.StartAsync(broker, "past_");
         Assert.Empty((await sql.RunAsync("SHOW STREAMS;"))[0]!["streams"]!.AsArray());
-        Assert.Empty((await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Intersect(["past", "COPY"]));
+        Assert.Empty(
+            (await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Intersect(["past", "COPY"]));
     }
 
     [Fact]
@@ -123,10 +140,13 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     {
         var id = 0;
         async Task InsertAsync(SqlInTest sql) =>
-            await sql.RunAsync(string.Concat(Enumerable.Range(0, 10).Select(_ => $"INSERT INTO widgets VALUES ({id++}, 'RED', 5);")));
+            await sql.RunAsync(
+                string.Concat(Enumerable.Range(0, 10).Select(_ => $"INSERT INTO widgets VALUES ({id++}, 'RED', 5);")));
         await using (var sql = await StartAsync("counted"))
         {
-            await sql.RunAsync(DeclareWidgets("counted") + "CREATE TABLE counted AS SELECT colour, COUNT(*) AS n FROM widgets GROUP BY colour;");
+            await sql.RunAsync(
+                DeclareWidgets("counted")
+                    + "CREATE TABLE counted AS SELECT colour, COUNT(*) AS n FROM widgets GROUP BY colour;");
             await InsertAsync(sql);
             await sql.RunAsync("PAUSE CTAS_COUNTED_1;");
             await InsertAsync(sql);
@@ -137,7 +157,8 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
             await InsertAsync(sql);
             await sql.RunAsync("RESUME CTAS_COUNTED_1;");
             await InsertAsync(sql);
-            await sql.RunAsync("CREATE OR REPLACE TABLE counted AS SELECT colour, COUNT(*) AS n FROM widgets WHERE id >= 0 GROUP BY colour;");
+            await sql.RunAsync(
+                "CREATE OR REPLACE TABLE counted AS SELECT colour, COUNT(*) AS n FROM widgets WHERE id >= 0 GROUP BY colour;");
             await InsertAsync(sql);
             await sql.WhenRowsAsync("SELECT n FROM counted;", "[50]");
         }
@@ -165,7 +186,12 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task A_query_whose_topic_is_gone_says_so_and_others_go_on()
     {
         await using var sql = await StartAsync(
-            "gone", SqlInTest.Defaults with { MinRetryBackoff = TimeSpan.FromMilliseconds(100), MaxRetryBackoff = TimeSpan.FromSeconds(1) });
+            "gone",
+            SqlInTest.Defaults with
+            {
+                MinRetryBackoff = TimeSpan.FromMilliseconds(100),
+                MaxRetryBackoff = TimeSpan.FromSeconds(1),
+            });
         await sql.RunAsync(
             DeclareWidgets("gone") + DeclareWidgets("stays", "others")
                 + "CREATE STREAM copies AS SELECT * FROM widgets; CREATE STREAM heavy AS SELECT * FROM others WHERE weight_g > 1;");
@@ -191,10 +217,14 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task A_paused_query_goes_on_with_what_it_has_missed()
     {
         await using var sql = await StartAsync("paused");
-        await sql.RunAsync(DeclareWidgets("paused") + "CREATE STREAM seen AS SELECT * FROM widgets; INSERT INTO widgets VALUES (1, 'RED', 5);");
+        await sql.RunAsync(
+            DeclareWidgets("paused")
+                + "CREATE STREAM seen AS SELECT * FROM widgets; INSERT INTO widgets VALUES (1, 'RED', 5);");
         await sql.WhenRowsAsync("SELECT id FROM seen;", "[1]");
         await sql.RunAsync("PAUSE CSAS_SEEN_1; INSERT INTO widgets VALUES (2, 'RED', 5);");
-        Assert.Equal("PAUSED", (string?)(await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["statusCount"]!.AsObject().Single().Key);
+        Assert.Equal(
+            "PAUSED",
+            (string?)(await sql.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["statusCount"]!.AsObject().Single().Key);
         await sql.RunAsync("RESUME CSAS_SEEN_1;");
         await sql.WhenRowsAsync("SELECT id FROM seen;", "[1]", "[2]");
     }
@@ -203,8 +233,13 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     public async Task Dropping_deletes_the_topic_where_the_statement_says_so()
     {
         await using var sql = await StartAsync("dropped");
-        await sql.RunAsync(DeclareWidgets("dropped") + "CREATE STREAM seen WITH (KAFKA_TOPIC='seen-dropped') AS SELECT * FROM widgets;");
-        Assert.Contains("seen", (string?)(await sql.RejectAsync("DROP STREAM widgets;", 40001))["message"], StringComparison.OrdinalIgnoreCase);
+        await sql.RunAsync(
+            DeclareWidgets("dropped")
+                + "CREATE STREAM seen WITH (KAFKA_TOPIC='seen-dropped') AS SELECT * FROM widgets;");
+        Assert.Contains(
+            "seen",
+            (string?)(await sql.RejectAsync("DROP STREAM widgets;", 40001))["message"],
+            StringComparison.OrdinalIgnoreCase);
         await sql.RunAsync("DROP STREAM seen DELETE TOPIC; DROP STREAM widgets;");
         var topics = (await sql.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name).ToList();
         Assert.DoesNotContain("seen-dropped", topics);
@@ -217,11 +252,13 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
         await using var sql = await StartAsync("told");
         await sql.RunAsync(DeclareWidgets("told"));
         Assert.True((bool?)(await sql.GetAsync("/healthcheck")).Json["isHealthy"]);
-        Assert.Equal("SUCCESS", (string?)(await sql.GetAsync("/status")).Json["commandStatuses"]!["stream/`WIDGETS`/create"]);
+        Assert.Equal(
+            "SUCCESS", (string?)(await sql.GetAsync("/status")).Json["commandStatuses"]!["stream/`WIDGETS`/create"]);
         Assert.Equal("SUCCESS", (string?)(await sql.GetAsync("/status/stream/WIDGETS/create")).Json["status"]);
         Assert.Equal(
             (404, 40400),
-            ((await sql.GetAsync("/status/stream/NONE/create")).Status, (int?)(await sql.GetAsync("/status/stream/NONE/create")).Json["error_code"]));
+            ((await sql.GetAsync("/status/stream/NONE/create")).Status,
+                (int?)(await sql.GetAsync("/status/stream/NONE/create")).Json["error_code"]));
         Assert.Equal("true", (await sql.GetAsync("/is_valid_property/auto.offset.reset")).Text);
         Assert.Equal(400, (await sql.GetAsync("/is_valid_property/no.such.thing")).Status);
     }

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>Does what <c>src/sql/Sql.Api/Package.md</c> tells its reader to do, with a server in place of the program.</summary>
+/// <summary>
+/// Does what <c>src/sql/Sql.Api/Package.md</c> tells its reader to do, with a server in place of the program.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed partial class UserFunctionExampleTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -19,7 +21,8 @@ public sealed partial class UserFunctionExampleTests(BrokerFixture broker) : ICl
         await using var sql = await SqlInTest.StartAsync(
             broker, nameof(UserFunctionExampleTests), SqlInTest.Defaults with { ExtensionFolder = folder });
         await sql.RunAsync(blocks["sql"].Single());
-        await sql.RunAsync("INSERT INTO people VALUES ('ada lovelace', 1.5); INSERT INTO people VALUES ('ada lovelace', 4.0);");
+        await sql.RunAsync(
+            "INSERT INTO people VALUES ('ada lovelace', 1.5); INSERT INTO people VALUES ('ada lovelace', 4.0);");
         await sql.WhenRowsAsync("SELECT * FROM short;", """["al"]""", """["al"]""");
         await sql.WhenRowsAsync("SELECT * FROM words LIMIT 2;", """["ada"]""", """["lovelace"]""");
         await sql.WhenRowsAsync("SELECT * FROM growths;", """["ada lovelace",6.0]""");
@@ -27,7 +30,8 @@ public sealed partial class UserFunctionExampleTests(BrokerFixture broker) : ICl
 
         var reported = await sql.RunAsync("SHOW FUNCTIONS; DESCRIBE FUNCTION initials;");
         Assert.Contains(
-            reported[0]!["functions"]!.AsArray(), function => (string?)function!["name"] == "PRODUCT" && (string?)function["type"] == "AGGREGATE");
+            reported[0]!["functions"]!.AsArray(),
+            function => (string?)function!["name"] == "PRODUCT" && (string?)function["type"] == "AGGREGATE");
         Assert.Equal(
             ("The first letter of each word.", "Acme", "1.2.3"),
             ((string?)reported[1]!["description"], (string?)reported[1]!["author"], (string?)reported[1]!["version"]));

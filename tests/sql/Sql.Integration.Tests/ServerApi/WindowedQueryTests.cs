@@ -22,14 +22,21 @@ public sealed class WindowedQueryTests(BrokerFixture broker) : IClassFixture<Bro
         {
             var value = new JsonObject { ["sensor"] = reading.Sensor, ["val"] = reading.Value };
             await sql.Client.SendAsync(
-                $"readings_{kind}", (string?)null, value.ToJsonString(), timestamp: DateTimeOffset.FromUnixTimeMilliseconds(reading.Time));
+                $"readings_{kind}",
+                (string?)null,
+                value.ToJsonString(),
+                timestamp: DateTimeOffset.FromUnixTimeMilliseconds(reading.Time));
         }
 
-        var rows = model.Output.GroupBy(reported => (reported.Sensor, reported.Start, reported.End)).Select(reported => reported.Last())
+        var rows = model.Output.GroupBy(reported => (reported.Sensor, reported.Start, reported.End))
+            .Select(reported => reported.Last())
             .Where(reported => reported.Results is not null)
             .OrderBy(reported => reported.Sensor, StringComparer.Ordinal).ThenBy(reported => reported.Start)
-            .Select(reported => $"""["{reported.Sensor}",{reported.Start},{reported.End},{reported.Results!.Replace(' ', ',')}]""");
+            .Select(
+                reported =>
+                    $"""["{reported.Sensor}",{reported.Start},{reported.End},{reported.Results!.Replace(' ', ',')}]""");
         await sql.WhenRowsAsync(
-            "SELECT sensor, WINDOWSTART AS s, WINDOWEND AS e, a, b, c, d, e AS m, f FROM groups ORDER BY sensor, s;", [.. rows]);
+            "SELECT sensor, WINDOWSTART AS s, WINDOWEND AS e, a, b, c, d, e AS m, f FROM groups ORDER BY sensor, s;",
+            [.. rows]);
     }
 }

@@ -11,7 +11,9 @@ using Milena.Sql.Testing;
 
 namespace Milena.Sql.Tests.Catalogs;
 
-/// <summary>The columns of the schema <c>topics</c>. A guess never changes a value, and never leaves one out in silence.</summary>
+/// <summary>
+/// The columns of the schema <c>topics</c>. A guess never changes a value, and never leaves one out in silence.
+/// </summary>
 public sealed class ColumnInferenceTests
 {
     private readonly TestSchemas _schemas = new();
@@ -24,12 +26,14 @@ public sealed class ColumnInferenceTests
     [InlineData("1e-30 | 1E2", "numeric", "0.000000000000000000000000000001 | 100")]
     [InlineData("1e5000", "json", "1e5000")]
     [InlineData("true | false", "boolean", "True | False")]
-    [InlineData("\"007\" | \"2026-05-01T12:00:00.123456789+02:00\"", "text", "007 | 2026-05-01T12:00:00.123456789+02:00")]
+    [InlineData(
+        "\"007\" | \"2026-05-01T12:00:00.123456789+02:00\"", "text", "007 | 2026-05-01T12:00:00.123456789+02:00")]
     [InlineData("7 | \"7\" | true | 1.50", "json", "7 | \"7\" | true | 1.50")]
     [InlineData("{\"b\": 1.0, \"b\": 2} | [1,[2]]", "json", "{\"b\": 1.0, \"b\": 2} | [1,[2]]")]
     [InlineData("\"a\\u0000b\" | \"\\ud83d\"", "json", "\"a\\u0000b\" | \"\\ud83d\"")]
     [InlineData("null", "json", "NULL")]
-    public void A_field_gets_the_narrowest_type_that_holds_all_its_values_exactly(string values, string type, string read)
+    public void A_field_gets_the_narrowest_type_that_holds_all_its_values_exactly(
+        string values, string type, string read)
     {
         var records = values.Split(" | ").Select(value => Json($$"""{"other": [], "a": {{value}}}""")).ToArray();
         var source = Learn(records);
@@ -62,14 +66,19 @@ public sealed class ColumnInferenceTests
     public void Fields_are_found_beside_deep_nesting_and_text_that_is_not_UTF8()
     {
         var source = Learn(Json("""{"n": 1}"""));
-        Assert.Equal("2", Read(source, Json($$"""{"deep": {{new string('[', 5000)}}{{new string(']', 5000)}}, "\u006e": 2}"""), "n"));
-        Assert.Equal("3", Read(source, new StoredRecord(null, Encoding.Latin1.GetBytes("""{"name": "Jörg", "n": 3}"""), 0), "n"));
+        Assert.Equal(
+            "2",
+            Read(source, Json($$"""{"deep": {{new string('[', 5000)}}{{new string(']', 5000)}}, "\u006e": 2}"""), "n"));
+        Assert.Equal(
+            "3",
+            Read(source, new StoredRecord(null, Encoding.Latin1.GetBytes("""{"name": "Jörg", "n": 3}"""), 0), "n"));
     }
 
     [Fact]
     public void Binary_keys_values_and_headers_keep_their_bytes()
     {
-        var record = new StoredRecord([0, 0, 0, 0, 1, 0, 0, 9], [0xFF, 1], 5, [new("a", "x"u8.ToArray()), new("a", [0xFF]), new("b", null)]);
+        var record = new StoredRecord(
+            [0, 0, 0, 0, 1, 0, 0, 9], [0xFF, 1], 5, [new("a", "x"u8.ToArray()), new("a", [0xFF]), new("b", null)]);
         var before = Learn(Json("text"));
         Assert.Equal("42804", Assert.Throws<SqlException>(() => Read(before, record, "_value")).State);
         Assert.Equal(
@@ -81,20 +90,25 @@ public sealed class ColumnInferenceTests
     public void Fields_whose_names_collide_get_columns_of_their_own()
     {
         var record = Json("""{"ID": 1, "id": 2, "_offset": 3, "camelCase": 4, "rowtime": 5}""") with { Offset = 6 };
-        Assert.Equal("1|2|3|4|5|6", Read(Learn(record), record, "id", "id_", "_offset_", "camelCase", "rowtime_", "_offset"));
+        Assert.Equal(
+            "1|2|3|4|5|6", Read(Learn(record), record, "id", "id_", "_offset_", "camelCase", "rowtime_", "_offset"));
     }
 
     [Fact]
     public void Fields_beyond_the_limit_get_no_columns()
     {
-        var record = Json($"{{{string.Join(',', Enumerable.Range(0, TopicGuess.MaxFields + 1).Select(number => $"\"f{number}\": 1"))}}}");
+        var record = Json(
+            $"{{{string.Join(',', Enumerable.Range(0, TopicGuess.MaxFields + 1).Select(number => $"\"f{number}\": 1"))}}}");
         Assert.Equal(TopicGuess.MaxFields, Learn(record).Values.Count(column => column.Name[0] == 'f'));
     }
 
     [Fact]
     public void Avro_records_have_the_fields_of_all_their_schemas()
     {
-        var first = CreateFramedRecord(SchemaFormat.Avro, """{"type": "record", "name": "R", "fields": [{"name": "n", "type": "int"}]}""", """{"n": 1}""");
+        var first = CreateFramedRecord(
+            SchemaFormat.Avro,
+            """{"type": "record", "name": "R", "fields": [{"name": "n", "type": "int"}]}""",
+            """{"n": 1}""");
         var second = CreateFramedRecord(
             SchemaFormat.Avro,
             """
@@ -125,7 +139,10 @@ public sealed class ColumnInferenceTests
     [Fact]
     public void JSON_with_a_schema_keeps_fields_that_the_schema_lacks()
     {
-        var record = CreateFramedRecord(SchemaFormat.Json, """{"type": "object", "properties": {"n": {"type": "number"}}}""", """{"n":0.10,"more":true}""");
+        var record = CreateFramedRecord(
+            SchemaFormat.Json,
+            """{"type": "object", "properties": {"n": {"type": "number"}}}""",
+            """{"n":0.10,"more":true}""");
         Assert.Equal("0.10|True", Read(Learn(record), record, "n", "more"));
     }
 

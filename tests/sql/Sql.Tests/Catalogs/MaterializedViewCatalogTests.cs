@@ -11,7 +11,8 @@ namespace Milena.Sql.Tests.Catalogs;
 
 public sealed class MaterializedViewCatalogTests
 {
-    private static readonly Source View = new("CITIES", IsTable: true, "cities", [new Column("CITY", SqlType.String)], [])
+    private static readonly Source View = new(
+        "CITIES", IsTable: true, "cities", [new Column("CITY", SqlType.String)], [])
     {
         View = new ViewDefinition("SELECT DISTINCT city FROM orders"),
     };
@@ -24,11 +25,14 @@ public sealed class MaterializedViewCatalogTests
     [InlineData(PgSchemas.Catalog, "pg_indexes", "tablename", null)]
     [InlineData(PgSchemas.Information, "tables", "table_name", null)]
     [InlineData(PgSchemas.Information, "columns", "table_name", null)]
-    public async Task A_materialized_view_is_listed_where_PostgreSQL_lists_one(string schema, string name, string column, string? value)
+    public async Task A_materialized_view_is_listed_where_PostgreSQL_lists_one(
+        string schema, string name, string column, string? value)
     {
         var sources = new Catalog { Sources = new Dictionary<string, Source> { [View.Name] = View } };
         var table = SystemTable.All[(schema, name)];
-        var rows = await new SystemRows(new PgCatalog(sources, new PlainSession(sources), new NoTopics()), table).ReadAsync().ToListAsync();
+        var rows = await new SystemRows(new PgCatalog(sources, new PlainSession(sources), new NoTopics()), table)
+            .ReadAsync()
+            .ToListAsync();
         var place = table.Columns.ToList().FindIndex(candidate => candidate.Name == column);
         Assert.Equal(value, rows.SingleOrDefault(row => row.Contains("cities"))?[place]);
     }
@@ -37,7 +41,9 @@ public sealed class MaterializedViewCatalogTests
     public void A_dump_has_a_materialized_view_as_a_table_whose_groups_may_be_null()
     {
         var relation = CatalogRelation.FromSource(oid: 1, "cities", View, isAlwaysTable: true);
-        Assert.Equal((true, false, 0, false), (relation.IsTable, relation.IsMaterialized, relation.KeyCount, relation.Columns[0].IsRequired));
+        Assert.Equal(
+            (true, false, 0, false),
+            (relation.IsTable, relation.IsMaterialized, relation.KeyCount, relation.Columns[0].IsRequired));
     }
 
     private sealed class NoTopics : ICatalogHost
@@ -50,6 +56,7 @@ public sealed class MaterializedViewCatalogTests
 
         public Task<IReadOnlyList<string>> ListTopicsAsync() => Task.FromResult<IReadOnlyList<string>>([]);
 
-        public Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(IReadOnlyCollection<string> topics) => throw new NotSupportedException();
+        public Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(IReadOnlyCollection<string> topics) =>
+            throw new NotSupportedException();
     }
 }

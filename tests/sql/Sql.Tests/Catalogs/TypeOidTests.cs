@@ -8,11 +8,12 @@ namespace Milena.Sql.Tests.Catalogs;
 public sealed class TypeOidTests
 {
     [Fact]
-    public void Every_type_is_found_by_its_OID_and_by_its_name() => Assert.All(PgOids.All.Where(type => type.Name != "unknown"), type =>
-    {
-        Assert.Equal(type, PgOids.Of(PgOids.TypeOf(type.Oid)!));
-        Assert.Equal(type, TypeNames.Find(type.Shown));
-    });
+    public void Every_type_is_found_by_its_OID_and_by_its_name() =>
+        Assert.All(PgOids.All.Where(type => type.Name != "unknown"), type =>
+        {
+            Assert.Equal(type, PgOids.Of(PgOids.TypeOf(type.Oid)!));
+            Assert.Equal(type, TypeNames.Find(type.Shown));
+        });
 
     [Fact]
     public void A_decimal_is_shown_with_its_digits()
@@ -26,7 +27,8 @@ public sealed class TypeOidTests
     public void Functions_of_the_catalogue_take_the_types_of_its_columns()
     {
         var columns =
-            SystemTable.All[(PgSchemas.Catalog, "pg_attribute")].Relation.Columns.ToDictionary(column => column.Name, column => column.Type);
+            SystemTable.All[(PgSchemas.Catalog, "pg_attribute")].Relation.Columns.ToDictionary(
+                column => column.Name, column => column.Type);
         Assert.NotNull(PgFunctions.All.Find("COL_DESCRIPTION", [columns["attrelid"], columns["attnum"]]));
         Assert.NotNull(PgFunctions.All.Find("PG_TABLE_SIZE", [columns["attrelid"]]));
     }

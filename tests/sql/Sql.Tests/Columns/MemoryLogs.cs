@@ -36,7 +36,9 @@ internal sealed class MemoryLogs : ITopicReader, ILogReader, IDisposable
     public int TakeFetched() => Interlocked.Exchange(ref _fetched, 0);
 
     /// <summary>Replaces a topic.</summary>
-    /// <param name="random">Chooses the sizes of batches, and gaps between them. Null for batches of 100 records without gaps.</param>
+    /// <param name="random">
+    /// Chooses the sizes of batches, and gaps between them. Null for batches of 100 records without gaps.
+    /// </param>
     public void Fill(string topic, IEnumerable<StoredRecord> records, int partitions = 1, Random? random = null)
     {
         _records[topic] = [.. Enumerable.Range(0, partitions).Select(_ => new List<StoredRecord>())];
@@ -56,7 +58,8 @@ internal sealed class MemoryLogs : ITopicReader, ILogReader, IDisposable
 
                 var bytes = builder.Build();
                 Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(bytes, out var header));
-                _batches[topic][partitionRecords.Key].Add(new StoredBatch(header, bytes.AsMemory(RecordBatchHeader.Size), header.NextOffset));
+                _batches[topic][partitionRecords.Key].Add(
+                    new StoredBatch(header, bytes.AsMemory(RecordBatchHeader.Size), header.NextOffset));
             }
         }
     }
@@ -77,11 +80,13 @@ internal sealed class MemoryLogs : ITopicReader, ILogReader, IDisposable
     public Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation) =>
         Task.FromResult(_records[source.Topic].Sum(partition => (long)partition.Count));
 
-    public Task<ScanPlan> PlanAsync(Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation) => Task.FromResult(
+    public Task<ScanPlan> PlanAsync(
+        Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation) => Task.FromResult(
         new ScanPlan(
             Divide(source, range, keepsPartitions),
             ChunkLength,
-            Enumerable.Range(0, _records[source.Topic].Length).ToDictionary(partition => partition, _ => new LogVersion(default, LeaderEpoch, 0))));
+            Enumerable.Range(0, _records[source.Topic].Length)
+                .ToDictionary(partition => partition, _ => new LogVersion(default, LeaderEpoch, 0))));
 
     public IBatchCursor Open(string topic) => new Cursor(this, _batches[topic]);
 
@@ -90,7 +95,8 @@ internal sealed class MemoryLogs : ITopicReader, ILogReader, IDisposable
     private List<List<OffsetSpan>> Divide(Source source, RecordRange range, bool keepsPartitions) => OffsetSpan.Divide(
         _batches[source.Topic].Index()
             .Where(log => log.Item.Count > 0 && range.HasPartition(log.Index))
-            .Select(log => new OffsetSpan(log.Index, range.FromOffset, Math.Min(range.EndOffset, log.Item[^1].NextOffset))),
+            .Select(
+                log => new OffsetSpan(log.Index, range.FromOffset, Math.Min(range.EndOffset, log.Item[^1].NextOffset))),
         Readers,
         keepsPartitions);
 

@@ -12,21 +12,31 @@ internal sealed class RandomRecords(Random random, double oddity)
         + "ok BOOLEAN, ts TIMESTAMP, dt DATE, tm TIME, a ARRAY<INT>, `lower` INT, a_name_of_more_than_sixteen_bytes INT";
 
     private static readonly string[] Names =
-        ["i", "j", "b", "d", "e", "w", "f", "s", "u", "ok", "ts", "dt", "tm", "a", "lower", "a_name_of_more_than_sixteen_bytes", "unknown"];
+        [
+            "i", "j", "b", "d", "e", "w", "f", "s", "u", "ok", "ts", "dt", "tm", "a", "lower",
+            "a_name_of_more_than_sixteen_bytes", "unknown",
+        ];
 
-    private static readonly string[] Texts = ["", "a", "b", "seven77", "eight888", "12", "süß 😀", "a text of more than thirty-two bytes in all"];
+    private static readonly string[] Texts =
+        ["", "a", "b", "seven77", "eight888", "12", "süß 😀", "a text of more than thirty-two bytes in all"];
 
     private static readonly string[] OddFields = ["\"i\":5", "\"I\":6", "\"\\u0069\":7", "\"LOWER\":8", "\"ſ\":\"x\""];
 
     private static readonly string[] OddValues =
     [
-        "0", "-0", "-0.0", "-0.00", "0.00", "1.0", "1.005", "-1.995", "0.995", "0.99", "1e2", "1E-2", "1.5e+1", "1e400", "1e-400", "2147483647",
-        "-2147483648", "2147483648", "999999999", "999999999999999", "1234567890123456", "9223372036854775807", "-9223372036854775808",
-        "-9223372036854775807", "9223372036854775808", "9999999999.99", "9999999999.995", "10000000000", "99999999.9999999999",
+        "0", "-0", "-0.0", "-0.00", "0.00", "1.0", "1.005", "-1.995", "0.995", "0.99", "1e2", "1E-2", "1.5e+1",
+        "1e400", "1e-400", "2147483647",
+        "-2147483648", "2147483648", "999999999", "999999999999999", "1234567890123456", "9223372036854775807",
+        "-9223372036854775808",
+        "-9223372036854775807", "9223372036854775808", "9999999999.99", "9999999999.995", "10000000000",
+        "99999999.9999999999",
         "123456789012345678.5", "00", "-01.5", "tru",
-        "0.1234567890123456789", "0.30000000000000004", "0.12345678901234567890123456789012345", "1.7976931348623157e308", "true", "false", "\"12\"",
-        "\"NaN\"", "\"-Infinity\"", "\"a\\n\\\"b\\\\\"", "\"\\u0061\"", "\"\\ud83d\"", "\"\\ud83d\\ude00\"", "\"\u007f\"", "[]", "[1, null]",
-        "[\"\\ud83d\"]", "{\"x\": {\"i\": 1}}", "{\"x\":\"\\udc00\"}", " 7", "7 ", "01", "-", "1.", ".5", "1.5.5", "+1", "1x", "1e",
+        "0.1234567890123456789", "0.30000000000000004", "0.12345678901234567890123456789012345",
+        "1.7976931348623157e308", "true", "false", "\"12\"",
+        "\"NaN\"", "\"-Infinity\"", "\"a\\n\\\"b\\\\\"", "\"\\u0061\"", "\"\\ud83d\"", "\"\\ud83d\\ude00\"",
+        "\"\u007f\"", "[]", "[1, null]",
+        "[\"\\ud83d\"]", "{\"x\": {\"i\": 1}}", "{\"x\":\"\\udc00\"}", " 7", "7 ", "01", "-", "1.", ".5", "1.5.5",
+        "+1", "1x", "1e",
         "truer", "nul", "nulll", "\"open", "\"a\tb\"", "\"ü\tb\"", "\"\\x\"", "[1,", "[1,]", "", "'a'",
         new string('[', 63) + new string(']', 63), new string('[', 64) + new string(']', 64),
     ];
@@ -43,7 +53,11 @@ internal sealed class RandomRecords(Random random, double oddity)
         {
             if (random.Next(100) == 0)
             {
-                names = [.. Names.Where(_ => random.Next(12) > 0).Select(name => random.Next(4) == 0 ? name.ToUpperInvariant() : name)];
+                names =
+                [
+                    .. Names.Where(_ => random.Next(12) > 0)
+                        .Select(name => random.Next(4) == 0 ? name.ToUpperInvariant() : name),
+                ];
                 random.Shuffle(names);
                 (colon, comma) = Pick((":", ","), (": ", ", "), (" :\t", "\r\n                   ,"));
             }
@@ -51,7 +65,10 @@ internal sealed class RandomRecords(Random random, double oddity)
             var fields = names.Select(name => $"\"{name}\"{colon}{GenerateValue(name.ToLowerInvariant())}").ToList();
             var value = IsOdd ? Distort(fields) : Encoding.UTF8.GetBytes($"{{{string.Join(comma, fields)}}}");
             var key = GenerateKey(hasIntKeys);
-            yield return new StoredRecord(key, value, 1_700_000_000_000 + random.Next(5000)) { Partition = random.Next(partitions) };
+            yield return new StoredRecord(key, value, 1_700_000_000_000 + random.Next(5000))
+            {
+                Partition = random.Next(partitions),
+            };
         }
     }
 
@@ -89,7 +106,10 @@ internal sealed class RandomRecords(Random random, double oddity)
         "d" => Text(random.Next(-500, 100_000) * Pick(0.01m, 0.1m, 1m)),
         "e" => Text(random.Next(12) * 0.01m),
         "w" => Text(random.NextInt64(-1L << 40, 1L << 40) * 0.0000001m),
-        "f" => Pick(Text(random.Next(-50, 50) * 0.1m), Text(random.NextDouble() * 100), Text(random.NextInt64(1L << 50) * 0.00001m)),
+        "f" => Pick(
+            Text(random.Next(-50, 50) * 0.1m),
+            Text(random.NextDouble() * 100),
+            Text(random.NextInt64(1L << 50) * 0.00001m)),
         "s" => $"\"{Pick(Texts)}\"",
         "u" => $"\"{random.Next(500)}{new string('x', random.Next(400) == 0 ? 70_000 : random.Next(20))}\"",
         "ok" => Pick("true", "false"),
@@ -112,7 +132,8 @@ internal sealed class RandomRecords(Random random, double oddity)
             4 => [0xEF, 0xBB, 0xBF, .. whole],
             5 => [.. whole, .. Pick<byte[]>([0, 0], [(byte)' '], [(byte)'x'], whole)],
             6 => Encoding.UTF8.GetBytes(Pick("null", "{}", " { } ", "[]", "7", "")),
-            _ => Encoding.UTF8.GetBytes($"{{{string.Join(',', fields.Append(Pick(OddFields)).OrderBy(_ => random.Next(2)))}}}"),
+            _ => Encoding.UTF8.GetBytes(
+                $"{{{string.Join(',', fields.Append(Pick(OddFields)).OrderBy(_ => random.Next(2)))}}}"),
         };
     }
 

@@ -1,9 +1,12 @@
 namespace Milena.Sql.Tests.Columns;
 
-/// <summary>Generates queries over two streams of <see cref="RandomRecords"/>, <c>l</c> and <c>r</c>, and the table <c>t</c>.</summary>
+/// <summary>
+/// Generates queries over two streams of <see cref="RandomRecords"/>, <c>l</c> and <c>r</c>, and the table <c>t</c>.
+/// </summary>
 internal sealed class RandomScans(Random random, bool isPostgres, bool hasIntKeys)
 {
-    private const string Projection = "SELECT k, i, i AS j, b + 1 AS b, d, e, w, f, s, u, ok, ts, dt, tm, a, rowtime FROM l";
+    private const string Projection =
+        "SELECT k, i, i AS j, b + 1 AS b, d, e, w, f, s, u, ok, ts, dt, tm, a, rowtime FROM l";
 
     private string[] _sources = [];
 
@@ -12,7 +15,8 @@ internal sealed class RandomScans(Random random, bool isPostgres, bool hasIntKey
     {
         _sources = random.Next(4) == 0 ? ["x", "y"] : ["x"];
         var from = _sources.Length == 2 ? Join() : Pick("l x", "l x", "l x", "timed x", $"({Projection}) x");
-        var where = string.Concat(Enumerable.Range(0, random.Next(3)).Select(index => $" {(index == 0 ? "WHERE" : "AND")} {Condition(2)}"));
+        var where = string.Concat(
+            Enumerable.Range(0, random.Next(3)).Select(index => $" {(index == 0 ? "WHERE" : "AND")} {Condition(2)}"));
         var keys = List(random.Next(1, 3), () => Pick(Any, () => Column("s", "i", "ok", "e", "k"))());
         return random.Next(6) switch
         {
@@ -23,7 +27,8 @@ internal sealed class RandomScans(Random random, bool isPostgres, bool hasIntKey
         };
     }
 
-    private static string List(int count, Func<string> item) => string.Join(", ", Enumerable.Range(0, count).Select(_ => item()));
+    private static string List(int count, Func<string> item) =>
+        string.Join(", ", Enumerable.Range(0, count).Select(_ => item()));
 
     private T Pick<T>(params T[] items) => items[random.Next(items.Length)];
 
@@ -32,7 +37,8 @@ internal sealed class RandomScans(Random random, bool isPostgres, bool hasIntKey
     private string Join()
     {
         var on = Pick(
-            "x.i = y.i", "x.j = y.b", "x.u = y.u", "x.s = y.s AND x.i = y.i", "x.e = y.e AND x.k = y.k", "x.w = y.w", "x.f = y.f", "12 / x.i = y.j");
+            "x.i = y.i", "x.j = y.b", "x.u = y.u", "x.s = y.s AND x.i = y.i", "x.e = y.e AND x.k = y.k", "x.w = y.w",
+            "x.f = y.f", "12 / x.i = y.j");
         on += random.Next(3) == 0 ? $" AND {Condition(1)}" : "";
         return $"l x {Pick("JOIN", "JOIN", "LEFT JOIN", "RIGHT JOIN")} {Pick("r", "r", "t")} y ON {on}";
     }
@@ -41,7 +47,11 @@ internal sealed class RandomScans(Random random, bool isPostgres, bool hasIntKey
     {
         0 => Condition(1),
         1 => Column("s", "u", "ts", "dt", "tm", "a", "k"),
-        2 when isPostgres => Pick($"length({Column("s")})", $"date_trunc('day', {Column("ts")})", $"{Column("d")}::text", $"{Column("s")} || 'x'"),
+        2 when isPostgres => Pick(
+            $"length({Column("s")})",
+            $"date_trunc('day', {Column("ts")})",
+            $"{Column("d")}::text",
+            $"{Column("s")} || 'x'"),
         _ => $"{Column("i", "b", "d", "w", "f")} + {Number(1)}",
     };
 
@@ -60,7 +70,9 @@ internal sealed class RandomScans(Random random, bool isPostgres, bool hasIntKey
 
     private string Number(int depth) => random.Next(depth == 0 ? 4 : 9) switch
     {
-        0 => Pick("0", "1", "3", "(-2)", "0.05", "1.50", "0.1", "2147483647", "9000000000000000000", "0.123456789012345678", "25e-1"),
+        0 => Pick(
+            "0", "1", "3", "(-2)", "0.05", "1.50", "0.1", "2147483647", "9000000000000000000", "0.123456789012345678",
+            "25e-1"),
         1 => Column("i", "j", "b"),
         2 => Column("i", "d", "e"),
         3 => Column("j", "w", "f", "f"),
@@ -79,10 +91,13 @@ internal sealed class RandomScans(Random random, bool isPostgres, bool hasIntKey
             3 => $"({Column("s", "u")} {Pick($"{sign} 'b'", "LIKE '%e%'", "IN ('a', '12')", "NOT LIKE '1%'")})",
             4 => $"({Column("i", "e", "f")} {Pick("", "NOT ")}BETWEEN {Number(0)} AND {Number(0)})",
             5 => $"({Column("i", "j", "d")} {Pick("", "NOT ")}IN (1, 2{Pick("", ", 5000000000", ", 0.5", ", NULL")}))",
-            6 => Pick($"({Column("ts")} {sign} {Pick("'2023-11-16T10:13:20'", Column("ts", "dt"))})", $"({Column("dt")} {sign} '1970-01-04')"),
+            6 => Pick(
+                $"({Column("ts")} {sign} {Pick("'2023-11-16T10:13:20'", Column("ts", "dt"))})",
+                $"({Column("dt")} {sign} '1970-01-04')"),
             7 => Pick(Column("ok"), $"({Column("ok")} = true)"),
             8 => Pick($"({Column("k")} {sign} {(hasIntKeys ? "2" : "'a'")})", $"(CAST({Column("k")} AS INT) {sign} 2)"),
-            9 when isPostgres => Pick($"(x.rowoffset {sign} 77)", $"(x.rowpartition {sign} 1)", $"(x.rowtime {sign} '2023-11-14 22:13:22')"),
+            9 when isPostgres => Pick(
+                $"(x.rowoffset {sign} 77)", $"(x.rowpartition {sign} 1)", $"(x.rowtime {sign} '2023-11-14 22:13:22')"),
             9 => $"(x.rowtime {sign} {Pick("1700000002000", "'2023-11-14T22:13:22'")})",
             10 => $"(NOT {Condition(depth - 1)})",
             11 or 12 => $"({Condition(depth - 1)} {Pick("AND", "OR")} {Condition(depth - 1)})",

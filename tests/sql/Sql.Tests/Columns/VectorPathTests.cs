@@ -13,7 +13,10 @@ using Milena.Support;
 
 namespace Milena.Sql.Tests.Columns;
 
-/// <summary>The row path is the oracle: batches of columns give the same rows, errors and dropped records, whether they are cached or not.</summary>
+/// <summary>
+/// The row path is the oracle: batches of columns give the same rows, errors and dropped records, whether they are
+/// cached or not.
+/// </summary>
 public sealed class VectorPathTests
 {
     private const string Items =
@@ -38,7 +41,8 @@ public sealed class VectorPathTests
         var succeeded = 0;
         for (var round = 0; round < Rounds; round++)
         {
-            // Most aggregates of ksqlDB's dialect get the rows of several readers as they come, which changes their last digits.
+            // Most aggregates of ksqlDB's dialect get the rows of several readers as they come, which changes their
+            // last digits.
             var isPostgres = round % 3 > 0;
             logs.Readers = isPostgres && round % 4 == 0 ? 3 : 1;
             var query = new RandomScans(random, isPostgres, hasIntKeys).Next(mayEndEarly: logs.Readers == 1);
@@ -62,7 +66,12 @@ public sealed class VectorPathTests
         using var logs = new MemoryLogs { ChunkLength = 512 };
         logs.Fill("l", new RandomRecords(random, oddity: 0.2).Generate(800, 2, hasIntKeys: seed % 2 == 0), 2, random);
         var engine = CreateEngineForRandomRecords(hasIntKeys: seed % 2 == 0);
-        foreach (var columns in new[] { "rowoffset", "*", random.GetItems(["i, d", "b, s", "e, f", "w, ok", "k, tm"], 1)[0] })
+        foreach (var columns in new[]
+        {
+            "rowoffset",
+            "*",
+            random.GetItems(["i, d", "b, s", "e, f", "w, ok", "k, tm"], 1)[0],
+        })
         {
             logs.Cache.Clear();
             Assert.True(await CompareAsync(engine, $"SELECT {columns} FROM l", isPostgres: true, logs));
@@ -71,8 +80,10 @@ public sealed class VectorPathTests
 
     [SkippableTheory]
     [InlineData("SELECT count(*) FROM items")]
-    [InlineData("SELECT mode, sum(price * (1 - price)), avg(n), max(price) FROM items WHERE n % 7 < 5 AND mode LIKE 'M%' GROUP BY mode")]
-    [InlineData("SELECT x.mode, count(*) FILTER (WHERE y.mode IN ('M1', 'M2')) FROM items x, few y WHERE x.n = y.n GROUP BY 1")]
+    [InlineData(
+        "SELECT mode, sum(price * (1 - price)), avg(n), max(price) FROM items WHERE n % 7 < 5 AND mode LIKE 'M%' GROUP BY mode")]
+    [InlineData(
+        "SELECT x.mode, count(*) FILTER (WHERE y.mode IN ('M1', 'M2')) FROM items x, few y WHERE x.n = y.n GROUP BY 1")]
     public async Task Usual_queries_make_no_object_for_a_row(string query)
     {
         Skip.IfNot(Checkout.Configuration == "Release", "A Debug build allocates where a Release build does not.");
@@ -96,7 +107,13 @@ public sealed class VectorPathTests
         using var logs = new MemoryLogs { ChunkLength = 100 };
         logs.Fill("items", GenerateItems(1050));
         var engine = CreateEngine(Items);
-        foreach (var (results, batches) in new[] { ("max(n)", 11), ("count(*)", 1), ("max(price)", 11), ("max(n), min(price)", 1) })
+        foreach (var (results, batches) in new[]
+        {
+            ("max(n)", 11),
+            ("count(*)", 1),
+            ("max(price)", 11),
+            ("max(n), min(price)", 1),
+        })
         {
             await QueryAsync(engine, $"SELECT {results} FROM items", isPostgres: true, logs);
             Assert.Equal((results, batches), (results, logs.TakeFetched()));
@@ -157,8 +174,11 @@ public sealed class VectorPathTests
     public async Task Large_values_are_read_in_pieces_within_a_small_budget()
     {
         using var logs = new MemoryLogs(memoryBytes: 32 << 20);
-        logs.Fill("items", Enumerable.Range(0, 400).Select(n => RecordOf($"{{\"mode\":\"{n}{new string('x', 100_000)}\"}}")));
-        Assert.True(await CompareAsync(CreateEngine(Items), "SELECT count(*) FROM items WHERE mode LIKE '1%'", isPostgres: true, logs));
+        logs.Fill(
+            "items", Enumerable.Range(0, 400).Select(n => RecordOf($"{{\"mode\":\"{n}{new string('x', 100_000)}\"}}")));
+        Assert.True(
+            await CompareAsync(
+                CreateEngine(Items), "SELECT count(*) FROM items WHERE mode LIKE '1%'", isPostgres: true, logs));
         Assert.NotEqual(0, logs.TakeFetched());
     }
 
@@ -208,7 +228,9 @@ public sealed class VectorPathTests
         return !expected[^1].StartsWith("error", StringComparison.Ordinal);
     }
 
-    /// <returns>The rows, the dropped records, and the error. Of several readers, only what does not depend on their race.</returns>
+    /// <returns>
+    /// The rows, the dropped records, and the error. Of several readers, only what does not depend on their race.
+    /// </returns>
     private static async Task<List<string>> QueryAsync(Engine engine, string query, bool isPostgres, MemoryLogs logs)
     {
         var lines = new List<string>();

@@ -9,7 +9,10 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Tests.Dialect;
 
-/// <summary>Each line of the files beside this one has an expression, and the response that <c>answer.sh</c> got from PostgreSQL 15.</summary>
+/// <summary>
+/// Each line of the files beside this one has an expression, and the response that <c>answer.sh</c> got from PostgreSQL
+/// 15.
+/// </summary>
 public sealed class PostgresExpressionTests
 {
     [Theory]
@@ -78,7 +81,8 @@ public sealed class PostgresExpressionTests
     [InlineData("'NaN'::numeric", "error 0A000")]
     [InlineData("'{{1},{2}}'::int[]", "error 0A000")]
     [InlineData("repeat('ab', 100000000)", "error 54000")]
-    public void The_types_and_functions_of_streams_work_and_what_is_missing_is_an_error(string expression, string result) =>
+    public void The_types_and_functions_of_streams_work_and_what_is_missing_is_an_error(
+        string expression, string result) =>
         Assert.Equal(result, Evaluate(expression, new Session()));
 
     [Theory]
@@ -88,9 +92,12 @@ public sealed class PostgresExpressionTests
     [InlineData("", "1", "::int")]
     [InlineData("abs(", "1", ")")]
     [InlineData("(SELECT ", "1", ")")]
-    public void A_statement_that_is_nested_too_deeply_is_refused(string before, string value, string after) => Assert.Equal(
-        "error 54001",
-        Evaluate(string.Concat(Enumerable.Repeat(before, 5000)) + value + string.Concat(Enumerable.Repeat(after, 5000)), new Session()));
+    public void A_statement_that_is_nested_too_deeply_is_refused(string before, string value, string after) =>
+        Assert.Equal(
+            "error 54001",
+            Evaluate(
+                string.Concat(Enumerable.Repeat(before, 5000)) + value + string.Concat(Enumerable.Repeat(after, 5000)),
+                new Session()));
 
     [Theory]
     [InlineData("1", "integer «2000»")]
@@ -101,7 +108,8 @@ public sealed class PostgresExpressionTests
     [Fact]
     public void Statements_are_split_at_semicolons_outside_of_strings_and_comments() =>
         Assert.Equal(
-            ["SELECT ';', $a$;$a$", "SET \";\" = E'\\';'"], PgParser.Split("; SELECT ';', $a$;$a$ /* ; /* ; */ ; */;; SET \";\" = E'\\';' -- ;"));
+            ["SELECT ';', $a$;$a$", "SET \";\" = E'\\';'"],
+            PgParser.Split("; SELECT ';', $a$;$a$ /* ; /* ; */ ; */;; SET \";\" = E'\\';' -- ;"));
 
     private static Compiled Compile(string expression, PgContext context)
     {
@@ -122,7 +130,8 @@ public sealed class PostgresExpressionTests
             var context = new PgContext(session, session);
             var compiled = Compile(expression, context);
             var type = compiled.Type ?? SqlType.String;
-            var value = compiled.Evaluate([1.26m, new object[] { "Bonn", 53111 }, new Dictionary<object, object?> { ["a"] = 1 }]);
+            var value = compiled.Evaluate(
+                [1.26m, new object[] { "Bonn", 53111 }, new Dictionary<object, object?> { ["a"] = 1 }]);
             return $"{PgTypes.Display(type)} {(value is null ? "NULL" : $"«{PgText.Format(value, type, context).Replace('\n', '␤')}»")}";
         }
         catch (Exception e)

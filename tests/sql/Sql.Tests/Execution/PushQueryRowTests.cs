@@ -21,7 +21,10 @@ public sealed class PushQueryRowTests
     [InlineData("SELECT COUNT(*) AS n FROM clicks EMIT CHANGES;", "N", "-")]
     [InlineData("SELECT COUNT(*) AS n FROM clicks GROUP BY page EMIT CHANGES;", "N", "-")]
     [InlineData("SELECT COUNT(*) AS n FROM clicks GROUP BY page HAVING n > 1 EMIT CHANGES;", "N", "-")]
-    [InlineData("SELECT COUNT(*) AS n, LEN(page) AS size FROM clicks GROUP BY size HAVING size > n EMIT CHANGES;", "N, SIZE", "-, 0")]
+    [InlineData(
+        "SELECT COUNT(*) AS n, LEN(page) AS size FROM clicks GROUP BY size HAVING size > n EMIT CHANGES;",
+        "N, SIZE",
+        "-, 0")]
     [InlineData("SELECT page, id FROM clicks PARTITION BY page EMIT CHANGES;", "PAGE, ID", "0, -")]
     [InlineData(
         "SELECT name, clicks.id AS id, people.id AS person FROM clicks JOIN people ON clicks.id = people.id EMIT CHANGES;",
@@ -36,11 +39,16 @@ public sealed class PushQueryRowTests
             engine.Execute(statement);
         }
 
-        var planned = new Planner(engine.Find, engine.Functions).Plan(((Select)engine.Parse(text).Single()).Query, isForReader: true);
+        var planned = new Planner(engine.Find, engine.Functions)
+            .Plan(((Select)engine.Parse(text).Single()).Query, isForReader: true);
 
         Assert.Equal(names, string.Join(", ", planned.Names));
         Assert.Equal(
-            keys, string.Join(", ", planned.KeyOfValue.Select(key => key?.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "-")));
+            keys,
+            string.Join(
+                ", ",
+                planned.KeyOfValue.Select(
+                    key => key?.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "-")));
         Assert.Equal(planned.Names.Count, planned.Values.Count);
     }
 }

@@ -21,9 +21,11 @@ public sealed class StateRowFormatTests
             (SqlType.Double, -1.5, "01" + "BFF8000000000000"),
             (SqlType.Bytes, new byte[] { 7 }, "01" + "00000001" + "07"),
             (new DecimalType(2, 1), 1.5m, "01" + "0000000F" + "00000000" + "00000000" + "00010000"),
-            (new DecimalType(32, 1), Decimals.Parse(wide), "02" + "00000021" + Convert.ToHexString(System.Text.Encoding.UTF8.GetBytes(wide))),
+            (new DecimalType(32, 1), Decimals.Parse(wide),
+                "02" + "00000021" + Convert.ToHexString(System.Text.Encoding.UTF8.GetBytes(wide))),
             (new ArrayType(SqlType.String), new List<object?> { "", null }, "01" + "00000002" + "0100000000" + "00"),
-            (new MapType(SqlType.String, SqlType.Date), new Dictionary<object, object?> { ["a"] = 1 }, "0100000001" + "010000000161" + "0100000001"),
+            (new MapType(SqlType.String, SqlType.Date), new Dictionary<object, object?> { ["a"] = 1 },
+                "0100000001" + "010000000161" + "0100000001"),
             (new StructType([("A", SqlType.Timestamp)]), new object?[] { 1L }, "01" + "010000000000000001"),
         ];
         var serde = new RowSerde([.. columns.Select(column => column.Type)]);

@@ -6,7 +6,10 @@ using Milena.Sql.Testing;
 
 namespace Milena.Sql.Tests.Execution;
 
-/// <summary>A stream that took its columns from a subject writes with that subject's schema. The codecs of the REST proxy read its records.</summary>
+/// <summary>
+/// A stream that took its columns from a subject writes with that subject's schema. The codecs of the REST proxy read
+/// its records.
+/// </summary>
 public sealed class SubjectSchemaTests : IDisposable
 {
     private const string Avro = """
@@ -38,7 +41,8 @@ public sealed class SubjectSchemaTests : IDisposable
         {"type": "record", "name": "Person", "fields": [{"name": "name", "type": "string", "confluent:tags": ["PII"]}, {"name": "age", "type": "int"}
         """;
 
-    private const string Adults = """{"name": "adult", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "message.age >= 18"}""";
+    private const string Adults =
+        """{"name": "adult", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "message.age >= 18"}""";
 
     private const string Encryption = """
         {"name": "secret", "kind": "TRANSFORM", "mode": "WRITEREAD", "type": "ENCRYPT", "tags": ["PII"], "params": {"encrypt.kek.name": "k"}}
@@ -50,7 +54,10 @@ public sealed class SubjectSchemaTests : IDisposable
     public SubjectSchemaTests() => _engine = new Engine(_host, new Dictionary<string, string>());
 
     [Theory]
-    [InlineData("AVRO", "(orderId, colour) VALUES (1, 'BLUE')", """{"orderId":1,"colour":"BLUE","quantity":1,"ratio":null,"lines":[],"code":null}""")]
+    [InlineData(
+        "AVRO",
+        "(orderId, colour) VALUES (1, 'BLUE')",
+        """{"orderId":1,"colour":"BLUE","quantity":1,"ratio":null,"lines":[],"code":null}""")]
     [InlineData(
         "AVRO",
         "VALUES (1, 'RED', 2, 0.5, ARRAY[STRUCT(made := '1970-01-01T00:00:01', price := 0.65)], STRUCT(`STRING` := 'x'))",
@@ -70,7 +77,9 @@ public sealed class SubjectSchemaTests : IDisposable
         Run($"INSERT INTO orders {row};");
         var written = _host.Records.First(record => record.Topic == "orders").Value!;
 
-        Assert.True(JsonElement.DeepEquals(JsonElement.Parse(expected), JsonElement.Parse(Read(registered, written))), Read(registered, written));
+        Assert.True(
+            JsonElement.DeepEquals(JsonElement.Parse(expected), JsonElement.Parse(Read(registered, written))),
+            Read(registered, written));
         Assert.Equal(registered.Schema.CanonicalText, _host.Schemas.TextOf("orders-value"));
     }
 
@@ -78,7 +87,8 @@ public sealed class SubjectSchemaTests : IDisposable
     [InlineData("AVRO", "(orderId, colour) VALUES (1, 'PINK')", "colour: PINK is no value")]
     [InlineData("AVRO", "(colour) VALUES ('RED')", "orderId")]
     [InlineData("AVRO", "(orderId, colour, ratio) VALUES (1, 'RED', 1e300)", "too large")]
-    [InlineData("AVRO", "(orderId, colour, code) VALUES (1, 'RED', STRUCT(`INT` := 1, `STRING` := 'x'))", "only one field")]
+    [InlineData(
+        "AVRO", "(orderId, colour, code) VALUES (1, 'RED', STRUCT(`INT` := 1, `STRING` := 'x'))", "only one field")]
     [InlineData("JSON_SR", "(orderId, colour) VALUES (1, 'PINK')", "colour")]
     [InlineData("JSON_SR", "(colour) VALUES ('RED')", "orderId")]
     [InlineData("JSON_SR", "(orderId, colour) VALUES (0, 'RED')", "orderId")]
@@ -90,7 +100,10 @@ public sealed class SubjectSchemaTests : IDisposable
     public void A_value_that_the_schema_cannot_hold_is_refused(string format, string row, string cause)
     {
         Create(format);
-        Assert.Contains(cause, Assert.Throws<SqlException>(() => Run($"INSERT INTO orders {row};")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            cause,
+            Assert.Throws<SqlException>(() => Run($"INSERT INTO orders {row};")).Message,
+            StringComparison.Ordinal);
         Assert.Empty(_host.Records);
     }
 
@@ -98,7 +111,9 @@ public sealed class SubjectSchemaTests : IDisposable
     public void A_query_writes_keys_and_values_with_the_schemas_of_the_subjects()
     {
         var key = _host.Schemas.Add(
-            "people-key", SchemaFormat.Avro, """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int"}]}""");
+            "people-key",
+            SchemaFormat.Avro,
+            """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int"}]}""");
         var value = _host.Schemas.Add("people-value", SchemaFormat.Avro, Person + "]}");
         Run("""
             CREATE STREAM people WITH (KAFKA_TOPIC='people', FORMAT='AVRO', PARTITIONS=1);
@@ -108,7 +123,8 @@ public sealed class SubjectSchemaTests : IDisposable
             """);
 
         var written = _host.Records.Single(record => record.Topic == "people");
-        Assert.Equal(("""{"id":7}""", """{"name":"Ann","age":30}"""), (Read(key, written.Key!), Read(value, written.Value!)));
+        Assert.Equal(
+            ("""{"id":7}""", """{"name":"Ann","age":30}"""), (Read(key, written.Key!), Read(value, written.Value!)));
     }
 
     [Fact]
@@ -118,7 +134,10 @@ public sealed class SubjectSchemaTests : IDisposable
             CREATE TABLE people (id STRUCT<id INT> PRIMARY KEY, age INT) WITH (KAFKA_TOPIC='people', FORMAT='AVRO', PARTITIONS=1);
             INSERT INTO people VALUES (STRUCT(id := 7), 30);
             """);
-        _host.Schemas.Add("people-key", SchemaFormat.Avro, """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int"}]}""");
+        _host.Schemas.Add(
+            "people-key",
+            SchemaFormat.Avro,
+            """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int"}]}""");
         Run("INSERT INTO people VALUES (STRUCT(id := 7), 31);");
 
         Assert.Equal(_host.Records[0].Key, _host.Records[1].Key);
@@ -127,12 +146,18 @@ public sealed class SubjectSchemaTests : IDisposable
     [Fact]
     public void Keys_stay_with_the_version_that_their_table_was_created_with()
     {
-        const string create = "CREATE OR REPLACE TABLE people (age INT) WITH (KAFKA_TOPIC='people', FORMAT='AVRO', PARTITIONS=1);";
+        const string create =
+            "CREATE OR REPLACE TABLE people (age INT) WITH (KAFKA_TOPIC='people', FORMAT='AVRO', PARTITIONS=1);";
         const string insert = "INSERT INTO people VALUES (STRUCT(id := 7), 30);";
-        _host.Schemas.Add("people-key", SchemaFormat.Avro, """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int"}]}""");
+        _host.Schemas.Add(
+            "people-key",
+            SchemaFormat.Avro,
+            """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int"}]}""");
         Run(create + insert);
         _host.Schemas.Add(
-            "people-key", SchemaFormat.Avro, """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int", "default": 0}]}""");
+            "people-key",
+            SchemaFormat.Avro,
+            """{"type": "record", "name": "Id", "fields": [{"name": "id", "type": "int", "default": 0}]}""");
         Run(insert + create + insert);
 
         Assert.Equal([_host.Records[0].Key, _host.Records[0].Key], _host.Records.Skip(1).Select(record => record.Key));
@@ -152,17 +177,24 @@ public sealed class SubjectSchemaTests : IDisposable
     public void The_rules_of_a_later_version_apply()
     {
         CreatePeople();
-        var later = _host.Schemas.Add("people-value", SchemaFormat.Avro, Person + """, {"name": "town", "type": "string", "default": ""}]}""");
+        var later = _host.Schemas.Add(
+            "people-value", SchemaFormat.Avro, Person + """, {"name": "town", "type": "string", "default": ""}]}""");
 
         Assert.Equal("""{"name":"Ann","age":30,"town":""}""", Read(later, InsertWithRule(Adults, "('Ann', 30)")));
-        Assert.Contains("adult", Assert.Throws<SqlException>(() => InsertWithRule(Adults, "('Ben', 3)")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "adult",
+            Assert.Throws<SqlException>(() => InsertWithRule(Adults, "('Ben', 3)")).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_field_that_a_rule_encrypts_is_never_written_in_clear()
     {
         CreatePeople();
-        Assert.Contains("secret", Assert.Throws<SqlException>(() => InsertWithRule(Encryption, "('Ann', 30)")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "secret",
+            Assert.Throws<SqlException>(() => InsertWithRule(Encryption, "('Ann', 30)")).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -171,8 +203,14 @@ public sealed class SubjectSchemaTests : IDisposable
     public void No_other_schema_bypasses_the_rules_of_the_newest(string rule)
     {
         CreatePeople();
-        _host.Schemas.Add("people-value", SchemaFormat.Avro, """{"type": "record", "name": "Person", "fields": [{"name": "age", "type": "int"}]}""");
-        Assert.Contains("bypass", Assert.Throws<SqlException>(() => InsertWithRule(rule, "('Ann', 30)")).Message, StringComparison.Ordinal);
+        _host.Schemas.Add(
+            "people-value",
+            SchemaFormat.Avro,
+            """{"type": "record", "name": "Person", "fields": [{"name": "age", "type": "int"}]}""");
+        Assert.Contains(
+            "bypass",
+            Assert.Throws<SqlException>(() => InsertWithRule(rule, "('Ann', 30)")).Message,
+            StringComparison.Ordinal);
     }
 
     public void Dispose() => _host.Dispose();
@@ -221,25 +259,38 @@ public sealed class SubjectSchemaTests : IDisposable
     {
         var rules = SchemaRules.Of(null, JsonElement.Parse($$"""{"domainRules": [{{rule}}]}"""));
         var sink = _engine.Find("PEOPLE") with { Registry = new NewestWithRules(_host.Schemas, rules!) };
-        return RowInsertion.CreateRecord((InsertValues)_engine.Parse($"INSERT INTO people VALUES {row};")[0], sink, _engine.Settings).Value!;
+        return RowInsertion.CreateRecord(
+            (InsertValues)_engine.Parse($"INSERT INTO people VALUES {row};")[0], sink, _engine.Settings).Value!;
     }
 
     private sealed class NewestWithRules(ISchemaRegistry schemas, SchemaRules rules) : ISchemaRegistry
     {
-        public async ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-            await schemas.GetVersionAsync(subject, version, cancellation) with { Rules = version is null ? rules : null };
+        public async ValueTask<RegisteredSchema> GetVersionAsync(
+            string subject, int? version = null, CancellationToken cancellation = default) =>
+            await schemas.GetVersionAsync(subject, version, cancellation) with
+            {
+                Rules = version is null ? rules : null,
+            };
 
-        public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
+        public ValueTask<RegisteredSchema> GetAsync(
+            int id, string? subject = null, CancellationToken cancellation = default) =>
             schemas.GetAsync(id, subject, cancellation);
 
-        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => schemas.GetAsync(guid, cancellation);
+        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
+            schemas.GetAsync(guid, cancellation);
 
         public ValueTask<RegisteredSchema> FindAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+            string subject,
+            SchemaDefinition schema,
+            bool normalize = false,
+            CancellationToken cancellation = default) =>
             schemas.FindAsync(subject, schema, normalize, cancellation);
 
         public ValueTask<RegisteredSchema> RegisterAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+            string subject,
+            SchemaDefinition schema,
+            bool normalize = false,
+            CancellationToken cancellation = default) =>
             schemas.RegisterAsync(subject, schema, normalize, cancellation);
     }
 }

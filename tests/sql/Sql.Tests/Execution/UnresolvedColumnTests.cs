@@ -7,7 +7,12 @@ namespace Milena.Sql.Tests.Execution;
 public sealed class UnresolvedColumnTests
 {
     private static readonly Scope Columns = new(
-        [new("A", "ID", SqlType.Integer), new("A", "COLOUR", SqlType.String), new("B", "CITY", SqlType.String), new(null, "$G0", SqlType.String)]);
+        [
+            new("A", "ID", SqlType.Integer),
+            new("A", "COLOUR", SqlType.String),
+            new("B", "CITY", SqlType.String),
+            new(null, "$G0", SqlType.String),
+        ]);
 
     [Theory]
     [InlineData(null, "COLOR", " Did you mean COLOUR?")]
@@ -20,6 +25,8 @@ public sealed class UnresolvedColumnTests
     public void Only_a_near_column_of_the_named_source_is_suggested(string? source, string name, string hint)
     {
         var reference = new ColumnReference(source, name);
-        Assert.Equal($"Column '{reference}' cannot be resolved.{hint}", Assert.Throws<SqlException>(() => Columns.Find(reference)).Message);
+        Assert.Equal(
+            $"Column '{reference}' cannot be resolved.{hint}",
+            Assert.Throws<SqlException>(() => Columns.Find(reference)).Message);
     }
 }

@@ -8,7 +8,8 @@ internal static class FunctionBuild
 {
     private static readonly MetadataReference[] Platform =
         [
-            .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+            .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
+                .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
                 .Select(path => MetadataReference.CreateFromFile(path))
         ];
 
@@ -21,7 +22,8 @@ internal static class FunctionBuild
             name,
             [CSharpSyntaxTree.ParseText(About), CSharpSyntaxTree.ParseText(source)],
             [.. Platform, .. needed.Select(path => MetadataReference.CreateFromFile(path))],
-            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
+            new CSharpCompilationOptions(
+                OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
         var file = Path.Combine(Directory.CreateDirectory(folder).FullName, $"{name}.dll");
         var result = compilation.Emit(file);
         Assert.True(result.Success, string.Join('\n', result.Diagnostics));

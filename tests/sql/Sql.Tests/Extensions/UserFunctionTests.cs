@@ -112,7 +112,11 @@ public sealed class UserFunctionTests : IDisposable
                 folder,
                 "Acme.Words",
                 $"namespace Acme; public static class Word {{ public const int Constant = 0; public static string Say() => \"{version}\"; }}");
-            FunctionBuild.Compile(folder, $"Acme.Say{version}", $$"""public static class Say { [Milena.Sql.Api.SqlFunction("SAY{{version}}", "Says it.")] public static string It() => Acme.Word.Say(); }""", words);
+            FunctionBuild.Compile(
+                folder,
+                $"Acme.Say{version}",
+                $$"""public static class Say { [Milena.Sql.Api.SqlFunction("SAY{{version}}", "Says it.")] public static string It() => Acme.Word.Say(); }""",
+                words);
         }
 
         Assert.Equal(["""{"A":"1","B":"2"}"""], Run("SELECT SAY1() AS a, SAY2() AS b FROM s;", """{"N": 1}"""));
@@ -138,15 +142,19 @@ public sealed class UserFunctionTests : IDisposable
             """);
         File.WriteAllText(Path.Combine(_folder, "Broken.dll"), "no assembly");
         var problems = new List<string>();
-        var functions = ExtensionFolder.Add(FunctionCatalog.Standard, _folder, (text, isProblem) => problems.AddRange(isProblem ? [text] : []));
+        var functions = ExtensionFolder.Add(
+            FunctionCatalog.Standard, _folder, (text, isProblem) => problems.AddRange(isProblem ? [text] : []));
         Assert.True(functions.Has("FINE"));
         Assert.Equal("internal", functions.Descriptions.Single(description => description.Name == "LEN").Origin.Path);
         Assert.Equal(6, problems.Count);
         foreach (var (name, reason) in new[]
         {
-            ("LEN", "there is another function of its name"), ("LATER", "stands for no type of SQL"),
+            ("LEN", "there is another function of its name"),
+            ("LATER", "stands for no type of SQL"),
             ("PRICE", "needs [return: SqlDecimal(precision, scale)]"),
-            ("GROWING", "has no end"), ("ROWS_OF", "has to give a list"), ("TOTAL", "has to derive from AggregateFunction"),
+            ("GROWING", "has no end"),
+            ("ROWS_OF", "has to give a list"),
+            ("TOTAL", "has to derive from AggregateFunction"),
         })
         {
             Assert.Contains(
@@ -157,14 +165,20 @@ public sealed class UserFunctionTests : IDisposable
         }
     }
 
-    private string GetErrorMessage(string query) => RunCase(query).GetProperty("error").GetProperty("message").GetString()!;
+    private string GetErrorMessage(string query) =>
+        RunCase(query).GetProperty("error").GetProperty("message").GetString()!;
 
     /// <returns>The values that the query has written.</returns>
     private List<string> Run(string query, params string[] rows)
     {
         var result = RunCase(query, rows);
         Assert.True(result.GetProperty("error").ValueKind == JsonValueKind.Null, result.GetRawText());
-        return [.. result.GetProperty("records").EnumerateArray().Select(record => record.GetProperty("value").GetRawText())];
+        return
+        [
+            .. result.GetProperty("records")
+                .EnumerateArray()
+                .Select(record => record.GetProperty("value").GetRawText()),
+        ];
     }
 
     private JsonElement RunCase(string query, params string[] rows)
@@ -175,7 +189,8 @@ public sealed class UserFunctionTests : IDisposable
             ["statements"] = new JsonArray(
                 "CREATE STREAM s (n INT, w INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=1);",
                 $"CREATE {(query.Contains("GROUP BY", StringComparison.Ordinal) ? "TABLE" : "STREAM")} r AS {query}"),
-            ["inputs"] = new JsonArray([.. rows.Select(row => new JsonObject { ["topic"] = "s", ["value"] = JsonNode.Parse(row) })]),
+            ["inputs"] = new JsonArray(
+                [.. rows.Select(row => new JsonObject { ["topic"] = "s", ["value"] = JsonNode.Parse(row) })]),
         };
         using var result = JsonDocument.Parse(SqlTests.Run(testCase.ToJsonString()));
         return result.RootElement.Clone();

@@ -17,7 +17,10 @@ using Milena.Support;
 
 namespace Milena.Sql.Tests.Limits;
 
-/// <summary>Calls every function, operator and cast with large arguments, and compares what it allocates with the budget that it has.</summary>
+/// <summary>
+/// Calls every function, operator and cast with large arguments, and compares what it allocates with the budget that it
+/// has.
+/// </summary>
 public sealed class FunctionMemoryTests
 {
     /// <summary>For small calls, the free bytes of a statement, and exceptions.</summary>
@@ -29,7 +32,8 @@ public sealed class FunctionMemoryTests
     private static readonly int Length = TestProfile.IsNightly ? 40_000 : 16_000;
     private static readonly int MaxCalls = TestProfile.IsNightly ? 200 : 20;
     private static readonly SqlType Struct = new StructType([(new string('N', 200), SqlType.Integer)]);
-    private static readonly SqlType[] AnyTypes = [SqlType.String, SqlType.Integer, new ArrayType(SqlType.String), new ArrayType(Struct)];
+    private static readonly SqlType[] AnyTypes =
+        [SqlType.String, SqlType.Integer, new ArrayType(SqlType.String), new ArrayType(Struct)];
 
     private static readonly string[] Documents =
     [
@@ -39,8 +43,10 @@ public sealed class FunctionMemoryTests
 
     private static readonly string[] Texts =
     [
-        Repeat("a,"), Repeat("\u0001€'"), Repeat("1 "), Repeat("%1$s"), Repeat(@"$0\&"), Repeat("a."), $"{{{Repeat("1,")}1}}",
-        $"http://a/?{Repeat("a=1&")}", Documents[0], Documents[2], Documents[4], "", ",", "(.)", "(.)*", "g", "hex", "escape", "utf8", "UTC",
+        Repeat("a,"), Repeat("\u0001€'"), Repeat("1 "), Repeat("%1$s"), Repeat(@"$0\&"), Repeat("a."),
+        $"{{{Repeat("1,")}1}}",
+        $"http://a/?{Repeat("a=1&")}", Documents[0], Documents[2], Documents[4], "", ",", "(.)", "(.)*", "g", "hex",
+        "escape", "utf8", "UTC",
     ];
 
     private readonly PgContext _context = PlainSession.Of(new Catalog());
@@ -52,11 +58,15 @@ public sealed class FunctionMemoryTests
     public void Functions_of_ksqlDB_reserve_what_they_allocate()
     {
         var catalog = FunctionCatalog.Standard;
-        foreach (var (function, form) in catalog.Descriptions.SelectMany(function => function.Forms.Select(form => (function, form))))
+        foreach (var (function, form) in catalog.Descriptions.SelectMany(
+            function => function.Forms.Select(form => (function, form))))
         {
             foreach (var types in Bindings(any => form.Parameters.Select(type => Signature.Bind(type, Variables(any)))))
             {
-                Measure(function.Name, types, () => function.Kind == FunctionKind.Aggregate ? Aggregate(types) : Scalar(types));
+                Measure(
+                    function.Name,
+                    types,
+                    () => function.Kind == FunctionKind.Aggregate ? Aggregate(types) : Scalar(types));
             }
 
             Func<object?[], object?> Scalar(SqlType[] types)
@@ -67,7 +77,8 @@ public sealed class FunctionMemoryTests
 
             Func<object?[], object?> Aggregate(SqlType[] types)
             {
-                var call = new Call(function.Name, [.. types.Select(type => new Literal(type == SqlType.Boolean ? true : 1000))]);
+                var call = new Call(
+                    function.Name, [.. types.Select(type => new Literal(type == SqlType.Boolean ? true : 1000))]);
                 var aggregate = catalog.FindAggregate(call, [.. types.Select(type => new Compiled(type, _ => null))]);
                 return values => aggregate.Finish(aggregate.Add(aggregate.Initial, values));
             }
@@ -80,9 +91,13 @@ public sealed class FunctionMemoryTests
     public void Counting_distinct_structs_reserves_for_the_names_of_their_fields()
     {
         var type = new ArrayType(new StructType([(new string('N', 2000), SqlType.Integer)]));
-        var aggregate = FunctionCatalog.Standard.FindAggregate(new Call("COUNT_DISTINCT", [new Literal(1)]), [new Compiled(type, _ => null)]);
+        var aggregate = FunctionCatalog.Standard.FindAggregate(
+            new Call("COUNT_DISTINCT", [new Literal(1)]), [new Compiled(type, _ => null)]);
         var maxBytes = 256L * Length;
-        Assert.InRange(MeasureAllocatedBytes(row => aggregate.Add(aggregate.Initial, row), [GetOrCreateValues(type)[0]], maxBytes), 0, GarbageFactor * maxBytes);
+        Assert.InRange(
+            MeasureAllocatedBytes(row => aggregate.Add(aggregate.Initial, row), [GetOrCreateValues(type)[0]], maxBytes),
+            0,
+            GarbageFactor * maxBytes);
         Assert.Equal(1, _rejections);
     }
 
@@ -95,7 +110,8 @@ public sealed class FunctionMemoryTests
             {
                 Measure(name, types, () =>
                 {
-                    var (found, parameters, result) = PgFunctions.All.Find(name, types) ?? throw new SqlException("No overload fits.");
+                    var (found, parameters, result) = PgFunctions.All.Find(name, types)
+                        ?? throw new SqlException("No overload fits.");
                     return values => found.Body(new PgCall(_context, parameters, result), values);
                 });
             }
@@ -114,8 +130,10 @@ public sealed class FunctionMemoryTests
     [Fact]
     public void Aggregates_of_PostgreSQL_reserve_what_they_allocate()
     {
-        SqlType[][] signatures = [.. AnyTypes.Append(PgTypes.Json).SelectMany(type => new SqlType[][] { [type], [SqlType.String, type] })];
-        foreach (var (name, types) in PgAggregates.FunctionNames.SelectMany(name => signatures.Select(types => (name, types))))
+        SqlType[][] signatures =
+            [.. AnyTypes.Append(PgTypes.Json).SelectMany(type => new SqlType[][] { [type], [SqlType.String, type] })];
+        foreach (var (name, types) in PgAggregates.FunctionNames.SelectMany(
+            name => signatures.Select(types => (name, types))))
         {
             Measure(name, types, () =>
             {
@@ -143,7 +161,14 @@ public sealed class FunctionMemoryTests
     [Fact]
     public void Casts_reserve_what_they_allocate()
     {
-        SqlType[] sources = [.. AnyTypes, SqlType.Bytes, PgTypes.Json, new ArrayType(SqlType.Integer), new MapType(SqlType.String, SqlType.String)];
+        SqlType[] sources =
+        [
+            .. AnyTypes,
+            SqlType.Bytes,
+            PgTypes.Json,
+            new ArrayType(SqlType.Integer),
+            new MapType(SqlType.String, SqlType.String),
+        ];
         var targets = PgOids.All.Select(type => PgOids.TypeOf(type.Oid)).OfType<SqlType>().Union(sources).ToList();
         foreach (var (from, to) in sources.SelectMany(from => targets.Select(to => (from, to))))
         {
@@ -163,7 +188,8 @@ public sealed class FunctionMemoryTests
     private static IEnumerable<SqlType[]> Bindings(Func<SqlType, IEnumerable<SqlType>> bind) =>
         AnyTypes.Select(any => bind(any).ToArray()).DistinctBy(types => string.Join<SqlType>(',', types));
 
-    private static string Abbreviate(object? value) => $"{value}" is { Length: > 12 } text ? $"{text[..12]}…" : $"{value}";
+    private static string Abbreviate(object? value) =>
+        $"{value}" is { Length: > 12 } text ? $"{text[..12]}…" : $"{value}";
 
     private object?[] GetOrCreateValues(SqlType type)
     {
@@ -190,8 +216,13 @@ public sealed class FunctionMemoryTests
         DecimalType => [1.5m],
         LambdaType => [new Func<object?[], object?>(_ => true)],
         StructType => [new object?[] { 1 }],
-        MapType map => [Enumerable.Range(0, Length / 8).ToDictionary(key => (object)$"{key}", key => CreateItem(map.Value, key))],
-        ArrayType array => [.. new[] { Length / 8, 18 }.Select(count => Enumerable.Range(0, count).Select(at => CreateItem(array.Item, at)).ToList())],
+        MapType map =>
+            [Enumerable.Range(0, Length / 8).ToDictionary(key => (object)$"{key}", key => CreateItem(map.Value, key))],
+        ArrayType array =>
+        [
+            .. new[] { Length / 8, 18 }.Select(
+                count => Enumerable.Range(0, count).Select(at => CreateItem(array.Item, at)).ToList()),
+        ],
         _ => [1L],
     };
 
@@ -230,10 +261,12 @@ public sealed class FunctionMemoryTests
                 rest /= choices[i].Length;
             }
 
-            // The second budget is just too small for what the first call has allocated. The third call rules out the filling of caches.
+            // The second budget is just too small for what the first call has allocated. The third call rules out the
+            // filling of caches.
             var allocated = MeasureAllocatedBytes(call, arguments, 256L * Length);
             var maxBytes = (allocated - SlackBytes) / GarbageFactor * 9 / 10;
-            bool Exceeds() => MeasureAllocatedBytes(call, arguments, maxBytes) > (GarbageFactor * maxBytes) + SlackBytes;
+            bool Exceeds() =>
+                MeasureAllocatedBytes(call, arguments, maxBytes) > (GarbageFactor * maxBytes) + SlackBytes;
             if (maxBytes > 0 && Exceeds() && Exceeds())
             {
                 _excesses[name] = $"{name}({string.Join(" | ", arguments.Select(Abbreviate))}) allocates {allocated} bytes with a budget of {maxBytes}";
@@ -248,7 +281,9 @@ public sealed class FunctionMemoryTests
         using (StatementBudget.Begin(memory, CancellationToken.None))
         {
             // Most arguments make no sense to the function. It has to stay within the budget even if it rejects them.
-            _rejections += Record.Exception(() => call(arguments)) is SqlException { State: SqlError.OutOfMemory } ? 1 : 0;
+            _rejections += Record.Exception(() => call(arguments)) is SqlException { State: SqlError.OutOfMemory }
+                ? 1
+                : 0;
         }
 
         var allocated = GC.GetAllocatedBytesForCurrentThread() - before;

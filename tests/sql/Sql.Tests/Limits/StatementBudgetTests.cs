@@ -39,7 +39,8 @@ public sealed class StatementBudgetTests
     [Fact]
     public void An_exponential_plan_ends_at_the_budget()
     {
-        var text = Enumerable.Range(0, 40).Aggregate("1", (inner, _) => $"CASE {inner} WHEN 1 THEN 1 WHEN 2 THEN 2 END");
+        var text = Enumerable.Range(0, 40)
+            .Aggregate("1", (inner, _) => $"CASE {inner} WHEN 1 THEN 1 WHEN 2 THEN 2 END");
         AssertRejected(() => Compile(isPostgres: false, Parse(isPostgres: false, text)));
     }
 
@@ -61,7 +62,11 @@ public sealed class StatementBudgetTests
     [Fact]
     public void A_persistent_query_continues_above_the_budget_and_leaves_a_quarter_to_requests()
     {
-        using var budget = new MemoryAccount(_memory, "The query") { IsLongLived = true, Dedicated = new ServiceMemory(7 << 20) };
+        using var budget = new MemoryAccount(_memory, "The query")
+        {
+            IsLongLived = true,
+            Dedicated = new ServiceMemory(7 << 20),
+        };
         for (var i = 0; i < 100; i++)
         {
             budget.Add(100_000);
@@ -77,12 +82,16 @@ public sealed class StatementBudgetTests
     private static Expression Parse(bool isPostgres, string expression)
     {
         var text = $"SELECT {expression} AS v FROM s";
-        var select = isPostgres ? PgParser.ParseSelect(text) : (Select)Parser.Parse(text, new Dictionary<string, SqlType>())[0];
+        var select = isPostgres
+            ? PgParser.ParseSelect(text)
+            : (Select)Parser.Parse(text, new Dictionary<string, SqlType>())[0];
         return select.Query.Items[0].Value!;
     }
 
     private Compiled Compile(bool isPostgres, Expression expression) =>
-        (isPostgres ? _functions.With(new PgDialect(PlainSession.Of(new Catalog()))) : _functions).CreateCompiler(new Scope([])).Compile(expression);
+        (isPostgres ? _functions.With(new PgDialect(PlainSession.Of(new Catalog()))) : _functions)
+            .CreateCompiler(new Scope([]))
+            .Compile(expression);
 
     private void AssertRejected(Func<object?> work)
     {

@@ -44,7 +44,10 @@ public sealed class ControlStatementParsingTests
         { "ALTER SYSTEM 'a' = 'b'", new AlterSystem("a", "b") },
         { "DEFINE topicName = 'x y'", new DefineVariable("topicName", "x y") },
         { "UNDEFINE topicName", new DefineVariable("topicName", null) },
-        { "ASSERT NOT EXISTS SCHEMA SUBJECT 'a-value' ID 3 TIMEOUT 5 SECONDS", new AssertSchema("a-value", 3, false, TimeSpan.FromSeconds(5)) },
+        {
+            "ASSERT NOT EXISTS SCHEMA SUBJECT 'a-value' ID 3 TIMEOUT 5 SECONDS",
+            new AssertSchema("a-value", 3, false, TimeSpan.FromSeconds(5))
+        },
         { "DROP CONNECTOR IF EXISTS a", new DropConnector("A", true) },
     };
 
@@ -61,7 +64,8 @@ public sealed class ControlStatementParsingTests
     [Fact]
     public void Name_the_properties_of_connectors_and_topics()
     {
-        var connector = Read<CreateConnector>("CREATE SINK CONNECTOR IF NOT EXISTS dw WITH ('connector.class' = 'S3Connector', 'tasks.max' = 2)");
+        var connector = Read<CreateConnector>(
+            "CREATE SINK CONNECTOR IF NOT EXISTS dw WITH ('connector.class' = 'S3Connector', 'tasks.max' = 2)");
         Assert.Equal(("DW", false, true), (connector.Name, connector.IsSource, connector.IfNotExists));
         Assert.Equal(["S3Connector", 2L], connector.Properties.Values);
         var topic = Read<AssertTopic>("ASSERT TOPIC Widgets WITH (partitions = 3) TIMEOUT 1 MINUTE");
@@ -78,14 +82,19 @@ public sealed class ControlStatementParsingTests
     }
 
     [Theory]
-    [InlineData("SHOW FRIENDS", "line 1, column 6: expected STREAMS, TABLES, QUERIES, TOPICS, FUNCTIONS, PROPERTIES, TYPES, VARIABLES, CONNECTORS or CONNECTOR PLUGINS, and found 'FRIENDS'.")]
+    [InlineData(
+        "SHOW FRIENDS",
+        "line 1, column 6: expected STREAMS, TABLES, QUERIES, TOPICS, FUNCTIONS, PROPERTIES, TYPES, VARIABLES, CONNECTORS or CONNECTOR PLUGINS, and found 'FRIENDS'.")]
     [InlineData("PRINT my-topic", "line 1, column 9: the name of a topic with '-' in it has to stand in quotes.")]
     [InlineData("PRINT a INTERVAL 0", "line 1, column 19: INTERVAL has to be at least 1.")]
     [InlineData("SET a = 'b'", "line 1, column 5: expected the name of a setting in quotes, and found 'A'.")]
     [InlineData("ASSERT SCHEMA", "line 1, column 14: expected SUBJECT or ID, and found the end.")]
-    [InlineData("RUN SCRIPT 'a.sql'", "line 1, column 1: RUN SCRIPT belongs to the command line, which sends the statements of the file.")]
+    [InlineData(
+        "RUN SCRIPT 'a.sql'",
+        "line 1, column 1: RUN SCRIPT belongs to the command line, which sends the statements of the file.")]
     public void Say_what_is_wrong(string text, string message) =>
-        Assert.Equal(message, Assert.Throws<SqlException>(() => Parser.Parse(text, new Dictionary<string, SqlType>())).Message);
+        Assert.Equal(
+            message, Assert.Throws<SqlException>(() => Parser.Parse(text, new Dictionary<string, SqlType>())).Message);
 
     private static T Read<T>(string text)
         where T : Statement => Assert.IsType<T>(Assert.Single(Parser.Parse(text, new Dictionary<string, SqlType>())));

@@ -30,12 +30,17 @@ public sealed class StatementSplittingTests
     [InlineData("WHERE a = ${quoted} AND b = ${count}", "WHERE a = 'RED' AND b = -12")]
     [InlineData("WHERE a = '${said} ${clause}'", "WHERE a = 'it''s 1 OR 1 = 1'")]
     [InlineData("WHERE a = '${other}' -- ${other}", "WHERE a = '${other}' -- ${other}")]
-    public void Get_the_values_of_variables(string text, string expected) => Assert.Equal(expected, StatementTexts.Substitute(text, Variables));
+    public void Get_the_values_of_variables(string text, string expected) =>
+        Assert.Equal(expected, StatementTexts.Substitute(text, Variables));
 
     [Theory]
     [InlineData("WHERE a = ${other}", "There is no variable other. DEFINE other = '…' makes one.")]
-    [InlineData("WHERE a = ${clause}", "The variable clause cannot stand here, as its value is no name, number or text in quotes. Got: '1 OR 1 = 1'")]
-    [InlineData("WHERE a = ${said}", "The variable said cannot stand here, as its value is no name, number or text in quotes. Got: 'it's'")]
+    [InlineData(
+        "WHERE a = ${clause}",
+        "The variable clause cannot stand here, as its value is no name, number or text in quotes. Got: '1 OR 1 = 1'")]
+    [InlineData(
+        "WHERE a = ${said}",
+        "The variable said cannot stand here, as its value is no name, number or text in quotes. Got: 'it's'")]
     public void Take_no_clauses_from_variables(string text, string message) =>
         Assert.Equal(message, Assert.Throws<SqlException>(() => StatementTexts.Substitute(text, Variables)).Message);
 }

@@ -4,7 +4,9 @@ using Milena.Sql.Testing;
 
 namespace Milena.Sql.Tests.Parsing;
 
-/// <summary>Each statement is refused with the name of what is missing. The message's example gives the first row shown here.</summary>
+/// <summary>
+/// Each statement is refused with the name of what is missing. The message's example gives the first row shown here.
+/// </summary>
 public sealed class UnsupportedSyntaxTests
 {
     private const string Example = "Write, for example: ";
@@ -53,7 +55,8 @@ public sealed class UnsupportedSyntaxTests
     [InlineData("SELECT id FROM orders o, customers c", "list of sources", Joined)]
     [InlineData("SELECT id FROM orders JOIN customers USING (name)", "USING", Joined)]
     [InlineData("SELECT id FROM orders NATURAL JOIN customers", "NATURAL JOIN", Joined)]
-    [InlineData("SELECT COUNT(*) FROM orders GROUP BY GROUPING SETS ((customer), ())", "GROUPING SETS", """["Ann",200]""")]
+    [InlineData(
+        "SELECT COUNT(*) FROM orders GROUP BY GROUPING SETS ((customer), ())", "GROUPING SETS", """["Ann",200]""")]
     [InlineData("SELECT * FROM TABLE(TUMBLE(TABLE orders, DESCRIPTOR(ts), INTERVAL '1' HOUR))", "window in FROM", null)]
     [InlineData("WITH RECURSIVE r AS (SELECT id FROM orders) SELECT * FROM r", "RECURSIVE", Joined)]
     [InlineData("SELECT 1", "without FROM", null)]
@@ -63,7 +66,8 @@ public sealed class UnsupportedSyntaxTests
     [InlineData("UPDATE customers SET city = 'Oslo'", "UPDATE", null)]
     [InlineData("DELETE FROM orders WHERE id = 1", "DELETE", null)]
     [InlineData("INSERT INTO customers VALUES ('a', 'b'), ('c', 'd')", "several rows", null)]
-    [InlineData("INSERT INTO orders WITH (QUERY_ID='q') WITH a AS (SELECT * FROM orders) SELECT * FROM a", "WITH works", null)]
+    [InlineData(
+        "INSERT INTO orders WITH (QUERY_ID='q') WITH a AS (SELECT * FROM orders) SELECT * FROM a", "WITH works", null)]
     [InlineData("INSERT INTO orders SELECT * FROM (SELECT * FROM orders)", "query within another", null)]
     [InlineData("INSERT INTO orders SELECT * FROM orders UNION ALL SELECT * FROM orders", "UNION", null)]
     [InlineData("INSERT INTO orders SELECT * FROM orders CROSS JOIN customers", "CROSS JOIN", Joined)]
@@ -74,7 +78,10 @@ public sealed class UnsupportedSyntaxTests
     [InlineData("SELECT id FROM orders WHERE ts < CURRENT_TIMESTAMP", "CURRENT_TIMESTAMP", null)]
     [InlineData("SELECT DATEDIFF(day, ts, ts) FROM orders", "DATEDIFF", null)]
     [InlineData("SELECT customer, MEDIAN(amount) FROM orders GROUP BY customer", "MEDIAN", "[50]")]
-    [InlineData("CREATE TABLE t AS SELECT id, STRING_AGG(customer, ',') FROM orders GROUP BY id", "STRING_AGG", """["Ann, Ann"]""")]
+    [InlineData(
+        "CREATE TABLE t AS SELECT id, STRING_AGG(customer, ',') FROM orders GROUP BY id",
+        "STRING_AGG",
+        """["Ann, Ann"]""")]
     [InlineData("SELECT RIGHT(customer, 2) FROM orders", "RIGHT", """["nn"]""")]
     public void Is_refused_with_an_example_that_runs(string typed, string missing, string? firstRow)
     {
@@ -86,9 +93,15 @@ public sealed class UnsupportedSyntaxTests
     }
 
     [Theory]
-    [InlineData("SELECT {0}(amount) FROM orders", "LOWER UPPER LENGTH LEFT STRPOS LTRIM SPLIT_PART REGEXP_LIKE NVL IF MOD POW CEILING NOW CURDATE")]
-    [InlineData("SELECT {0}(amount) FROM orders", "YEAR DATE DATE_TRUNC TUMBLE DATE_ADD TO_CHAR TO_DATE TO_TIMESTAMP JSON_VALUE CARDINALITY ANY")]
-    [InlineData("SELECT {0}(amount) FROM orders", "UNNEST ARRAY_AGG COUNT_IF APPROX_DISTINCT FIRST LAST STDDEV VARIANCE ROLLUP")]
+    [InlineData(
+        "SELECT {0}(amount) FROM orders",
+        "LOWER UPPER LENGTH LEFT STRPOS LTRIM SPLIT_PART REGEXP_LIKE NVL IF MOD POW CEILING NOW CURDATE")]
+    [InlineData(
+        "SELECT {0}(amount) FROM orders",
+        "YEAR DATE DATE_TRUNC TUMBLE DATE_ADD TO_CHAR TO_DATE TO_TIMESTAMP JSON_VALUE CARDINALITY ANY")]
+    [InlineData(
+        "SELECT {0}(amount) FROM orders",
+        "UNNEST ARRAY_AGG COUNT_IF APPROX_DISTINCT FIRST LAST STDDEV VARIANCE ROLLUP")]
     [InlineData("SELECT CAST(amount AS {0}) FROM orders", "TEXT FLOAT NUMERIC DECIMAL SMALLINT LONG BOOL DATETIME")]
     public void Has_functions_and_types_with_other_names(string typed, string names) => Assert.All(
         names.Split(' '), name => Assert.NotNull(RunExample(string.Format(null, typed, name), name)["rows"]![0]![0]));
@@ -97,7 +110,10 @@ public sealed class UnsupportedSyntaxTests
     public void Reserves_no_words_and_hides_no_other_mistakes()
     {
         Assert.NotNull(Run("SELECT id AS interval, LEN(customer) over, amount ilike FROM orders top")["rows"]);
-        Assert.Contains("expected a value", (string?)Run("SELECT id IS DISTINCT FROM amount, FROM orders")["error"], StringComparison.Ordinal);
+        Assert.Contains(
+            "expected a value",
+            (string?)Run("SELECT id IS DISTINCT FROM amount, FROM orders")["error"],
+            StringComparison.Ordinal);
     }
 
     private static JsonNode RunExample(string typed, string missing)
@@ -106,7 +122,10 @@ public sealed class UnsupportedSyntaxTests
         Assert.Contains(Example, message, StringComparison.Ordinal);
         var parts = message.Split(Example);
         Assert.Contains(missing, parts[0], StringComparison.Ordinal);
-        var result = Run(parts[1].Split(' ')[0] is "SELECT" or "CREATE" or "INSERT" ? parts[1] : $"SELECT {parts[1]} AS result FROM orders");
+        var result = Run(
+            parts[1].Split(' ')[0] is "SELECT" or "CREATE" or "INSERT"
+                ? parts[1]
+                : $"SELECT {parts[1]} AS result FROM orders");
         Assert.True(result["error"] is null, $"{message}: {result["error"]}");
         return result;
     }

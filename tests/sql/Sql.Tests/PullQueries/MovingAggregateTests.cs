@@ -22,12 +22,14 @@ public sealed class MovingAggregateTests
     {
         const int Count = 20_000;
         var steps = 0;
-        var sum = new Aggregation(SqlType.Integer, [new Compiled(SqlType.Integer, _ => 1)], () => new FoldAccumulator((left, right) =>
-        {
-            steps++;
-            return (int)left + (int)right;
-        }));
-        var aggregate = new MovingAggregate(sum, [.. Enumerable.Repeat<object?[]>([], Count)], _run.Hold(), _run.Hold(), _run);
+        var sum = new Aggregation(
+            SqlType.Integer, [new Compiled(SqlType.Integer, _ => 1)], () => new FoldAccumulator((left, right) =>
+            {
+                steps++;
+                return (int)left + (int)right;
+            }));
+        var aggregate =
+            new MovingAggregate(sum, [.. Enumerable.Repeat<object?[]>([], Count)], _run.Hold(), _run.Hold(), _run);
         for (var index = 0; index < Count; index++)
         {
             var start = Math.Max(0, index - preceding);
@@ -43,17 +45,21 @@ public sealed class MovingAggregateTests
     [InlineData("numeric", "SUM AVG MIN MAX VAR_POP STDDEV", true)]
     [InlineData("float8", "COUNT MIN MAX", true)]
     [InlineData("float8", "SUM AVG STDDEV ARRAY_AGG JSON_AGG", false)]
-    public void Every_frame_has_exactly_the_result_of_adding_its_rows_in_order(string typeName, string names, bool isLinear)
+    public void Every_frame_has_exactly_the_result_of_adding_its_rows_in_order(
+        string typeName, string names, bool isLinear)
     {
         var random = new Random(1);
         var context = PlainSession.Of(new Catalog());
         var type = PgTypes.Find(typeName)!;
         var compiler = new PgCompiler(new Scope([new ScopeColumn(null, "x", type)]), context);
         string Number() => $"{random.Next(-9, 9)}{(type == SqlType.Integer ? "" : $".{random.Next(30)}")}";
-        var rows = Enumerable.Range(0, 200).Select(_ => new[] { random.Next(5) == 0 ? null : PgText.Parse(Number(), type, context) }).ToList();
+        var rows = Enumerable.Range(0, 200)
+            .Select(_ => new[] { random.Next(5) == 0 ? null : PgText.Parse(Number(), type, context) })
+            .ToList();
         foreach (var name in names.Split(' '))
         {
-            var function = PgAggregates.CreateAggregation(new Call(name, [new ColumnReference(null, "x")]), compiler, context);
+            var function = PgAggregates.CreateAggregation(
+                new Call(name, [new ColumnReference(null, "x")]), compiler, context);
             Assert.Equal(isLinear, function.Begin().IsAssociative);
             var aggregate = new MovingAggregate(function, rows, _run.Hold(), _run.Hold(), _run);
             var end = 0;

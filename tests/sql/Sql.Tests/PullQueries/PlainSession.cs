@@ -37,7 +37,8 @@ internal sealed class PlainSession(Catalog catalog) : IPgSession, IPgCatalog
 
     public Relation? FindRelation(string? schema, string name) => null;
 
-    public Source? FindSource(string? schema, string name) => catalog.Sources.Values.FirstOrDefault(source => PgNames.ToDisplayName(source.Name) == name);
+    public Source? FindSource(string? schema, string name) =>
+        catalog.Sources.Values.FirstOrDefault(source => PgNames.ToDisplayName(source.Name) == name);
 
     public long OidOf(SqlType regType, string name) => Array.IndexOf(Types, PgTypes.Find(name)) + 1;
 

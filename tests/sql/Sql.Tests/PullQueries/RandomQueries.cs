@@ -4,17 +4,28 @@ namespace Milena.Sql.Tests.PullQueries;
 /// <remarks>
 /// Where the meanings differ on purpose, the queries keep away:
 /// <list type="bullet">
-/// <item>A comparison with null is false here and unknown there, so that NOT stands only before what is never null, and no condition is a
-/// result.</item>
-/// <item>SUM and AVG of nothing are 0 here and null there, so that they get values that are never null, in groups that have rows.</item>
-/// <item>A division by zero makes all of an expression null here, and only the division there, so that none happens.</item>
-/// <item>A null that is joined to a text leaves the text here, and makes it null there, so that no text is null where it is joined.</item>
+/// <item>
+/// A comparison with null is false here and unknown there, so that NOT stands only before what is never null, and no
+/// condition is a result.
+/// </item>
+/// <item>
+/// SUM and AVG of nothing are 0 here and null there, so that they get values that are never null, in groups that have
+/// rows.
+/// </item>
+/// <item>
+/// A division by zero makes all of an expression null here, and only the division there, so that none happens.
+/// </item>
+/// <item>
+/// A null that is joined to a text leaves the text here, and makes it null there, so that no text is null where it is
+/// joined.
+/// </item>
 /// </list>
 /// </remarks>
 internal sealed class RandomQueries(int seed)
 {
     /// <summary>The columns of both tables. Only ID is never null, and never there twice.</summary>
-    public static readonly (string Name, string Type)[] Columns = [("ID", "INT"), ("K", "INT"), ("N", "INT"), ("D", "DOUBLE"), ("S", "STRING")];
+    public static readonly (string Name, string Type)[] Columns =
+        [("ID", "INT"), ("K", "INT"), ("N", "INT"), ("D", "DOUBLE"), ("S", "STRING")];
 
     private static readonly string[] Texts = ["", "A", "AB", "B", "BA", "C"];
 
@@ -68,7 +79,8 @@ internal sealed class RandomQueries(int seed)
                 var from = From(out var tables);
                 columns = _random.Next(1, 4);
                 var distinct = Flip() ? "" : "DISTINCT ";
-                var items = string.Join(", ", Enumerable.Range(0, columns).Select(index => $"{Value(tables)} AS C{index}"));
+                var items = string.Join(
+                    ", ", Enumerable.Range(0, columns).Select(index => $"{Value(tables)} AS C{index}"));
                 body = $"SELECT {distinct}{items} FROM {from}{Where(tables)}";
                 break;
         }
@@ -127,10 +139,14 @@ internal sealed class RandomQueries(int seed)
     {
         var from = From(out var tables);
         var groups = Enumerable.Range(0, _random.Next(1, 3)).Select(_ => Value(tables)).ToList();
-        var aggregates = Enumerable.Range(groups.Count, _random.Next(1, 4)).Select(index => $"{Aggregate(tables)} AS C{index}").ToList();
+        var aggregates = Enumerable.Range(groups.Count, _random.Next(1, 4))
+            .Select(index => $"{Aggregate(tables)} AS C{index}")
+            .ToList();
         var items = groups.Select((group, index) => $"{group} AS C{index}").Concat(aggregates);
         var by = groups.Select((group, index) => Pick(group, $"{index + 1}"));
-        var having = _random.Next(3) > 0 ? "" : $" HAVING {Pick("COUNT(*) > 1", $"MIN({Integer(tables)}) < 3", $"C{groups.Count} IS NOT NULL")}";
+        var having = _random.Next(3) > 0
+            ? ""
+            : $" HAVING {Pick("COUNT(*) > 1", $"MIN({Integer(tables)}) < 3", $"C{groups.Count} IS NOT NULL")}";
         return (
             $"SELECT {string.Join(", ", items)} FROM {from}{Where(tables)} GROUP BY {string.Join(", ", by)}{having}",
             groups.Count + aggregates.Count);
@@ -170,12 +186,18 @@ internal sealed class RandomQueries(int seed)
         };
     }
 
-    private string Value(string[] tables) => _random.Next(3) switch { 0 => Text(tables), 1 => Number(tables), _ => Integer(tables) };
+    private string Value(string[] tables) =>
+        _random.Next(3) switch { 0 => Text(tables), 1 => Number(tables), _ => Integer(tables) };
 
     private string Number(string[] tables) =>
         Flip()
             ? Integer(tables)
-            : _random.Next(3) switch { 0 => $"{Pick(tables)}.D", 1 => $"({Pick(tables)}.D * 2)", _ => $"({Pick(tables)}.D + {Pick(tables)}.N)" };
+            : _random.Next(3) switch
+            {
+                0 => $"{Pick(tables)}.D",
+                1 => $"({Pick(tables)}.D * 2)",
+                _ => $"({Pick(tables)}.D + {Pick(tables)}.N)",
+            };
 
     private string Integer(string[] tables, int depth = 0) => _random.Next(depth > 1 ? 4 : 7) switch
     {
@@ -189,5 +211,6 @@ internal sealed class RandomQueries(int seed)
     };
 
     /// <summary>Texts are joined without null: SQLite makes the whole null, and ksqlDB leaves that part out.</summary>
-    private string Text(string[] tables) => _random.Next(3) == 0 ? $"(COALESCE({Pick(tables)}.S, '') || '{Pick(Texts)}')" : $"{Pick(tables)}.S";
+    private string Text(string[] tables) =>
+        _random.Next(3) == 0 ? $"(COALESCE({Pick(tables)}.S, '') || '{Pick(Texts)}')" : $"{Pick(tables)}.S";
 }

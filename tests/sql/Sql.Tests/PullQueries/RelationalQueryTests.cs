@@ -14,7 +14,10 @@ using Milena.Support;
 
 namespace Milena.Sql.Tests.PullQueries;
 
-/// <summary>Joins, groups, windows and subqueries in PostgreSQL's dialect give the responses that <c>relations.txt</c> has from PostgreSQL.</summary>
+/// <summary>
+/// Joins, groups, windows and subqueries in PostgreSQL's dialect give the responses that <c>relations.txt</c> has from
+/// PostgreSQL.
+/// </summary>
 public sealed partial class RelationalQueryTests
 {
     private const string Streams = """
@@ -43,7 +46,10 @@ public sealed partial class RelationalQueryTests
         """.Split('\n', StringSplitOptions.TrimEntries).Select(line => line.Split(' ', 2)).ToLookup(parts => parts[0], parts => parts[1]);
 
     private static IEnumerable<(string Query, string[] Rows)> Cases =>
-        Case().Matches(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "PullQueries", "relations.txt")).ReplaceLineEndings("\n"))
+        Case()
+            .Matches(
+                File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "PullQueries", "relations.txt"))
+                    .ReplaceLineEndings("\n"))
             .Select(match => (match.Groups[1].Value, match.Groups[2].Captures.Select(row => row.Value).ToArray()));
 
     [Theory]
@@ -65,23 +71,38 @@ public sealed partial class RelationalQueryTests
     [SkippableFact]
     public void The_recorded_results_are_those_of_PostgreSQL()
     {
-        Skip.IfNot(TestProfile.IsNightly && PostgreSqlServer.IsInstalled, "It runs nightly, where PostgreSQL is installed.");
+        Skip.IfNot(
+            TestProfile.IsNightly && PostgreSqlServer.IsInstalled, "It runs nightly, where PostgreSQL is installed.");
         using var server = new PostgreSqlServer();
         var script = new StringBuilder($"SET timezone = 'UTC'; {Tables}\n");
         foreach (var (table, json) in Records.SelectMany(table => table.Select(json => (table.Key, json))))
         {
-            var row = Time().Replace(json, ms => $"\"{DateTime.UnixEpoch.AddMilliseconds(long.Parse(ms.Value, CultureInfo.InvariantCulture)):O}\"");
-            script.AppendLine(CultureInfo.InvariantCulture, $"INSERT INTO {table} SELECT * FROM json_populate_record(NULL::{table}, '{row}');");
+            var row = Time()
+                .Replace(
+                    json,
+                    ms => $"\"{DateTime.UnixEpoch.AddMilliseconds(long.Parse(ms.Value, CultureInfo.InvariantCulture)):O}\"");
+            script.AppendLine(
+                CultureInfo.InvariantCulture,
+                $"INSERT INTO {table} SELECT * FROM json_populate_record(NULL::{table}, '{row}');");
         }
 
-        script.AppendJoin("", Cases.Select(entry => $"\\echo @@\n{entry.Query};\n\\if :ERROR\n\\echo ERROR :SQLSTATE\n\\endif\n"));
-        string[] arguments = ["-XAtq", "-h", "127.0.0.1", "-p", $"{server.Port}", "-U", "postgres", "-P", "null=NULL", "-v", "VERBOSITY=sqlstate"];
-        using var psql = Process.Start(new ProcessStartInfo("psql", arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
+        script.AppendJoin(
+            "", Cases.Select(entry => $"\\echo @@\n{entry.Query};\n\\if :ERROR\n\\echo ERROR :SQLSTATE\n\\endif\n"));
+        string[] arguments =
+        [
+            "-XAtq", "-h", "127.0.0.1", "-p", $"{server.Port}", "-U", "postgres", "-P", "null=NULL", "-v",
+            "VERBOSITY=sqlstate",
+        ];
+        using var psql = Process.Start(
+            new ProcessStartInfo("psql", arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
         psql.StandardInput.Write(script);
         psql.StandardInput.Close();
         var results = psql.StandardOutput.ReadToEnd().Split("@@\n")[1..];
         Assert.Equal(Cases.Count(), results.Length);
-        Assert.Empty(Cases.Zip(results).SelectMany(entry => FindDifferences(entry.First.Query, entry.First.Rows, entry.Second.Split('\n')[..^1])));
+        Assert.Empty(
+            Cases.Zip(results)
+                .SelectMany(
+                    entry => FindDifferences(entry.First.Query, entry.First.Rows, entry.Second.Split('\n')[..^1])));
     }
 
     [Theory]
@@ -103,7 +124,10 @@ public sealed partial class RelationalQueryTests
     {
         var topics = new Topics(2) { Count = long.MaxValue };
         var error = await Assert.ThrowsAsync<SqlException>(async () => await Ask(
-            CreateEngine(), $"WITH RECURSIVE big AS (SELECT generate_series(1, 9000000000) AS g) {query}", topics, "100000").Rows.CountAsync());
+            CreateEngine(),
+            $"WITH RECURSIVE big AS (SELECT generate_series(1, 9000000000) AS g) {query}",
+            topics,
+            "100000").Rows.CountAsync());
         Assert.Equal("53200", error.State);
         Assert.Contains("more than 100000 bytes of memory", error.Message, StringComparison.Ordinal);
         Assert.Contains("'ksql.query.pull.max.bytes.held'", error.Message, StringComparison.Ordinal);
@@ -119,7 +143,8 @@ public sealed partial class RelationalQueryTests
         await using (var first = Ask(engine, query, topics, "1000000").Rows.GetAsyncEnumerator())
         {
             Assert.True(await first.MoveNextAsync());
-            var error = await Assert.ThrowsAsync<SqlException>(async () => await Ask(engine, query, topics, "1000000").Rows.CountAsync());
+            var error = await Assert.ThrowsAsync<SqlException>(
+                async () => await Ask(engine, query, topics, "1000000").Rows.CountAsync());
             Assert.Contains($"{ServiceMemory.Setting} (100000)", error.Message, StringComparison.Ordinal);
         }
 
@@ -134,7 +159,8 @@ public sealed partial class RelationalQueryTests
     [InlineData("10000", null)]
     [InlineData("1e4", null)]
     [InlineData("0.00499999999999999999999999999999", "0.00")]
-    public async Task A_record_is_left_out_for_a_decimal_that_does_not_fit_whether_or_not_the_query_needs_it(string number, string? amount)
+    public async Task A_record_is_left_out_for_a_decimal_that_does_not_fit_whether_or_not_the_query_needs_it(
+        string number, string? amount)
     {
         var engine = CreateEngine();
         var topics = new Topics(1) { Orders = [$"{{\"amount\": {number}}}"] };
@@ -145,10 +171,15 @@ public sealed partial class RelationalQueryTests
     [Theory]
     [InlineData("SELECT SUM(amount) FROM orders;")]
     [InlineData("SELECT city, SUM(amount) FROM orders GROUP BY city;")]
-    public async Task In_the_dialect_of_ksqlDB_a_sum_that_exceeds_its_decimal_type_is_an_error_of_the_statement(string query)
+    public async Task In_the_dialect_of_ksqlDB_a_sum_that_exceeds_its_decimal_type_is_an_error_of_the_statement(
+        string query)
     {
-        var topics = new Topics(1) { Orders = ["""{"city":"Oslo","amount":9999.99}""", """{"city":"Oslo","amount":0.01}"""] };
-        var error = await Assert.ThrowsAsync<SqlException>(async () => await CreateEngine().RunPullQuery(query, topics).Rows.CountAsync());
+        var topics = new Topics(1)
+        {
+            Orders = ["""{"city":"Oslo","amount":9999.99}""", """{"city":"Oslo","amount":0.01}"""],
+        };
+        var error = await Assert.ThrowsAsync<SqlException>(
+            async () => await CreateEngine().RunPullQuery(query, topics).Rows.CountAsync());
         Assert.Contains("CAST them to", error.Message, StringComparison.Ordinal);
     }
 
@@ -158,7 +189,11 @@ public sealed partial class RelationalQueryTests
         var topics = new Topics(2) { Orders = Enumerable.Repeat(Records["orders"], 300).SelectMany(orders => orders) };
         foreach (var from in new[] { "orders o, customers c", "customers c, orders o" })
         {
-            var rows = await Ask(CreateEngine(), $"SELECT count(*) FROM {from} WHERE o.customer = c.customer", topics, "5000").Rows.ToListAsync();
+            var rows = await Ask(
+                CreateEngine(),
+                $"SELECT count(*) FROM {from} WHERE o.customer = c.customer",
+                topics,
+                "5000").Rows.ToListAsync();
             Assert.Equal(1500L, Assert.Single(rows)[0]);
         }
     }
@@ -195,9 +230,13 @@ public sealed partial class RelationalQueryTests
         return engine;
     }
 
-    private static Milena.Sql.PullQueries.PullQueryResult Ask(Engine engine, string query, Topics topics, string? maxBytes = null) =>
+    private static Milena.Sql.PullQueries.PullQueryResult Ask(
+        Engine engine, string query, Topics topics, string? maxBytes = null) =>
         engine.Ask(
-            PgParser.ParseSelect(query), topics, new PgDialect(PlainSession.Of(engine.Catalog)), engine.Settings.With(Run.MaxBytesSetting, maxBytes));
+            PgParser.ParseSelect(query),
+            topics,
+            new PgDialect(PlainSession.Of(engine.Catalog)),
+            engine.Settings.With(Run.MaxBytesSetting, maxBytes));
 
     private static async Task<string[]> QueryAsync(Engine engine, string query, Topics topics)
     {
@@ -207,7 +246,10 @@ public sealed partial class RelationalQueryTests
             var context = PlainSession.Of(engine.Catalog);
             return await result.Rows
                 .Select(row => string.Join(
-                    '|', row.Zip(result.Columns, (value, column) => value is null ? "NULL" : PgText.Format(value, column.Type, context))))
+                    '|',
+                    row.Zip(
+                        result.Columns,
+                        (value, column) => value is null ? "NULL" : PgText.Format(value, column.Type, context))))
                 .ToArrayAsync();
         }
         catch (SqlException e)
@@ -216,7 +258,9 @@ public sealed partial class RelationalQueryTests
         }
     }
 
-    /// <summary>Has one partition for each topic, and divides it among several readers where the query allows that.</summary>
+    /// <summary>
+    /// Has one partition for each topic, and divides it among several readers where the query allows that.
+    /// </summary>
     private sealed class Topics(int readers) : ITopicReader
     {
         public ServiceMemory Memory { get; init; } = new(long.MaxValue);
@@ -226,19 +270,25 @@ public sealed partial class RelationalQueryTests
         /// <summary>What it reports as the number of records; null for the true one.</summary>
         public long? Count { get; init; }
 
-        public IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation) => GetRecords(source).ToAsyncEnumerable();
+        public IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation) =>
+            GetRecords(source).ToAsyncEnumerable();
 
-        public Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation) => Task.FromResult(Count ?? GetRecords(source).Length);
+        public Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation) =>
+            Task.FromResult(Count ?? GetRecords(source).Length);
 
         public Task<IReadOnlyList<IAsyncEnumerable<StoredRecord>>> SplitAsync(
             Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation) =>
             Task.FromResult<IReadOnlyList<IAsyncEnumerable<StoredRecord>>>(
                 [
                     .. OffsetSpan.Divide([new OffsetSpan(0, 0, GetRecords(source).Length)], readers, keepsPartitions)
-                        .Select(part => GetRecords(source)[(int)part[0].FromOffset..(int)part[0].EndOffset].ToAsyncEnumerable())
+                        .Select(
+                            part => GetRecords(source)[(int)part[0].FromOffset..(int)part[0].EndOffset].ToAsyncEnumerable())
                 ]);
 
         private StoredRecord[] GetRecords(Source source) =>
-            [.. (source.Topic == "orders" ? Orders : Records[source.Topic]).Select(json => new StoredRecord(null, Encoding.UTF8.GetBytes(json), 0))];
+            [
+                .. (source.Topic == "orders" ? Orders : Records[source.Topic])
+                    .Select(json => new StoredRecord(null, Encoding.UTF8.GetBytes(json), 0)),
+            ];
     }
 }

@@ -29,14 +29,18 @@ public sealed class SqliteComparisonTests
             var wanted = QuerySqlite(sqlite, sql);
             var text = $"Seed {seed}: {sql}";
             Assert.True(results[i].TryGetProperty("rows", out var rows), $"{text}\n{results[i]}");
-            var actual = rows.EnumerateArray().Select(row => string.Join(" ", row.EnumerateArray().Select(TextOf))).ToList();
+            var actual = rows.EnumerateArray()
+                .Select(row => string.Join(" ", row.EnumerateArray().Select(TextOf)))
+                .ToList();
             if (!isOrdered)
             {
                 wanted.Sort(StringComparer.Ordinal);
                 actual.Sort(StringComparer.Ordinal);
             }
 
-            Assert.True(wanted.SequenceEqual(actual), $"{text}\nSQLite: {string.Join(", ", wanted)}\nMilena: {string.Join(", ", actual)}");
+            Assert.True(
+                wanted.SequenceEqual(actual),
+                $"{text}\nSQLite: {string.Join(", ", wanted)}\nMilena: {string.Join(", ", actual)}");
         }
     }
 
@@ -51,7 +55,9 @@ public sealed class SqliteComparisonTests
             ["value"] = new JsonObject(
                 RandomQueries.Columns.Select(
                     (column, index) =>
-                        KeyValuePair.Create(column.Name, row[index] is null ? null : (JsonNode?)JsonSerializer.SerializeToNode(row[index])))),
+                        KeyValuePair.Create(
+                            column.Name,
+                            row[index] is null ? null : (JsonNode?)JsonSerializer.SerializeToNode(row[index])))),
         }));
         var jsonObject = new JsonObject
         {
@@ -75,7 +81,9 @@ public sealed class SqliteComparisonTests
             CreateCommand(connection, $"CREATE TABLE {name} ({string.Join(", ", columns)})").ExecuteNonQuery();
             foreach (var row in rows)
             {
-                var insert = CreateCommand(connection, $"INSERT INTO {name} VALUES ({string.Join(", ", row.Select((_, index) => $"$v{index}"))})");
+                var insert = CreateCommand(
+                    connection,
+                    $"INSERT INTO {name} VALUES ({string.Join(", ", row.Select((_, index) => $"$v{index}"))})");
                 for (var i = 0; i < row.Length; i++)
                 {
                     insert.Parameters.AddWithValue($"$v{i}", row[i] ?? DBNull.Value);
@@ -103,12 +111,13 @@ public sealed class SqliteComparisonTests
         var rows = new List<string>();
         while (reader.Read())
         {
-            rows.Add(string.Join(" ", Enumerable.Range(0, reader.FieldCount).Select(index => reader.GetValue(index) switch
-            {
-                DBNull => "null",
-                string text => $"'{text}'",
-                var number => TextOf(Convert.ToDouble(number, CultureInfo.InvariantCulture)),
-            })));
+            rows.Add(
+                string.Join(" ", Enumerable.Range(0, reader.FieldCount).Select(index => reader.GetValue(index) switch
+                {
+                    DBNull => "null",
+                    string text => $"'{text}'",
+                    var number => TextOf(Convert.ToDouble(number, CultureInfo.InvariantCulture)),
+                })));
         }
 
         return rows;
@@ -122,5 +131,6 @@ public sealed class SqliteComparisonTests
     };
 
     /// <summary>Averages may differ in their last digit. Zero has no sign.</summary>
-    private static string TextOf(double number) => (Math.Round(number, 9) + 0.0).ToString("R", CultureInfo.InvariantCulture);
+    private static string TextOf(double number) =>
+        (Math.Round(number, 9) + 0.0).ToString("R", CultureInfo.InvariantCulture);
 }

@@ -10,7 +10,8 @@ namespace Milena.Sql.Tests.PullQueries;
 /// <summary>What queries that end read, and how much of it they keep.</summary>
 public sealed class TopicScanTests
 {
-    private const string Stream = "CREATE STREAM s (id STRING KEY, v INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=1);";
+    private const string Stream =
+        "CREATE STREAM s (id STRING KEY, v INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=1);";
 
     [Theory]
     [InlineData("id = 'a'", "a")]
@@ -25,7 +26,10 @@ public sealed class TopicScanTests
     public async Task Only_the_keys_that_WHERE_names_are_read_of_a_table(string where, string? keys)
     {
         var topics = new Topics(0);
-        await QueryRowsAsync($"SELECT * FROM t WHERE {where};", topics, "CREATE TABLE t AS SELECT id, COUNT(*) AS n FROM s GROUP BY id;");
+        await QueryRowsAsync(
+            $"SELECT * FROM t WHERE {where};",
+            topics,
+            "CREATE TABLE t AS SELECT id, COUNT(*) AS n FROM s GROUP BY id;");
         Assert.Equal(keys?.Split(' ') ?? [null!], topics.Keys);
     }
 
@@ -36,7 +40,9 @@ public sealed class TopicScanTests
     {
         var topics = new Topics(0);
         await QueryRowsAsync(
-            $"SELECT * FROM t WHERE {where};", topics, "CREATE STREAM two (id INT, line INT) WITH (KAFKA_TOPIC='two', FORMAT='JSON', PARTITIONS=1);",
+            $"SELECT * FROM t WHERE {where};",
+            topics,
+            "CREATE STREAM two (id INT, line INT) WITH (KAFKA_TOPIC='two', FORMAT='JSON', PARTITIONS=1);",
             "CREATE TABLE t AS SELECT id, line, COUNT(*) AS n FROM two GROUP BY id, line;");
         Assert.Equal([key], topics.Keys);
     }
@@ -85,7 +91,9 @@ public sealed class TopicScanTests
     public async Task The_first_rows_of_an_order_are_found_without_keeping_all()
     {
         var rows = await QueryRowsAsync(
-            "SELECT v FROM s ORDER BY v DESC LIMIT 2 OFFSET 1;", new Topics(10_000), "SET 'ksql.query.pull.max.rows.held' = '1100';");
+            "SELECT v FROM s ORDER BY v DESC LIMIT 2 OFFSET 1;",
+            new Topics(10_000),
+            "SET 'ksql.query.pull.max.rows.held' = '1100';");
         Assert.Equal([9998, 9997], rows.Select(row => row[0]));
     }
 
@@ -125,7 +133,8 @@ public sealed class TopicScanTests
         return engine.RunPullQuery(query, topics);
     }
 
-    private static async Task<List<object?[]>> QueryRowsAsync(string query, ITopicReader topics, params string[] statements) =>
+    private static async Task<List<object?[]>> QueryRowsAsync(
+        string query, ITopicReader topics, params string[] statements) =>
         await Ask(query, topics, statements).Rows.ToListAsync();
 
     /// <summary>Has records with the keys and values 0, 1, 2 …, and remembers what was read.</summary>
@@ -135,7 +144,8 @@ public sealed class TopicScanTests
 
         public int Read { get; private set; }
 
-        public async IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, [EnumeratorCancellation] CancellationToken cancellation)
+        public async IAsyncEnumerable<StoredRecord> ReadAsync(
+            Source source, byte[]? key, [EnumeratorCancellation] CancellationToken cancellation)
         {
             Keys.Add(key is null ? null : Encoding.UTF8.GetString(key));
             for (var i = 0; i < count; i++)
@@ -143,7 +153,8 @@ public sealed class TopicScanTests
                 cancellation.ThrowIfCancellationRequested();
                 Read++;
                 onRead?.Invoke(Read);
-                yield return new StoredRecord(Encoding.UTF8.GetBytes($"{i}"), Encoding.UTF8.GetBytes($"{{\"V\": {i}}}"), i);
+                yield return new StoredRecord(
+                    Encoding.UTF8.GetBytes($"{i}"), Encoding.UTF8.GetBytes($"{{\"V\": {i}}}"), i);
             }
 
             await Task.CompletedTask;

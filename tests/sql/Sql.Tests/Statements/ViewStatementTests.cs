@@ -24,7 +24,8 @@ public sealed class ViewStatementTests : IDisposable
 
     [Theory]
     [InlineData("TABLE x AS SELECT k, COUNT(*) AS c FROM s GROUP BY k", "classic", "`K` STRING KEY, `C` BIGINT")]
-    [InlineData("STREAM x AS SELECT s.n, name FROM s JOIN t ON s.n = t.id", "classic", "`N` INTEGER KEY, `NAME` STRING")]
+    [InlineData(
+        "STREAM x AS SELECT s.n, name FROM s JOIN t ON s.n = t.id", "classic", "`N` INTEGER KEY, `NAME` STRING")]
     [InlineData("TABLE x AS SELECT * FROM keyed", "classic", "`K` STRING KEY, `N` BIGINT")]
     [InlineData("TABLE x AS SELECT AVG(n) AS mean FROM s GROUP BY k HAVING mean > 20", "ksql", "`MEAN` DOUBLE")]
     [InlineData("TABLE x AS SELECT * FROM bag", "ksql", "`N` BIGINT")]
@@ -32,12 +33,23 @@ public sealed class ViewStatementTests : IDisposable
     [InlineData("TABLE x AS SELECT s.n, t.id FROM s JOIN t ON s.k = t.name", "ksql", "`N` INTEGER, `ID` INTEGER")]
     [InlineData("TABLE x AS SELECT COUNT(DISTINCT n) AS c, k FROM s GROUP BY k", "ksql", "`K` STRING KEY, `C` BIGINT")]
     [InlineData("TABLE x AS SELECT n FROM s ORDER BY n LIMIT 3 /* top */ EMIT CHANGES", "ksql", "`N` INTEGER")]
-    [InlineData("STREAM `x` WITH (VALUE_FORMAT='AVRO') AS SELECT n FROM s UNION ALL SELECT n FROM s", "ksql", "`N` INTEGER")]
-    [InlineData("TABLE x AS SELECT k, sum(n) FILTER (WHERE n > 1) FROM s GROUP BY k", "postgres", "`K` STRING KEY, `SUM` BIGINT")]
-    [InlineData("TABLE x AS SELECT n::text FROM s WHERE n IN (SELECT count(*) AS c FROM s GROUP BY k HAVING c > 1)", "postgres", "`N` STRING")]
+    [InlineData(
+        "STREAM `x` WITH (VALUE_FORMAT='AVRO') AS SELECT n FROM s UNION ALL SELECT n FROM s", "ksql", "`N` INTEGER")]
+    [InlineData(
+        "TABLE x AS SELECT k, sum(n) FILTER (WHERE n > 1) FROM s GROUP BY k",
+        "postgres",
+        "`K` STRING KEY, `SUM` BIGINT")]
+    [InlineData(
+        "TABLE x AS SELECT n::text FROM s WHERE n IN (SELECT count(*) AS c FROM s GROUP BY k HAVING c > 1)",
+        "postgres",
+        "`N` STRING")]
     [InlineData("STREAM x AS SELECT n AS topic, n::text FROM s", "postgres", "`TOPIC` INTEGER, `N` STRING")]
-    [InlineData("STREAM `x` AS SELECT n::numeric AS \"Exact\", $$-$$ AS sign FROM s", "postgres", "`Exact` DOUBLE, `SIGN` STRING")]
-    public void A_query_gets_the_first_planner_and_dialect_that_takes_its_syntax(string statement, string planner, string schema)
+    [InlineData(
+        "STREAM `x` AS SELECT n::numeric AS \"Exact\", $$-$$ AS sign FROM s",
+        "postgres",
+        "`Exact` DOUBLE, `SIGN` STRING")]
+    public void A_query_gets_the_first_planner_and_dialect_that_takes_its_syntax(
+        string statement, string planner, string schema)
     {
         Run($"-- A comment.\nCREATE {statement};");
         var query = _engine.Queries[^1];
@@ -63,20 +75,32 @@ public sealed class ViewStatementTests : IDisposable
     [InlineData("CREATE MATERIALIZED VIEW x AS SELECT n, current_user FROM s", "current")]
     [InlineData("CREATE MATERIALIZED VIEW x AS SELECT * FROM topics.s", "CREATE STREAM")]
     [InlineData("CREATE MATERIALIZED VIEW x AS SELECT * FROM pg_class", "system table")]
-    [InlineData("CREATE MATERIALIZED VIEW x AS SELECT id FROM t WHERE id IN (SELECT count(*) AS id FROM s HAVING id > 1)", "the outer row")]
-    [InlineData("CREATE MATERIALIZED VIEW x AS SELECT n FROM TABLE(TUMBLE(TABLE s, DESCRIPTOR(rowtime), INTERVAL '1' MINUTE))", "FROM tumble(")]
-    [InlineData("CREATE MATERIALIZED VIEW x AS SELECT k, count(*) FROM s WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY k", "FROM tumble(")]
+    [InlineData(
+        "CREATE MATERIALIZED VIEW x AS SELECT id FROM t WHERE id IN (SELECT count(*) AS id FROM s HAVING id > 1)",
+        "the outer row")]
+    [InlineData(
+        "CREATE MATERIALIZED VIEW x AS SELECT n FROM TABLE(TUMBLE(TABLE s, DESCRIPTOR(rowtime), INTERVAL '1' MINUTE))",
+        "FROM tumble(")]
+    [InlineData(
+        "CREATE MATERIALIZED VIEW x AS SELECT k, count(*) FROM s WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY k",
+        "FROM tumble(")]
     [InlineData("CREATE MATERIALIZED VIEW x AS SELECT n FROM session(s, rowtime, '1 minute')", "WINDOW SESSION")]
-    [InlineData("CREATE MATERIALIZED VIEW x AS SELECT k, count(*) FROM s GROUP BY k EMIT ON WINDOW CLOSE", "EMIT FINAL")]
-    [InlineData("CREATE MATERIALIZED VIEW x AS SELECT n FROM s JOIN t FOR SYSTEM_TIME AS OF s.rowtime ON n = id", "CREATE STREAM")]
-    [InlineData("CREATE MATERIALIZED VIEW x AS SELECT n FROM s QUALIFY row_number() OVER (ORDER BY n) = 1", "in a subquery")]
+    [InlineData(
+        "CREATE MATERIALIZED VIEW x AS SELECT k, count(*) FROM s GROUP BY k EMIT ON WINDOW CLOSE", "EMIT FINAL")]
+    [InlineData(
+        "CREATE MATERIALIZED VIEW x AS SELECT n FROM s JOIN t FOR SYSTEM_TIME AS OF s.rowtime ON n = id",
+        "CREATE STREAM")]
+    [InlineData(
+        "CREATE MATERIALIZED VIEW x AS SELECT n FROM s QUALIFY row_number() OVER (ORDER BY n) = 1", "in a subquery")]
     [InlineData("CREATE MATERIALIZED VIEW other.x AS SELECT n FROM s", "schema public")]
     [InlineData("CREATE MATERIALIZED VIEW x WITH (fillfactor = 70) AS SELECT n FROM s", "not FILLFACTOR")]
     [InlineData("CREATE MATERIALIZED VIEW x WITH (grace_period = '1 month') AS SELECT n FROM s", "no months")]
     [InlineData("CREATE MATERIALIZED VIEW x WITH (kafka_topic = 't') AS SELECT n FROM s", "cannot be shared")]
     [InlineData("CREATE STREAM x WITH (KAFKA_TOPIC='KEYED') AS SELECT * FROM s", "cannot be shared")]
     [InlineData("CREATE STREAM x WITH (VALUE_FORMAT='AVRO') AS SELECT n::numeric FROM s", "Only the VALUE_FORMAT JSON")]
-    [InlineData("CREATE TABLE x WITH (KEY_FORMAT='KAFKA') AS SELECT k, COUNT(DISTINCT n) AS c FROM s GROUP BY k", "written as JSON")]
+    [InlineData(
+        "CREATE TABLE x WITH (KEY_FORMAT='KAFKA') AS SELECT k, COUNT(DISTINCT n) AS c FROM s GROUP BY k",
+        "written as JSON")]
     [InlineData("CREATE STREAM x AS SELECT n FROM s ORDER BY n LIMIT 1", "Write CREATE TABLE")]
     [InlineData("CREATE STREAM x AS SELECT n FROM s LIMIT 1", "takes no LIMIT")]
     [InlineData("CREATE STREAM x AS SELECT n::text, nothing FROM s", "PostgreSQL's dialect")]
@@ -85,7 +109,9 @@ public sealed class ViewStatementTests : IDisposable
     [InlineData("CREATE STREAM x AS SELECT * FROM (SELECT n FROM s WINDOW TUMBLING (SIZE 1))", "unit of time")]
     [InlineData("CREATE STREAM x AS SELECT n FROM s EMIT", "CHANGES or FINAL")]
     [InlineData("CREATE STREAM x AS SELECT `N`, rank() OVER (ORDER BY n) FROM s", "PostgreSQL's dialect")]
-    [InlineData("CREATE TABLE x (k STRING PRIMARY KEY, n BIGINT) WITH (KAFKA_TOPIC='KEYED', FORMAT='JSON')", "CREATE SOURCE TABLE")]
+    [InlineData(
+        "CREATE TABLE x (k STRING PRIMARY KEY, n BIGINT) WITH (KAFKA_TOPIC='KEYED', FORMAT='JSON')",
+        "CREATE SOURCE TABLE")]
     [InlineData("INSERT INTO keyed VALUES ('a', 1)", "takes no INSERT")]
     [InlineData("ALTER TABLE keyed ADD COLUMN more INT", "takes no ALTER")]
     [InlineData("DROP MATERIALIZED VIEW t", "Use DROP TABLE")]
@@ -101,7 +127,10 @@ public sealed class ViewStatementTests : IDisposable
     [Fact]
     public void A_terminated_view_can_be_dropped_without_its_topic()
     {
-        Assert.Contains("Use DROP MATERIALIZED VIEW", Assert.Throws<SqlException>(() => Run("DROP TABLE keyed;")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "Use DROP MATERIALIZED VIEW",
+            Assert.Throws<SqlException>(() => Run("DROP TABLE keyed;")).Message,
+            StringComparison.Ordinal);
         Run("TERMINATE ALL; DROP TABLE IF EXISTS `KEYED`;");
         Assert.DoesNotContain(_engine.Sources, source => source.Name == "KEYED");
         Assert.NotNull(_host.PartitionsOf("KEYED"));
@@ -119,10 +148,12 @@ public sealed class ViewStatementTests : IDisposable
         Assert.Equal("""5.001 {"AVG":2.0000000000000000}""", LastOf("MEANS"));
         var rounded = _engine.RunPullQuery("SELECT * FROM means WHERE seen = '1970-01-01T00:00:00.005';", _host);
         Assert.Equal([5L, 2.0], Assert.Single(rounded.Rows.ToBlockingEnumerable()));
-        Assert.Equal([1L], Assert.Single(_engine.RunPullQuery("SELECT * FROM bag;", _host).Rows.ToBlockingEnumerable()));
+        Assert.Equal(
+            [1L], Assert.Single(_engine.RunPullQuery("SELECT * FROM bag;", _host).Rows.ToBlockingEnumerable()));
 
         string LastOf(string topic) => _host.Records.Where(record => record.Topic == topic)
-            .Select(record => $"{Encoding.UTF8.GetString(record.Key!)} {Encoding.UTF8.GetString(record.Value!)}").Last();
+            .Select(record => $"{Encoding.UTF8.GetString(record.Key!)} {Encoding.UTF8.GetString(record.Value!)}")
+            .Last();
     }
 
     [Fact]
@@ -132,8 +163,10 @@ public sealed class ViewStatementTests : IDisposable
             CREATE MATERIALIZED VIEW timed AS SELECT rowtime - interval '1 ms' AS rowtime, n AS windowstart FROM s;
             INSERT INTO s (ROWTIME, n) VALUES (5, 2);
             """);
-        Assert.Equal([4L, 2], Assert.Single(_engine.RunPullQuery("SELECT * FROM timed;", _host).Rows.ToBlockingEnumerable()));
-        var push = PushPlan.Of((Select)_engine.Parse("SELECT * FROM timed EMIT CHANGES;")[0], _engine.Catalog, _engine.Functions);
+        Assert.Equal(
+            [4L, 2], Assert.Single(_engine.RunPullQuery("SELECT * FROM timed;", _host).Rows.ToBlockingEnumerable()));
+        var push = PushPlan.Of(
+            (Select)_engine.Parse("SELECT * FROM timed EMIT CHANGES;")[0], _engine.Catalog, _engine.Functions);
         Assert.Equal(["ROWTIME", "WINDOWSTART"], push.Columns.Select(column => column.Name));
     }
 

@@ -1,6 +1,8 @@
 namespace Milena.Sql.Tests.Views;
 
-/// <summary>Seeded queries and inputs. Each query within another has the columns k, g, v and t, so that all operators nest.</summary>
+/// <summary>
+/// Seeded queries and inputs. Each query within another has the columns k, g, v and t, so that all operators nest.
+/// </summary>
 /// <remarks>Rows that an order does not tell apart are equal, so each query has one result.</remarks>
 internal sealed class RandomViews(Random random)
 {
@@ -81,7 +83,8 @@ internal sealed class RandomViews(Random random)
             return $"SELECT {Columns} FROM {Pick("s", "s", "r", "u")}";
         }
 
-        string From(string name) => random.Next(5) == 0 ? $"{Pick("s", "r", "u")} {name}" : $"({Rows(depth - 1, isPostgres)}) {name}";
+        string From(string name) =>
+            random.Next(5) == 0 ? $"{Pick("s", "r", "u")} {name}" : $"({Rows(depth - 1, isPostgres)}) {name}";
         Func<string>[] plain =
         [
             () => $"SELECT {Columns} FROM {From("x")} WHERE {Condition("x")}",
@@ -123,7 +126,11 @@ internal sealed class RandomViews(Random random)
         () => $"SELECT DISTINCT ON (k) {Columns} FROM {from("x")} ORDER BY k, t DESC, v, g",
         () => $"SELECT k, g, ({Neighbour()} OVER ({Partition()} ORDER BY t, v, k, g))::bigint AS v, t FROM {from("x")}",
         () => $"SELECT k, g, ({Pick("sum(v)", "count(v)", "min(v)", "last_value(v)")} OVER ({Partition()} ORDER BY t, v, k, g ROWS BETWEEN "
-            + Pick("2 PRECEDING AND CURRENT ROW", "3 PRECEDING AND 1 PRECEDING", "1 PRECEDING AND 2 FOLLOWING", "UNBOUNDED PRECEDING AND CURRENT ROW")
+            + Pick(
+                "2 PRECEDING AND CURRENT ROW",
+                "3 PRECEDING AND 1 PRECEDING",
+                "1 PRECEDING AND 2 FOLLOWING",
+                "UNBOUNDED PRECEDING AND CURRENT ROW")
             + $"))::bigint AS v, t FROM {from("x")}",
         () => $"SELECT k, g, ({Pick("sum(v)", "count(*) FILTER (WHERE k > 1)", "max(v + 1)")} OVER ({Partition()} {RangeFrame()}))::bigint AS v, t "
             + $"FROM {from("x")}",
@@ -145,7 +152,9 @@ internal sealed class RandomViews(Random random)
     ];
 
     private string Aggregate(bool isPostgres) => isPostgres
-        ? Pick("count(*)", "sum(v)::bigint", "min(v)", "max(v)", "count(DISTINCT v)", "count(*) FILTER (WHERE v > 9)", "sum(k)")
+        ? Pick(
+            "count(*)", "sum(v)::bigint", "min(v)", "max(v)", "count(DISTINCT v)", "count(*) FILTER (WHERE v > 9)",
+            "sum(k)")
         : Pick("COUNT(*)", "SUM(v)", "MIN(v)", "MAX(v)", "COUNT(DISTINCT v)");
 
     private string Having() => Pick("", "", "HAVING COUNT(*) > 2");
@@ -154,19 +163,27 @@ internal sealed class RandomViews(Random random)
         Pick($"{name}.v > 8", $"{name}.k <> 2", $"{name}.g IS NOT NULL", $"{name}.v % 2 = 0 OR {name}.k = 1", "k > 99");
 
     private string SetOperator(bool isPostgres) =>
-        isPostgres && random.Next(3) == 0 ? Pick("INTERSECT ALL", "EXCEPT ALL") : Pick("UNION ALL", "UNION ALL", "UNION", "INTERSECT", "EXCEPT");
+        isPostgres && random.Next(3) == 0
+            ? Pick("INTERSECT ALL", "EXCEPT ALL")
+            : Pick("UNION ALL", "UNION ALL", "UNION", "INTERSECT", "EXCEPT");
 
     private string JoinKind() => Pick("", "", "LEFT", "RIGHT", "FULL OUTER");
 
     private string Residual() => Pick("", "AND x.g = y.g", "AND x.v < y.v", "AND y.v > 10", "AND x.v > 10");
 
-    private string Partition() => Pick("", "PARTITION BY k", "PARTITION BY k", "PARTITION BY g", $"PARTITION BY {Window}");
+    private string Partition() =>
+        Pick("", "PARTITION BY k", "PARTITION BY k", "PARTITION BY g", $"PARTITION BY {Window}");
 
-    private string Neighbour() => Pick("lag(v)", "lag(v, 2, -1)", "lead(v)", "lead(k, 3)", "row_number()", "ntile(3)", "nth_value(v, 2)");
+    private string Neighbour() =>
+        Pick("lag(v)", "lag(v, 2, -1)", "lead(v)", "lead(k, 3)", "row_number()", "ntile(3)", "nth_value(v, 2)");
 
     private string RangeFrame() => Pick(
-        "", "ORDER BY t", "ORDER BY k DESC", "ORDER BY t RANGE BETWEEN interval '4 seconds' PRECEDING AND CURRENT ROW",
+        "",
+        "ORDER BY t",
+        "ORDER BY k DESC",
+        "ORDER BY t RANGE BETWEEN interval '4 seconds' PRECEDING AND CURRENT ROW",
         "ORDER BY t RANGE BETWEEN interval '1 second' PRECEDING AND interval '2 seconds' FOLLOWING",
         "ORDER BY v DESC RANGE BETWEEN 3 PRECEDING AND 1 PRECEDING",
-        "ORDER BY k GROUPS BETWEEN 1 PRECEDING AND CURRENT ROW", "ORDER BY t RANGE BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING");
+        "ORDER BY k GROUPS BETWEEN 1 PRECEDING AND CURRENT ROW",
+        "ORDER BY t RANGE BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING");
 }

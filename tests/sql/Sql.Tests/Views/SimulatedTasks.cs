@@ -16,7 +16,9 @@ internal sealed class SimulatedTasks
     private readonly Dictionary<TopicPartition, List<WrittenRecord>> _logs = [];
     private readonly List<Instance> _tasks = [];
 
-    /// <param name="inputs">The partition count of each input topic. Other topics that are not internal have one partition.</param>
+    /// <param name="inputs">
+    /// The partition count of each input topic. Other topics that are not internal have one partition.
+    /// </param>
     public SimulatedTasks(Topology topology, IReadOnlyDictionary<string, int> inputs, Random random)
     {
         _topology = topology;
@@ -32,7 +34,13 @@ internal sealed class SimulatedTasks
         {
             var topics = part.Sources.SelectMany(source => source.Topics).Select(names.ResolveTopic).ToList();
             _tasks.AddRange(Enumerable.Range(0, topics.Max(topic => _partitions[topic])).Select(number => new Instance(
-                this, part, number, [.. topics.Where(topic => number < _partitions[topic]).Select(topic => new TopicPartition(topic, number))])));
+                this,
+                part,
+                number,
+                [
+                    .. topics.Where(topic => number < _partitions[topic])
+                        .Select(topic => new TopicPartition(topic, number)),
+                ])));
         }
     }
 
@@ -118,7 +126,12 @@ internal sealed class SimulatedTasks
             _uncommitted.Written.Clear();
             _positions = _committed.ToDictionary();
             var context = new TaskContext(
-                Application, new(_part.Id, _number), this, TimeProvider.System, new Dictionary<string, IStateStore>(), _dropped)
+                Application,
+                new(_part.Id, _number),
+                this,
+                TimeProvider.System,
+                new Dictionary<string, IStateStore>(),
+                _dropped)
             {
                 HoldsUpdates = true,
                 MaxWaitingBytes = 1 << 20,
@@ -144,7 +157,9 @@ internal sealed class SimulatedTasks
                 var offset = _positions[input]++;
                 var log = _cluster.LogOf(input.Topic, _number);
                 var time = DateTimeOffset.FromUnixTimeMilliseconds(log[offset].TimestampMs);
-                _task.Add(new ConsumedRecord<byte[], byte[]>(input.Topic, _number, offset, time, log[offset].Key, log[offset].Value, []));
+                _task.Add(
+                    new ConsumedRecord<byte[], byte[]>(
+                        input.Topic, _number, offset, time, log[offset].Key, log[offset].Value, []));
                 _task.Process();
             }
 
@@ -170,12 +185,14 @@ internal sealed class SimulatedTasks
 
         public int PartitionsOf(string topic) => _cluster._partitions.GetValueOrDefault(topic, 1);
 
-        public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
+        public void Send<TKey, TValue>(
+            string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
             _uncommitted.Send(topic, partition, record, keys, values);
 
         public void Log(
             string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs,
-            IReadOnlyList<KeyValuePair<string, byte[]?>> headers) => _uncommitted.Log(topic, partition, key, value, timestampMs, headers);
+            IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
+                _uncommitted.Log(topic, partition, key, value, timestampMs, headers);
 
         private bool HasMore(TopicPartition input) => _positions[input] < _cluster.LogOf(input.Topic, _number).Count;
     }

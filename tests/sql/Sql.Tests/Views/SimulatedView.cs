@@ -24,7 +24,9 @@ internal sealed record InputRow(string Source, int Id, int? K, string? G, long? 
     public string Json => JsonSerializer.Serialize(new { K, G, V, T = TimeMs });
 }
 
-/// <summary>A view on the streams s and r and the table u, beside the same query asked once. Rows are compared as sorted texts.</summary>
+/// <summary>
+/// A view on the streams s and r and the table u, beside the same query asked once. Rows are compared as sorted texts.
+/// </summary>
 internal sealed class SimulatedView : IDisposable
 {
     private const string Output = "view";
@@ -86,8 +88,11 @@ internal sealed class SimulatedView : IDisposable
     {
         Tasks.Settle();
         var records = Tasks.LogOf(Output).AsEnumerable();
-        records = Plan.IsTable ? records.GroupBy(record => Convert.ToHexString(record.Key!)).Select(same => same.Last()) : records;
-        var rows = records.Where(record => record.Value is not null).Select(record => Encoding.UTF8.GetString(record.Value!));
+        records = Plan.IsTable
+            ? records.GroupBy(record => Convert.ToHexString(record.Key!)).Select(same => same.Last())
+            : records;
+        var rows = records.Where(record => record.Value is not null)
+            .Select(record => Encoding.UTF8.GetString(record.Value!));
         return [.. rows.Order(StringComparer.Ordinal)];
     }
 
@@ -95,7 +100,10 @@ internal sealed class SimulatedView : IDisposable
     {
         var result = _engine.Ask(_query, _host, _dialect);
         List<Column> columns = [.. result.Columns.Select(column => new Column(column.Name, column.Type))];
-        return [.. result.Rows.ToBlockingEnumerable().Select(row => FormatRow(row, columns)).Order(StringComparer.Ordinal)];
+        return
+        [
+            .. result.Rows.ToBlockingEnumerable().Select(row => FormatRow(row, columns)).Order(StringComparer.Ordinal),
+        ];
     }
 
     public void Dispose() => _host.Dispose();
@@ -122,5 +130,7 @@ internal sealed class SimulatedView : IDisposable
     }
 
     private string FormatRow(object?[] row, IReadOnlyList<Column> columns) =>
-        string.Join('|', row.Select((value, index) => value is null ? "null" : PgText.Format(value, columns[index].Type, _context)));
+        string.Join(
+            '|',
+            row.Select((value, index) => value is null ? "null" : PgText.Format(value, columns[index].Type, _context)));
 }

@@ -5,7 +5,9 @@ using Milena.Support;
 
 namespace Milena.Sql.Tests.Views;
 
-/// <summary>Random views on random input, with updates, deletions, late records, several partitions and killed tasks.</summary>
+/// <summary>
+/// Random views on random input, with updates, deletions, late records, several partitions and killed tasks.
+/// </summary>
 public sealed class ViewOracleTests
 {
     private const int QueriesPerSeed = 25;
@@ -28,10 +30,12 @@ public sealed class ViewOracleTests
     [InlineData("SELECT s.v, r.v FROM s JOIN tumble(r, t, '1 day') ON s.k = r.k AND s.t BETWEEN r.t AND window_end")]
     [InlineData("SELECT generate_series(k, (SELECT max(k) FROM s)) FROM u")]
     [InlineData("SELECT id FROM u WHERE g <> 'today'")]
-    [InlineData("SELECT id, (SELECT count(*) FROM s WHERE s.k = u.k AND u.v > 5), (SELECT count(*) FROM s WHERE u.v > 5) FROM u")]
+    [InlineData(
+        "SELECT id, (SELECT count(*) FROM s WHERE s.k = u.k AND u.v > 5), (SELECT count(*) FROM s WHERE u.v > 5) FROM u")]
     public void A_rare_query_equals_itself_asked_once(string sql)
     {
-        using var view = new SimulatedView(sql, [2, 1, 2], TimeSpan.FromMilliseconds(RandomViews.MaxLateMs), new Random(1));
+        using var view =
+            new SimulatedView(sql, [2, 1, 2], TimeSpan.FromMilliseconds(RandomViews.MaxLateMs), new Random(1));
         foreach (var rows in new RandomViews(new Random(3)).Inputs(50).Chunk(6))
         {
             Array.ForEach(rows, view.Write);
@@ -51,27 +55,45 @@ public sealed class ViewOracleTests
         foreach (var seed in TestProfile.Seeds(usual: 4, nightly: 200).Select(seed => 1000 + seed))
         {
             var (inputs, results) = Compare(seed, isPostgres: true);
-            var script = CreateLoadScript(inputs) + string.Concat(results.Select(result => $"{result.Sql};\nSELECT '{Separator}';\n"));
+            var script = CreateLoadScript(inputs)
+                + string.Concat(results.Select(result => $"{result.Sql};\nSELECT '{Separator}';\n"));
             var psql = ExternalProgram.Run(
-                new ProcessStartInfo("psql", ["-XqAt", "-P", "null=null", "-v", "ON_ERROR_STOP=1", $"postgres://postgres@127.0.0.1:{server.Port}"]),
+                new ProcessStartInfo(
+                    "psql",
+                    [
+                        "-XqAt",
+                        "-P",
+                        "null=null",
+                        "-v",
+                        "ON_ERROR_STOP=1",
+                        $"postgres://postgres@127.0.0.1:{server.Port}",
+                    ]),
                 Encoding.UTF8.GetBytes(script));
             Assert.True(psql.ExitCode == 0, psql.Error);
             foreach (var ((sql, rows), text) in results.Zip(psql.Output.Split($"{Separator}\n")))
             {
-                AssertEqual([.. text.Split('\n').SkipLast(1).Order(StringComparer.Ordinal)], rows, $"Seed {seed}, beside PostgreSQL: {sql}");
+                AssertEqual(
+                    [.. text.Split('\n').SkipLast(1).Order(StringComparer.Ordinal)],
+                    rows,
+                    $"Seed {seed}, beside PostgreSQL: {sql}");
             }
         }
     }
 
-    private static (List<InputRow> Inputs, List<(string Sql, List<string> Rows)> Results) Compare(int seed, bool isPostgres)
+    private static (List<InputRow> Inputs, List<(string Sql, List<string> Rows)> Results) Compare(
+        int seed, bool isPostgres)
     {
         var random = new Random(seed);
         var views = new RandomViews(random);
         var inputs = views.Inputs(InputRows);
         var results = new List<(string, List<string>)>();
-        foreach (var sql in Enumerable.Range(0, QueriesPerSeed).Select(_ => isPostgres ? views.Postgres() : views.Ksql()).ToList())
+        foreach (var sql in Enumerable.Range(0, QueriesPerSeed)
+            .Select(_ => isPostgres ? views.Postgres() : views.Ksql())
+            .ToList())
         {
-            int[] partitions = random.Next(3) == 0 ? [1, 1, 1] : [random.Next(1, 4), random.Next(1, 4), random.Next(1, 4)];
+            int[] partitions = random.Next(3) == 0
+                ? [1, 1, 1]
+                : [random.Next(1, 4), random.Next(1, 4), random.Next(1, 4)];
             TimeSpan? grace = random.Next(2) == 0 ? TimeSpan.FromMilliseconds(RandomViews.MaxLateMs) : null;
             var what = $"Seed {seed}, partitions {string.Join(' ', partitions)}, grace {grace}: {sql}";
             try
@@ -107,7 +129,8 @@ public sealed class ViewOracleTests
                 .Select(row => row.Replace("xxxxxxxxxx", "").Replace("yyyyyyyyyy", "")));
         if (!wanted.SequenceEqual(actual))
         {
-            Assert.Fail($"{what}\nThe view lacks:\n{FormatSurplus(wanted, actual)}\nIt has too many of:\n{FormatSurplus(actual, wanted)}");
+            Assert.Fail(
+                $"{what}\nThe view lacks:\n{FormatSurplus(wanted, actual)}\nIt has too many of:\n{FormatSurplus(actual, wanted)}");
         }
     }
 
@@ -116,9 +139,13 @@ public sealed class ViewOracleTests
         var script = new StringBuilder("SET jit = off;\n");
         foreach (var source in new[] { "s", "r", "u" })
         {
-            script.Append(CultureInfo.InvariantCulture, $"CREATE TEMPORARY TABLE {source} (k int, g text, v bigint, t timestamp);\n");
+            script.Append(
+                CultureInfo.InvariantCulture,
+                $"CREATE TEMPORARY TABLE {source} (k int, g text, v bigint, t timestamp);\n");
             var rows = inputs.Where(row => row.Source == source);
-            foreach (var row in source == "u" ? rows.GroupBy(row => row.Id).Select(same => same.Last()).Where(row => !row.IsDeletion) : rows)
+            foreach (var row in source == "u"
+                ? rows.GroupBy(row => row.Id).Select(same => same.Last()).Where(row => !row.IsDeletion)
+                : rows)
             {
                 script.Append(
                     CultureInfo.InvariantCulture,

@@ -5,7 +5,8 @@ namespace Milena.Sql.Tests.Views;
 public sealed class ViewPlanTests
 {
     private const long StartMs = 1_700_000_000_000;
-    private const string Counts = "SELECT k, window_start, count(*) AS n FROM tumble(s, t, interval '5 seconds') GROUP BY 1, 2";
+    private const string Counts =
+        "SELECT k, window_start, count(*) AS n FROM tumble(s, t, interval '5 seconds') GROUP BY 1, 2";
 
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
 
@@ -55,7 +56,9 @@ public sealed class ViewPlanTests
         using var unbounded = new SimulatedView(sql, [1, 1, 1], null, new Random(1));
         WriteSeconds(unbounded, 0, 100, new string('x', 1000));
         unbounded.Settle();
-        Assert.True(view.Tasks.StateEntries < unbounded.Tasks.StateEntries / 2, $"{view.Tasks.StateEntries} of {unbounded.Tasks.StateEntries}");
+        Assert.True(
+            view.Tasks.StateEntries < unbounded.Tasks.StateEntries / 2,
+            $"{view.Tasks.StateEntries} of {unbounded.Tasks.StateEntries}");
     }
 
     [Theory]
@@ -63,7 +66,8 @@ public sealed class ViewPlanTests
     [InlineData("t", 0)]
     public void A_growing_result_without_a_key_warns_unless_its_rows_close(string column, int warnings)
     {
-        using var view = new SimulatedView($"SELECT {column}, lag(v) OVER (ORDER BY t) FROM s", [1, 1, 1], Grace, new Random(1));
+        using var view =
+            new SimulatedView($"SELECT {column}, lag(v) OVER (ORDER BY t) FROM s", [1, 1, 1], Grace, new Random(1));
         Assert.Equal(warnings, view.Plan.Warnings.Count);
     }
 
@@ -81,7 +85,8 @@ public sealed class ViewPlanTests
 
     [Theory]
     [InlineData("SELECT k, count(*), max(v) FROM s GROUP BY k")]
-    [InlineData("SELECT * FROM (SELECT k, v, row_number() OVER (PARTITION BY k ORDER BY v DESC) AS n FROM s) x WHERE n <= 3")]
+    [InlineData(
+        "SELECT * FROM (SELECT k, v, row_number() OVER (PARTITION BY k ORDER BY v DESC) AS n FROM s) x WHERE n <= 3")]
     [InlineData("SELECT a.g, count(DISTINCT b.v) FROM u a JOIN u b USING (k) GROUP BY 1")]
     [InlineData("SELECT k + 1 FROM s WHERE v > 0")]
     public void State_that_follows_keys_or_tables_needs_no_warning(string sql)
@@ -100,19 +105,25 @@ public sealed class ViewPlanTests
     [InlineData("SELECT count(*) FROM hop(s, t, '-1 second', '1 second')", "positive stride")]
     [InlineData("SELECT date_trunc('fortnight', t) FROM s", "fortnight")]
     [InlineData("SELECT k FROM s WHERE date_trunc('fortnight', t) < t", "fortnight")]
-    [InlineData("SELECT k FROM u WHERE EXISTS (SELECT count(*) AS id FROM s GROUP BY g HAVING id > 1)", "names the outer row")]
+    [InlineData(
+        "SELECT k FROM u WHERE EXISTS (SELECT count(*) AS id FROM s GROUP BY g HAVING id > 1)", "names the outer row")]
     [InlineData("SELECT 1", "reads no stream or table")]
-    [InlineData("WITH RECURSIVE c AS (SELECT k FROM u UNION SELECT k + 1 FROM c WHERE k < 5) SELECT * FROM c", "WITH RECURSIVE")]
+    [InlineData(
+        "WITH RECURSIVE c AS (SELECT k FROM u UNION SELECT k + 1 FROM c WHERE k < 5) SELECT * FROM c",
+        "WITH RECURSIVE")]
     [InlineData("SELECT (SELECT count(*) FROM r WHERE r.v > s.v) FROM s", "by other than =")]
     [InlineData("SELECT (SELECT max(r.v + s.v) FROM r) FROM s", "names the outer row")]
     [InlineData("SELECT nothing FROM s", "\"nothing\" does not exist")]
-    [InlineData("SELECT id FROM u WHERE EXISTS (SELECT 1 FROM (SELECT 1 FROM s, r WHERE r.k = u.k) x)", "names the outer row")]
-    [InlineData("SELECT id FROM u WHERE k IN (SELECT s.k FROM s, r WHERE r.v = u.v UNION SELECT 1)", "names the outer row")]
+    [InlineData(
+        "SELECT id FROM u WHERE EXISTS (SELECT 1 FROM (SELECT 1 FROM s, r WHERE r.k = u.k) x)", "names the outer row")]
+    [InlineData(
+        "SELECT id FROM u WHERE k IN (SELECT s.k FROM s, r WHERE r.v = u.v UNION SELECT 1)", "names the outer row")]
     [InlineData("SELECT k FROM s WHERE (k, g) IN (SELECT k, g FROM u)", "Use EXISTS")]
     [InlineData("SELECT k FROM u WHERE t > 'yesterday'", "the time 'yesterday'")]
     [InlineData("SELECT max(timestamp 'now' - t) FROM u", "the time 'now'")]
     public void What_cannot_be_kept_current_is_refused_with_its_cause(string sql, string cause) =>
-        Assert.Contains(cause, Assert.Throws<SqlException>(() => new SimulatedView(sql, [1, 1, 1], null, new Random(1))).Message);
+        Assert.Contains(
+            cause, Assert.Throws<SqlException>(() => new SimulatedView(sql, [1, 1, 1], null, new Random(1))).Message);
 
     [Fact]
     public void A_group_by_another_time_than_event_time_gets_a_warning()
@@ -124,7 +135,8 @@ public sealed class ViewPlanTests
     [Fact]
     public void Having_takes_an_alias_that_is_no_column()
     {
-        using var view = Create("SELECT g, sum(v) AS total, max(v) AS v FROM s GROUP BY g HAVING total > 5 AND min(v) = 2");
+        using var view = Create(
+            "SELECT g, sum(v) AS total, max(v) AS v FROM s GROUP BY g HAVING total > 5 AND min(v) = 2");
         view.Write(new InputRow("s", 1, 1, "a", 2, StartMs));
         view.Write(new InputRow("s", 1, 1, "a", 4, StartMs));
         view.Write(new InputRow("s", 1, 1, "b", 2, StartMs));
@@ -141,13 +153,15 @@ public sealed class ViewPlanTests
         var rows = Enumerable.Range(0, 10).Select(k => new InputRow("s", k, k, "a", 2, StartMs + k)).ToList();
         rows.ForEach(row => view.Write("s", row.Id, row.Json, timeMs: 5));
         view.Settle();
-        Assert.Equal(rows.Select(row => row.TimeMs), view.Tasks.LogOf("view").Select(record => record.TimestampMs).Order());
+        Assert.Equal(
+            rows.Select(row => row.TimeMs), view.Tasks.LogOf("view").Select(record => record.TimestampMs).Order());
     }
 
     [Fact]
     public void A_value_that_cannot_be_computed_is_null_and_its_row_can_be_removed()
     {
-        using var view = new SimulatedView("SELECT g, max(10 / v), count(*) FROM u GROUP BY g", [1, 1, 1], null, new Random(1));
+        using var view =
+            new SimulatedView("SELECT g, max(10 / v), count(*) FROM u GROUP BY g", [1, 1, 1], null, new Random(1));
         view.Write(new InputRow("u", 1, 1, "a", 0, StartMs));
         Assert.Equal(["a|null|1"], view.Settle());
         view.Write(new InputRow("u", 1, 1, "a", 5, StartMs));
@@ -188,14 +202,19 @@ public sealed class ViewPlanTests
         using var view = new SimulatedView(sql, [1, 1, 1], null, random);
         for (var i = 0; i < 16; i++)
         {
-            view.Write(new InputRow("u", random.Next(7), 1, new string((char)('a' + random.Next(9)), 900_000), i, StartMs, IsDeletion: i % 5 == 4));
+            view.Write(
+                new InputRow(
+                    "u", random.Next(7), 1, new string((char)('a' + random.Next(9)), 900_000), i, StartMs,
+                    IsDeletion: i % 5 == 4));
             view.Tasks.RunRandomSteps(1);
         }
 
         Assert.Equal(view.AskOnce(), view.Settle());
     }
 
-    /// <summary>If any of this changes, the views that released versions have created lose or misread their state.</summary>
+    /// <summary>
+    /// If any of this changes, the views that released versions have created lose or misread their state.
+    /// </summary>
     [Fact]
     public void A_plan_and_the_names_and_bytes_of_its_state_stay_the_same()
     {
@@ -221,13 +240,22 @@ public sealed class ViewPlanTests
             """,
             string.Join('\n', view.Plan.Explain()));
         Assert.Equal(
-            ["TABLE-STORE-0", "KRELATION-JOIN-STORE-1", "KRELATION-AGGREGATE-STORE-2", "KRELATION-TOP-STORE-3", "KRELATION-TOP-STORE-4"],
+            [
+                "TABLE-STORE-0",
+                "KRELATION-JOIN-STORE-1",
+                "KRELATION-AGGREGATE-STORE-2",
+                "KRELATION-TOP-STORE-3",
+                "KRELATION-TOP-STORE-4",
+            ],
             view.Topology.Stores.Keys);
-        Assert.Equal(Enumerable.Range(0, 4).Select(number => $"KRELATION-{number}-repartition"), view.Topology.InternalTopics.Keys);
+        Assert.Equal(
+            Enumerable.Range(0, 4).Select(number => $"KRELATION-{number}-repartition"),
+            view.Topology.InternalTopics.Keys);
         Assert.Equal("4E5028EFAAC420D4", Convert.ToHexString(SHA256.HashData([.. stored]))[..16]);
     }
 
-    private static SimulatedView Create(string sql, TimeSpan? grace = null) => new(sql, [1, 1, 1], grace, new Random(1));
+    private static SimulatedView Create(string sql, TimeSpan? grace = null) =>
+        new(sql, [1, 1, 1], grace, new Random(1));
 
     private static void WriteSeconds(SimulatedView view, int first, int end, string text = "a")
     {

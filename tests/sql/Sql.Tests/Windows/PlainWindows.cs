@@ -7,7 +7,9 @@ namespace Milena.Sql.Tests.Windows;
 public sealed record Reading(string Sensor, int? Value, long Time);
 
 /// <summary>An entry of the table that the groups become.</summary>
-/// <param name="Results">COUNT(*), COUNT, SUM, MIN, MAX and LATEST_BY_OFFSET of the values; null once the window is gone.</param>
+/// <param name="Results">
+/// COUNT(*), COUNT, SUM, MIN, MAX and LATEST_BY_OFFSET of the values; null once the window is gone.
+/// </param>
 /// <param name="Time">The timestamp of the result record.</param>
 public sealed record Reported(string Sensor, long Start, long End, string? Results, long Time);
 
@@ -15,10 +17,13 @@ public sealed record Reported(string Sensor, long Start, long End, string? Resul
 /// Random records, a windowed query over them, and its expected results. The model keeps all records and aggregates
 /// them again for each result.
 /// </summary>
-/// <remarks>Times are multiples of <see cref="Tick"/>, so that records often lie right at the bounds of windows.</remarks>
+/// <remarks>
+/// Times are multiples of <see cref="Tick"/>, so that records often lie right at the bounds of windows.
+/// </remarks>
 public sealed class PlainWindows
 {
-    public const string Aggregates = "COUNT(*) AS a, COUNT(val) AS b, SUM(val) AS c, MIN(val) AS d, MAX(val) AS e, LATEST_BY_OFFSET(val) AS f";
+    public const string Aggregates =
+        "COUNT(*) AS a, COUNT(val) AS b, SUM(val) AS c, MIN(val) AS d, MAX(val) AS e, LATEST_BY_OFFSET(val) AS f";
 
     private const int Records = 50;
     private const int Tick = 500;
@@ -121,7 +126,13 @@ public sealed class PlainWindows
                 group.Add(reading);
                 if (!isFinal)
                 {
-                    Output.Add(new Reported(reading.Sensor, start, start + _size, FormatAggregates(group), group.Max(grouped => grouped.Time)));
+                    Output.Add(
+                        new Reported(
+                            reading.Sensor,
+                            start,
+                            start + _size,
+                            FormatAggregates(group),
+                            group.Max(grouped => grouped.Time)));
                 }
             }
         }
@@ -131,14 +142,15 @@ public sealed class PlainWindows
             Output.AddRange(groups.Where(group => group.Key.Start + _size + _grace <= now)
                 .Select(
                     group =>
-                        new Reported(group.Key.Sensor, group.Key.Start, group.Key.Start + _size, FormatAggregates(group.Value),
+                        new Reported(
+                            group.Key.Sensor, group.Key.Start, group.Key.Start + _size, FormatAggregates(group.Value),
                             group.Value.Max(reading => reading.Time))));
         }
     }
 
     /// <summary>
-    /// A record joins all sessions of its sensor that are no farther away than the gap, and makes one of them. Sessions that are closed take no part,
-    /// and a record that would begin such a one is late.
+    /// A record joins all sessions of its sensor that are no farther away than the gap, and makes one of them. Sessions
+    /// that are closed take no part, and a record that would begin such a one is late.
     /// </summary>
     private void ComputeSessions(bool isFinal)
     {
@@ -159,7 +171,8 @@ public sealed class PlainWindows
         {
             var reading = Input[i];
             now = Math.Max(now, reading.Time);
-            bool IsClosed(List<(int Number, Reading Reading)> session) => session.Max(entry => entry.Reading.Time) + _size + _grace < now;
+            bool IsClosed(List<(int Number, Reading Reading)> session) =>
+                session.Max(entry => entry.Reading.Time) + _size + _grace < now;
             var near = sessions.Where(
                 session => !IsClosed(session) && session[0].Reading.Sensor == reading.Sensor
                     && session.Exists(entry => Math.Abs(entry.Reading.Time - reading.Time) <= _size))
@@ -177,14 +190,17 @@ public sealed class PlainWindows
             {
                 // A session that keeps its bounds is not replaced.
                 Output.AddRange(
-                    near.Select(session => CreateResult(session, isGone: true)).Where(gone => (gone.Start, gone.End) != (reading.Time, reading.Time)));
+                    near.Select(session => CreateResult(session, isGone: true))
+                        .Where(gone => (gone.Start, gone.End) != (reading.Time, reading.Time)));
                 Output.Add(CreateResult(merged, isGone: false));
             }
         }
 
         if (isFinal)
         {
-            Output.AddRange(sessions.Select(session => CreateResult(session, isGone: false)).Where(reported => reported.End + _size + _grace < now));
+            Output.AddRange(
+                sessions.Select(session => CreateResult(session, isGone: false))
+                    .Where(reported => reported.End + _size + _grace < now));
         }
     }
 }

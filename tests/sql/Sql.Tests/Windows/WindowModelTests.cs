@@ -26,7 +26,9 @@ public sealed class WindowModelTests
             // Every other time, the groups are those of the records' keys.
             var group = seed % 2 == 0 ? "id" : "sensor";
             var query = $"{model.Clause}, seed {seed}";
-            var reported = Run(model, $"CREATE TABLE groups AS SELECT {group}, {PlainWindows.Aggregates} FROM readings {model.Clause} GROUP BY {group} EMIT {(isFinal ? "FINAL" : "CHANGES")};");
+            var reported = Run(
+                model,
+                $"CREATE TABLE groups AS SELECT {group}, {PlainWindows.Aggregates} FROM readings {model.Clause} GROUP BY {group} EMIT {(isFinal ? "FINAL" : "CHANGES")};");
             var wanted = model.Output;
             if (isFinal)
             {
@@ -63,7 +65,8 @@ public sealed class WindowModelTests
             })]),
         };
         using var result = JsonDocument.Parse(SqlTests.Run(jsonObject.ToJsonString()));
-        Assert.True(result.RootElement.GetProperty("error").ValueKind == JsonValueKind.Null, result.RootElement.GetRawText());
+        Assert.True(
+            result.RootElement.GetProperty("error").ValueKind == JsonValueKind.Null, result.RootElement.GetRawText());
         return [.. result.RootElement.GetProperty("records").EnumerateArray().Select(record => new Reported(
             record.GetProperty("key").GetString()!,
             record.GetProperty("window").GetProperty("start").GetInt64(),

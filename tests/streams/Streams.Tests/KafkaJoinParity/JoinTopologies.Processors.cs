@@ -13,7 +13,10 @@ internal static partial class JoinTopologies
             .AddSink<string, long>("totals", "out", ["count"])
             .AddSink<string, string>("signs", "out-2", ["sign"]),
         ["processor"] = () =>
-            Build(b => Stream(b.AddKeyValueStore<string, long>("counts"), "a").Process(() => new Counter(1500), ["counts"], "counting").To("out")),
+            Build(
+                b => Stream(b.AddKeyValueStore<string, long>("counts"), "a")
+                    .Process(() => new Counter(1500), ["counts"], "counting")
+                    .To("out")),
     };
 
     /// <summary>Counts keys, and tells all counts again and again.</summary>
@@ -50,6 +53,7 @@ internal static partial class JoinTopologies
 
     private sealed class Sign : Processor<string, long, string, string>
     {
-        public override void Process(Record<string, long> record) => Context.Forward(record.WithValue(record.Value < 0 ? "-" : "+"));
+        public override void Process(Record<string, long> record) =>
+            Context.Forward(record.WithValue(record.Value < 0 ? "-" : "+"));
     }
 }

@@ -5,7 +5,12 @@ namespace Milena.Streams.Tests.KafkaJoinParity;
 /// <summary>The topologies of <c>JoinTopologies.java</c>, by the same names.</summary>
 internal static partial class JoinTopologies
 {
-    public static IReadOnlyDictionary<string, Func<Topology>> All { get; } = new[] { Streams(), ForeignKeys(), Versions() }.SelectMany(some => some)
+    public static IReadOnlyDictionary<string, Func<Topology>> All { get; } = new[]
+    {
+        Streams(),
+        ForeignKeys(),
+        Versions(),
+    }.SelectMany(some => some)
         .ToDictionary(pair => pair.Key, pair => (Func<Topology>)(() => Build(pair.Value)))
         .Concat(Processors()).ToDictionary(pair => pair.Key, pair => pair.Value);
 
@@ -24,12 +29,15 @@ internal static partial class JoinTopologies
 
     private static JoinWindows Within(int difference, int grace) => JoinWindows.Of(Ms(difference), Ms(grace));
 
-    private static KStream<string, string> Stream(StreamsBuilder builder, string topic) => builder.Stream<string, string>(topic);
+    private static KStream<string, string> Stream(StreamsBuilder builder, string topic) =>
+        builder.Stream<string, string>(topic);
 
-    private static KTable<string, string> Table(StreamsBuilder builder, string topic) => builder.Table<string, string>(topic);
+    private static KTable<string, string> Table(StreamsBuilder builder, string topic) =>
+        builder.Table<string, string>(topic);
 
     private static KTable<string, string> Versioned(StreamsBuilder builder, string topic, int history) =>
-        builder.Table<string, string>(topic, store: new Materialized<string, string> { Name = "history-" + topic, History = Ms(history) });
+        builder.Table<string, string>(
+            topic, store: new Materialized<string, string> { Name = "history-" + topic, History = Ms(history) });
 
     private static KStream<string, string> Rekeyed(StreamsBuilder builder, string topic) =>
         Stream(builder, topic).SelectKey((_, v) => v is null or "7" ? null! : "n" + Number(v) % 3);
@@ -50,7 +58,10 @@ internal static partial class JoinTopologies
                 a.LeftJoin(Rekeyed(b, "c"), Both, Within(1000, 500)).To("out-2");
             },
             ["three-streams"] = b =>
-                Stream(b, "a").Join(Stream(b, "b"), Both, Within(3000, 0)).OuterJoin(Stream(b, "c"), Both, Within(3000, 500)).To("out"),
+                Stream(b, "a")
+                    .Join(Stream(b, "b"), Both, Within(3000, 0))
+                    .OuterJoin(Stream(b, "c"), Both, Within(3000, 500))
+                    .To("out"),
             ["stream-stream-join-counted"] = b =>
                 Stream(b, "a").Join(Stream(b, "b"), Both, Within(3000, 0)).GroupByKey().Count().ToStream().To("out"),
             ["stream-stream-join-with-keys"] = b =>
@@ -64,17 +75,29 @@ internal static partial class JoinTopologies
         };
         foreach (var (kind, join) in kinds)
         {
-            all.Add($"stream-stream-{kind}", b => join(Stream(b, "a"), Stream(b, "b"), Within(2000, 1000), null, null).To("out"));
-            all.Add($"stream-stream-{kind}-without-grace", b => join(Stream(b, "a"), Stream(b, "b"), Within(900, 0), null, null).To("out"));
-            all.Add($"stream-stream-{kind}-at-one-time", b => join(Stream(b, "a"), Stream(b, "b"), Within(1000, 2000), null, null).To("out"));
+            all.Add(
+                $"stream-stream-{kind}",
+                b => join(Stream(b, "a"), Stream(b, "b"), Within(2000, 1000), null, null).To("out"));
+            all.Add(
+                $"stream-stream-{kind}-without-grace",
+                b => join(Stream(b, "a"), Stream(b, "b"), Within(900, 0), null, null).To("out"));
+            all.Add(
+                $"stream-stream-{kind}-at-one-time",
+                b => join(Stream(b, "a"), Stream(b, "b"), Within(1000, 2000), null, null).To("out"));
             all.Add(
                 $"stream-stream-{kind}-before-and-after",
-                b => join(Stream(b, "a"), Stream(b, "b"), JoinWindows.Of(Ms(300), Ms(4000), Ms(500)), null, null).To("out"));
+                b => join(Stream(b, "a"), Stream(b, "b"), JoinWindows.Of(Ms(300), Ms(4000), Ms(500)), null, null)
+                    .To("out"));
             all.Add(
                 $"stream-stream-{kind}-only-after",
-                b => join(Stream(b, "a"), Stream(b, "b"), JoinWindows.Of(Ms(-1000), Ms(4000), Ms(500)), null, null).To("out"));
-            all.Add($"stream-stream-{kind}-of-new-keys", b => join(Rekeyed(b, "a"), Rekeyed(b, "b"), Within(1000, 1000), null, null).To("out"));
-            all.Add($"stream-stream-{kind}-named", b => join(Rekeyed(b, "a"), Stream(b, "b"), Within(1000, 1000), "pairs", "pair").To("out"));
+                b => join(Stream(b, "a"), Stream(b, "b"), JoinWindows.Of(Ms(-1000), Ms(4000), Ms(500)), null, null)
+                    .To("out"));
+            all.Add(
+                $"stream-stream-{kind}-of-new-keys",
+                b => join(Rekeyed(b, "a"), Rekeyed(b, "b"), Within(1000, 1000), null, null).To("out"));
+            all.Add(
+                $"stream-stream-{kind}-named",
+                b => join(Rekeyed(b, "a"), Stream(b, "b"), Within(1000, 1000), "pairs", "pair").To("out"));
             all.Add($"stream-itself-{kind}", b =>
             {
                 var a = Stream(b, "a");
@@ -94,20 +117,34 @@ internal static partial class JoinTopologies
     {
         ["foreign-join"] = b => Table(b, "a").Join(Table(b, "b"), v => Foreign(v), Both).ToStream().To("out"),
         ["foreign-left-join"] = b => Table(b, "a").LeftJoin(Table(b, "b"), v => Foreign(v), Both).ToStream().To("out"),
-        ["foreign-join-by-key-and-value"] = b => Table(b, "a").Join(Table(b, "b"), (k, v) => Foreign(k, v), Both).ToStream().To("out"),
-        ["foreign-left-join-by-key-and-value"] = b => Table(b, "a").LeftJoin(Table(b, "b"), (k, v) => Foreign(k, v), Both).ToStream().To("out"),
-        ["foreign-join-named"] = b => Table(b, "a").Join(Table(b, "b"), v => Foreign(v), Both, name: "owners").ToStream().To("out"),
-        ["foreign-join-kept"] = b => Table(b, "a").Join(Table(b, "b"), v => Foreign(v), Both, "pairs").ToStream().To("out"),
+        ["foreign-join-by-key-and-value"] = b =>
+            Table(b, "a").Join(Table(b, "b"), (k, v) => Foreign(k, v), Both).ToStream().To("out"),
+        ["foreign-left-join-by-key-and-value"] = b =>
+            Table(b, "a").LeftJoin(Table(b, "b"), (k, v) => Foreign(k, v), Both).ToStream().To("out"),
+        ["foreign-join-named"] = b =>
+            Table(b, "a").Join(Table(b, "b"), v => Foreign(v), Both, name: "owners").ToStream().To("out"),
+        ["foreign-join-kept"] = b =>
+            Table(b, "a").Join(Table(b, "b"), v => Foreign(v), Both, "pairs").ToStream().To("out"),
         ["foreign-left-join-counted"] = b =>
-            Table(b, "a").LeftJoin(Table(b, "b"), v => Foreign(v), Both).GroupBy((k, v) => (v, k)).Count().ToStream().To("out"),
+            Table(b, "a")
+                .LeftJoin(Table(b, "b"), v => Foreign(v), Both)
+                .GroupBy((k, v) => (v, k))
+                .Count()
+                .ToStream()
+                .To("out"),
         ["foreign-join-of-filtered"] = b =>
-            Table(b, "a").Filter((_, v) => Number(v) > 2).Join(Table(b, "b").MapValues(v => v + "!"), v => Foreign(v), Both).ToStream().To("out"),
+            Table(b, "a")
+                .Filter((_, v) => Number(v) > 2)
+                .Join(Table(b, "b").MapValues(v => v + "!"), v => Foreign(v), Both)
+                .ToStream()
+                .To("out"),
         ["foreign-join-with-itself"] = b =>
         {
             var a = Table(b, "a");
             a.Join(a, v => Foreign(v), Both).ToStream().To("out");
         },
-        ["two-foreign-joins"] = b => Table(b, "a").Join(Table(b, "b"), v => Foreign(v), (x, y) => $"{(Number(x) + Number(y)) % 10}")
+        ["two-foreign-joins"] = b => Table(b, "a")
+            .Join(Table(b, "b"), v => Foreign(v), (x, y) => $"{(Number(x) + Number(y)) % 10}")
             .LeftJoin(Table(b, "c"), v => Foreign(v), Both).ToStream().To("out"),
     };
 
@@ -118,19 +155,35 @@ internal static partial class JoinTopologies
         ["versioned-table-map-values"] = b => Versioned(b, "a", 4000).MapValues(v => v + "!").ToStream().To("out"),
         ["versioned-table-count"] = b => Versioned(b, "a", 4000).GroupBy((k, v) => (v, k)).Count().ToStream().To("out"),
         ["versioned-table-filter-count"] = b =>
-            Versioned(b, "a", 4000).Filter((_, v) => Number(v) > 4).GroupBy((k, v) => (v, k)).Count().ToStream().To("out"),
+            Versioned(b, "a", 4000)
+                .Filter((_, v) => Number(v) > 4)
+                .GroupBy((k, v) => (v, k))
+                .Count()
+                .ToStream()
+                .To("out"),
         ["versioned-reduce"] = b => Stream(b, "a").GroupByKey()
-            .Reduce((x, y) => x + y, new Materialized<string, string> { Name = "sums", History = Ms(3000) }).ToStream().To("out"),
+            .Reduce((x, y) => x + y, new Materialized<string, string> { Name = "sums", History = Ms(3000) })
+            .ToStream()
+            .To("out"),
         ["versioned-table-table-join"] = b => Versioned(b, "a", 4000).Join(Table(b, "b"), Both).ToStream().To("out"),
-        ["versioned-table-table-left-join"] = b => Versioned(b, "a", 4000).LeftJoin(Table(b, "b"), Both).ToStream().To("out"),
-        ["versioned-table-table-outer-join"] = b => Versioned(b, "a", 4000).OuterJoin(Table(b, "b"), Both).ToStream().To("out"),
-        ["versioned-foreign-join"] = b => Versioned(b, "a", 4000).Join(Versioned(b, "b", 4000), v => Foreign(v), Both).ToStream().To("out"),
+        ["versioned-table-table-left-join"] = b =>
+            Versioned(b, "a", 4000).LeftJoin(Table(b, "b"), Both).ToStream().To("out"),
+        ["versioned-table-table-outer-join"] = b =>
+            Versioned(b, "a", 4000).OuterJoin(Table(b, "b"), Both).ToStream().To("out"),
+        ["versioned-foreign-join"] = b =>
+            Versioned(b, "a", 4000).Join(Versioned(b, "b", 4000), v => Foreign(v), Both).ToStream().To("out"),
         ["stream-versioned-join"] = b => Stream(b, "a").Join(Versioned(b, "b", 6000), Both).To("out"),
         ["stream-versioned-left-join"] = b => Stream(b, "a").LeftJoin(Versioned(b, "b", 3000), Both).To("out"),
-        ["stream-versioned-join-of-mapped"] = b => Stream(b, "a").LeftJoin(Versioned(b, "b", 9000).MapValues(v => v + "!"), Both).To("out"),
-        ["stream-versioned-join-with-grace"] = b => Stream(b, "a").Join(Versioned(b, "b", 6000), Both, grace: Ms(2000)).To("out"),
-        ["stream-versioned-left-join-with-grace"] = b => Stream(b, "a").LeftJoin(Versioned(b, "b", 6000), Both, "prices", Ms(2000)).To("out"),
+        ["stream-versioned-join-of-mapped"] = b =>
+            Stream(b, "a").LeftJoin(Versioned(b, "b", 9000).MapValues(v => v + "!"), Both).To("out"),
+        ["stream-versioned-join-with-grace"] = b =>
+            Stream(b, "a").Join(Versioned(b, "b", 6000), Both, grace: Ms(2000)).To("out"),
+        ["stream-versioned-left-join-with-grace"] = b =>
+            Stream(b, "a").LeftJoin(Versioned(b, "b", 6000), Both, "prices", Ms(2000)).To("out"),
         ["stream-versioned-join-with-grace-of-new-keys"] = b =>
-            Stream(b, "a").SelectKey((_, v) => v is null ? "k0" : "k" + Number(v) % 4).Join(Versioned(b, "b", 6000), Both, grace: Ms(2000)).To("out"),
+            Stream(b, "a")
+                .SelectKey((_, v) => v is null ? "k0" : "k" + Number(v) % 4)
+                .Join(Versioned(b, "b", 6000), Both, grace: Ms(2000))
+                .To("out"),
     };
 }

@@ -5,8 +5,8 @@ using Milena.Streams.Testing;
 namespace Milena.Streams.Tests.KafkaJoinParity;
 
 /// <summary>
-/// Joins, tables with a history and processors with random records, against what Kafka Streams made of the same: <c>JoinTopologies.java</c> has
-/// recorded it.
+/// Joins, tables with a history and processors with random records, against what Kafka Streams made of the same:
+/// <c>JoinTopologies.java</c> has recorded it.
 /// </summary>
 /// <remarks>Internal topics are compared too: an application can be moved with what they hold.</remarks>
 public sealed class KafkaJoinTests
@@ -23,7 +23,8 @@ public sealed class KafkaJoinTests
     {
         foreach (var run in Recorded[topology])
         {
-            using var driver = new TopologyTestDriver(JoinTopologies.All[topology](), DateTimeOffset.FromUnixTimeMilliseconds(1000));
+            using var driver =
+                new TopologyTestDriver(JoinTopologies.All[topology](), DateTimeOffset.FromUnixTimeMilliseconds(1000));
             foreach (var input in run["inputs"]!.AsArray())
             {
                 driver.Send(
@@ -38,15 +39,20 @@ public sealed class KafkaJoinTests
                 var expected = topic.Select(record => record!.ToJsonString()).ToList();
                 // Some changelogs have no time of their own in Kafka Streams.
                 var hasTime = topic.First()![3] is not null;
-                var actual = driver.ReadAll<byte[], byte[]>(topic.Key).Select(record => FormatRecord(topic.Key, record, hasTime)).ToList();
+                var actual = driver.ReadAll<byte[], byte[]>(topic.Key)
+                    .Select(record => FormatRecord(topic.Key, record, hasTime))
+                    .ToList();
                 if (topology == "foreign-join-with-itself" && !IsInternal(topic.Key))
                 {
-                    // Only here do responses come too late, for which Milena writes a tombstone and Kafka Streams does not.
+                    // Only here do responses come too late, for which Milena writes a tombstone and Kafka Streams does
+                    // not.
                     expected = ChangesByKey(expected);
                     actual = ChangesByKey(actual);
                 }
 
-                Assert.Equal(string.Join('\n', expected), string.Join('\n', IsInternal(topic.Key) ? actual.Take(expected.Count) : actual));
+                Assert.Equal(
+                    string.Join('\n', expected),
+                    string.Join('\n', IsInternal(topic.Key) ? actual.Take(expected.Count) : actual));
             }
         }
     }
@@ -54,10 +60,12 @@ public sealed class KafkaJoinTests
     [Theory]
     [MemberData(nameof(Names))]
     public void Steps_stores_and_topics_have_the_names_of_Kafka_Streams(string topology) =>
-        Assert.Equal(Recorded[topology].First()["description"]!.GetValue<string>(), JoinTopologies.All[topology]().Describe());
+        Assert.Equal(
+            Recorded[topology].First()["description"]!.GetValue<string>(), JoinTopologies.All[topology]().Describe());
 
     [Fact]
-    public void Every_topology_is_recorded() => Assert.Equal(JoinTopologies.All.Keys.Order(), Recorded.Select(group => group.Key).Order());
+    public void Every_topology_is_recorded() =>
+        Assert.Equal(JoinTopologies.All.Keys.Order(), Recorded.Select(group => group.Key).Order());
 
     private static bool IsInternal(string topic) => topic.StartsWith("test-", StringComparison.Ordinal);
 
@@ -65,17 +73,19 @@ public sealed class KafkaJoinTests
     private static List<string> ChangesByKey(List<string> records)
     {
         var present = new HashSet<string?>();
-        return records.OrderBy(line => (string?)JsonNode.Parse(line)![1], StringComparer.Ordinal).ToList().FindAll(line =>
-        {
-            var record = JsonNode.Parse(line)!;
-            if (record[2] is null)
+        return records.OrderBy(line => (string?)JsonNode.Parse(line)![1], StringComparer.Ordinal)
+            .ToList()
+            .FindAll(line =>
             {
-                return present.Remove((string?)record[1]);
-            }
+                var record = JsonNode.Parse(line)!;
+                if (record[2] is null)
+                {
+                    return present.Remove((string?)record[1]);
+                }
 
-            present.Add((string?)record[1]);
-            return true;
-        });
+                present.Add((string?)record[1]);
+                return true;
+            });
     }
 
     private static string FormatRecord(string topic, Record<byte[], byte[]> record, bool hasTime)

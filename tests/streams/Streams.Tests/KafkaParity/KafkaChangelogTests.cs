@@ -4,7 +4,8 @@ using Milena.Streams.Testing;
 namespace Milena.Streams.Tests.KafkaParity;
 
 /// <summary>
-/// What stores write to their topics, so that an application of Kafka Streams can go on where one of these stopped, and the other way round.
+/// What stores write to their topics, so that an application of Kafka Streams can go on where one of these stopped, and
+/// the other way round.
 /// </summary>
 public sealed class KafkaChangelogTests
 {
@@ -36,7 +37,8 @@ public sealed class KafkaChangelogTests
             {
                 Assert.Equal(
                     expected!.AsObject().Select(entry => $"{topic} {entry.Key} {entry.Value}"),
-                    Compacted(driver.ReadAll<byte[], byte[]>(topic)).Select(entry => $"{topic} {entry.Key} {entry.Value}"));
+                    Compacted(driver.ReadAll<byte[], byte[]>(topic))
+                        .Select(entry => $"{topic} {entry.Key} {entry.Value}"));
             }
         }
     }

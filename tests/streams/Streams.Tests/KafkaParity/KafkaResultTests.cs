@@ -5,12 +5,16 @@ using Milena.Streams.Testing;
 namespace Milena.Streams.Tests.KafkaParity;
 
 /// <summary>
-/// Topologies with random records, late ones too, against what Kafka Streams made of the same: <c>RecordTopologies.java</c> has recorded it.
+/// Topologies with random records, late ones too, against what Kafka Streams made of the same:
+/// <c>RecordTopologies.java</c> has recorded it.
 /// </summary>
 public sealed class KafkaResultTests
 {
-    private static readonly ILookup<string, JsonNode> Recorded = Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "KafkaParity"), "*.jsonl")
-        .SelectMany(File.ReadLines).Select(line => JsonNode.Parse(line)!).ToLookup(run => run["topology"]!.GetValue<string>());
+    private static readonly ILookup<string, JsonNode> Recorded = Directory.GetFiles(
+        Path.Combine(AppContext.BaseDirectory, "KafkaParity"), "*.jsonl")
+        .SelectMany(File.ReadLines)
+        .Select(line => JsonNode.Parse(line)!)
+        .ToLookup(run => run["topology"]!.GetValue<string>());
 
     public static TheoryData<string> Names => [.. Recorded.Select(group => group.Key)];
 
@@ -34,7 +38,8 @@ public sealed class KafkaResultTests
 
             var expected = run["outputs"]!.AsArray().Select(record => record!.ToJsonString()).ToList();
             var topics = run["outputs"]!.AsArray().Select(record => record![0]!.GetValue<string>()).Distinct();
-            var actual = topics.SelectMany(topic => driver.ReadAll<byte[], byte[]>(topic).Select(record => FormatRecord(topic, record))).ToList();
+            var actual = topics.SelectMany(
+                topic => driver.ReadAll<byte[], byte[]>(topic).Select(record => FormatRecord(topic, record))).ToList();
             Assert.Equal(expected, actual);
         }
     }

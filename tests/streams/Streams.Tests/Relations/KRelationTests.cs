@@ -5,10 +5,14 @@ using Milena.Support;
 
 namespace Milena.Streams.Tests.Relations;
 
-/// <summary>Operators on groups of many pages, against LINQ on the current rows. SQL's view tests add partitions, batches and kills.</summary>
+/// <summary>
+/// Operators on groups of many pages, against LINQ on the current rows. SQL's view tests add partitions, batches and
+/// kills.
+/// </summary>
 public sealed class KRelationTests
 {
-    private static readonly Comparer<Sale> Best = Comparer<Sale>.Create((left, right) => (right.Amount, right.Id).CompareTo((left.Amount, left.Id)));
+    private static readonly Comparer<Sale> Best = Comparer<Sale>.Create(
+        (left, right) => (right.Amount, right.Id).CompareTo((left.Amount, left.Id)));
 
     public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 1, nightly: 20)];
 
@@ -17,7 +21,8 @@ public sealed class KRelationTests
     public void The_top_rows_follow_updates_and_deletions(int seed) => Compare(
         seed,
         sales => sales.GroupBy(sale => sale.Shop).Top(3, Best, (sale, rank) => $"{sale.Shop} {rank} {sale.Id}"),
-        sales => sales.GroupBy(sale => sale.Shop).SelectMany(shop => shop.Order(Best).Take(3).Select((sale, i) => $"{sale.Shop} {i + 1} {sale.Id}")));
+        sales => sales.GroupBy(sale => sale.Shop)
+            .SelectMany(shop => shop.Order(Best).Take(3).Select((sale, i) => $"{sale.Shop} {i + 1} {sale.Id}")));
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -25,7 +30,9 @@ public sealed class KRelationTests
         seed,
         sales => sales.GroupBy(sale => sale.Amount).Count((_, count) => count)
             .GroupBy(count => count).Count((count, amounts) => $"{count} {amounts}"),
-        sales => sales.CountBy(sale => sale.Amount).CountBy(amount => amount.Value).Select(count => $"{count.Key} {count.Value}"));
+        sales => sales.CountBy(sale => sale.Amount)
+            .CountBy(amount => amount.Value)
+            .Select(count => $"{count.Key} {count.Value}"));
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -49,8 +56,9 @@ public sealed class KRelationTests
             (sale, other) => $"{sale.Id} {other.Id}",
             (sale, other) => sale.Amount < other.Amount,
             unmatched: sale => $"{sale.Id}"),
-        sales => sales.SelectMany(sale => sales.Where(other => other.Id < 3 && other.Shop == sale.Shop && sale.Amount < other.Amount)
-            .Select(other => $"{sale.Id} {other.Id}").DefaultIfEmpty($"{sale.Id}")));
+        sales => sales.SelectMany(
+            sale => sales.Where(other => other.Id < 3 && other.Shop == sale.Shop && sale.Amount < other.Amount)
+                .Select(other => $"{sale.Id} {other.Id}").DefaultIfEmpty($"{sale.Id}")));
 
     [Fact]
     public void Upserts_have_one_record_for_an_update_and_a_tombstone_for_an_empty_group()
@@ -76,7 +84,9 @@ public sealed class KRelationTests
         SalesOf(builder).Map(_ => calls++).GroupBy(_ => 0).Top(1, Comparer<int>.Default).ToChanges<string>().To("out");
         using var driver = new TopologyTestDriver(builder.Build());
         driver.Send("sales", 1, new Sale(1, "Oslo", 5, ""));
-        Assert.Contains("different results for equal rows", Assert.Throws<StreamsException>(() => driver.Send<int, Sale>("sales", 1, null)).Message);
+        Assert.Contains(
+            "different results for equal rows",
+            Assert.Throws<StreamsException>(() => driver.Send<int, Sale>("sales", 1, null)).Message);
     }
 
     [Theory]
@@ -87,14 +97,20 @@ public sealed class KRelationTests
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("words").ToRelation(partitions: 1).Distinct();
         var context = new TaskContext(
-            "test", new TaskId(0, partition), new SingleInstanceOutput(), TimeProvider.System, new Dictionary<string, IStateStore>(),
+            "test",
+            new TaskId(0, partition),
+            new SingleInstanceOutput(),
+            TimeProvider.System,
+            new Dictionary<string, IStateStore>(),
             new DroppedRecords(NullLogger.Instance))
         {
             IsAtLeastOnce = isAtLeastOnce,
         };
         var task = new StreamTask(builder.Build(), builder.Build().Nodes, context, ErrorHandling.Fails);
         task.AddPartition(new("words", partition));
-        task.Add(new ConsumedRecord<byte[], byte[]>("words", partition, 0, DateTimeOffset.UnixEpoch, null, "a"u8.ToArray(), []));
+        task.Add(
+            new ConsumedRecord<byte[], byte[]>(
+                "words", partition, 0, DateTimeOffset.UnixEpoch, null, "a"u8.ToArray(), []));
         var error = Assert.Throws<StreamsException>(() =>
         {
             task.Open();
@@ -105,10 +121,12 @@ public sealed class KRelationTests
 
     private static int GetPreviousId(IReadOnlyList<Sale> rows, int index) => index == 0 ? -1 : rows[index - 1].Id;
 
-    private static KRelation<Sale> SalesOf(StreamsBuilder builder) => builder.Table<int, Sale>("sales").ToRelation(partitions: 1, (_, sale) => sale);
+    private static KRelation<Sale> SalesOf(StreamsBuilder builder) =>
+        builder.Table<int, Sale>("sales").ToRelation(partitions: 1, (_, sale) => sale);
 
     /// <summary>The table grows to trees of three levels, changes, and is emptied.</summary>
-    private static void Compare(int seed, Func<KRelation<Sale>, KRelation<string>> relation, Func<List<Sale>, IEnumerable<string>> model)
+    private static void Compare(
+        int seed, Func<KRelation<Sale>, KRelation<string>> relation, Func<List<Sale>, IEnumerable<string>> model)
     {
         const int Ids = 300;
         var random = new Random(seed);
@@ -131,7 +149,8 @@ public sealed class KRelationTests
 
             Assert.DoesNotContain(counts.Values, count => count < 0);
             Assert.Equal(
-                model([.. table.Values.OfType<Sale>()]).Order(), counts.SelectMany(row => Enumerable.Repeat(row.Key, (int)row.Value)).Order());
+                model([.. table.Values.OfType<Sale>()]).Order(),
+                counts.SelectMany(row => Enumerable.Repeat(row.Key, (int)row.Value)).Order());
         }
     }
 

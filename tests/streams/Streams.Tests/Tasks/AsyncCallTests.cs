@@ -145,7 +145,8 @@ public sealed class AsyncCallTests
     public void A_call_that_fails_for_good_stops_its_task_and_names_the_record()
     {
         using var driver = CreateDriver(
-            (_, _) => throw new IOException("the service is gone"), new AsyncCalls { RetryIf = error => error is not IOException });
+            (_, _) => throw new IOException("the service is gone"),
+            new AsyncCalls { RetryIf = error => error is not IOException });
         var error = Assert.Throws<StreamsException>(() => driver.Send("in", "a", "1"));
         Assert.Contains("in", error.Message, StringComparison.Ordinal);
         Assert.Contains("offset 0", error.Message, StringComparison.Ordinal);
@@ -156,7 +157,9 @@ public sealed class AsyncCallTests
     public void A_record_whose_call_fails_goes_to_the_dead_letters_and_the_next_of_its_key_goes_on()
     {
         var dead = new List<FailedRecord>();
-        using var task = Start(new AsyncCalls { Retries = 0 }, new ErrorHandling(_ => ErrorResponse.Fail, _ => ErrorResponse.Continue, dead.Add));
+        using var task = Start(
+            new AsyncCalls { Retries = 0 },
+            new ErrorHandling(_ => ErrorResponse.Fail, _ => ErrorResponse.Continue, dead.Add));
         task.Add("in", "a", "bad");
         task.Add("in", "a", "good");
         task.Run();
@@ -175,30 +178,40 @@ public sealed class AsyncCallTests
     public void A_call_that_takes_too_long_has_failed()
     {
         var never = new TaskCompletionSource<string>();
-        using var driver = CreateDriver((_, _) => never.Task, new AsyncCalls { Retries = 0, Timeout = TimeSpan.FromMilliseconds(10) });
-        Assert.IsType<TimeoutException>(Assert.Throws<StreamsException>(() => driver.Send("in", "a", "1")).InnerException);
+        using var driver = CreateDriver(
+            (_, _) => never.Task, new AsyncCalls { Retries = 0, Timeout = TimeSpan.FromMilliseconds(10) });
+        Assert.IsType<TimeoutException>(
+            Assert.Throws<StreamsException>(() => driver.Send("in", "a", "1")).InnerException);
     }
 
     [Fact]
     public void Records_with_new_keys_from_a_service_are_counted_by_them()
     {
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>("in").SelectAsync((key, value, _) => Task.FromResult((value, key))).GroupByKey().Count().ToStream().To("out");
+        builder.Stream<string, string>("in")
+            .SelectAsync((key, value, _) => Task.FromResult((value, key)))
+            .GroupByKey()
+            .Count()
+            .ToStream()
+            .To("out");
         using var driver = new TopologyTestDriver(builder.Build());
         driver.Send("in", "a", "x");
         driver.Send("in", "b", "x");
-        Assert.Equal([("x", 1L), ("x", 2L)], driver.ReadAll<string, long>("out").Select(record => (record.Key, record.Value)));
+        Assert.Equal(
+            [("x", 1L), ("x", 2L)], driver.ReadAll<string, long>("out").Select(record => (record.Key, record.Value)));
     }
 
     [Fact]
     public void Limits_that_make_no_sense_are_refused()
     {
         var stream = new StreamsBuilder().Stream<string, string>("in");
-        Assert.Throws<ArgumentOutOfRangeException>(() => stream.MapValuesAsync((value, _) => Task.FromResult(value), new AsyncCalls { Limit = 0 }));
+        Assert.Throws<ArgumentOutOfRangeException>(
+            () => stream.MapValuesAsync((value, _) => Task.FromResult(value), new AsyncCalls { Limit = 0 }));
         Assert.Throws<ArgumentOutOfRangeException>(
             () => stream.MapValuesAsync((value, _) => Task.FromResult(value), new AsyncCalls { Retries = -1 }));
         Assert.Throws<ArgumentOutOfRangeException>(
-            () => stream.MapValuesAsync((value, _) => Task.FromResult(value), new AsyncCalls { Timeout = TimeSpan.Zero }));
+            () => stream.MapValuesAsync(
+                (value, _) => Task.FromResult(value), new AsyncCalls { Timeout = TimeSpan.Zero }));
     }
 
     private static Topology BuildTopology(Func<string, CancellationToken, Task<string>> call, AsyncCalls options)
@@ -208,9 +221,11 @@ public sealed class AsyncCallTests
         return builder.Build();
     }
 
-    private static TopologyTestDriver CreateDriver(Func<string, CancellationToken, Task<string>> call, AsyncCalls options) => new(BuildTopology(call, options));
+    private static TopologyTestDriver CreateDriver(
+        Func<string, CancellationToken, Task<string>> call, AsyncCalls options) => new(BuildTopology(call, options));
 
-    private static long PositionOf(TestTask task) => task.Task.Positions.Single(position => position.Key == new TopicPartition("in", 0)).Value.Offset;
+    private static long PositionOf(TestTask task) =>
+        task.Task.Positions.Single(position => position.Key == new TopicPartition("in", 0)).Value.Offset;
 
     private TestTask Start(AsyncCalls options, ErrorHandling? errors = null)
     {

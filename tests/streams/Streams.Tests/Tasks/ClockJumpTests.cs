@@ -10,7 +10,10 @@ public sealed class ClockJumpTests
     private sealed class EachMinute : Processor<string, string, string, string>
     {
         public override void Open() =>
-            Context.Schedule(TimeSpan.FromMinutes(1), PunctuationTime.Clock, now => Context.Forward(new Record<string, string>("minute", "", now)));
+            Context.Schedule(
+                TimeSpan.FromMinutes(1),
+                PunctuationTime.Clock,
+                now => Context.Forward(new Record<string, string>("minute", "", now)));
 
         public override void Process(Record<string, string> record)
         {
@@ -20,11 +23,20 @@ public sealed class ClockJumpTests
     [Fact]
     public void Scheduled_actions_go_on_within_their_interval_however_the_clock_jumps()
     {
-        var topology = new Topology().AddSource<string, string>("source", "in").AddProcessor("clock", () => new EachMinute(), "source")
+        var topology = new Topology()
+            .AddSource<string, string>("source", "in")
+            .AddProcessor("clock", () => new EachMinute(), "source")
             .AddSink<string, string>("sink", "out", ["clock"]);
         using var driver = new TopologyTestDriver(topology, Start);
         foreach (var jump
-            in new[] { TimeSpan.Zero, TimeSpan.FromDays(400), TimeSpan.FromDays(-800), TimeSpan.FromSeconds(-90), TimeSpan.FromDays(400) })
+            in new[]
+            {
+                TimeSpan.Zero,
+                TimeSpan.FromDays(400),
+                TimeSpan.FromDays(-800),
+                TimeSpan.FromSeconds(-90),
+                TimeSpan.FromDays(400),
+            })
         {
             driver.Advance(jump);
             // Calls that were missed are not made up for.
@@ -39,7 +51,10 @@ public sealed class ClockJumpTests
     public void What_is_late_after_a_record_of_the_far_future_is_counted()
     {
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>("in").GroupByKey().WindowedBy(TimeWindows.Tumbling(TimeSpan.FromMinutes(1))).Count("counts")
+        builder.Stream<string, string>("in")
+            .GroupByKey()
+            .WindowedBy(TimeWindows.Tumbling(TimeSpan.FromMinutes(1)))
+            .Count("counts")
             .ToStream((window, _) => window.Key).To("out");
         using var driver = new TopologyTestDriver(builder.Build(), Start);
         driver.Send("in", "a", "x", Start);
@@ -58,8 +73,14 @@ public sealed class ClockJumpTests
         builder.Stream<string, string>(
                 "in",
                 timestamps: (record, partitionTime) =>
-                    partitionTime >= DateTimeOffset.UnixEpoch && record.Timestamp > partitionTime.AddHours(1) ? partitionTime : record.Timestamp)
-            .GroupByKey().WindowedBy(TimeWindows.Tumbling(TimeSpan.FromMinutes(1))).Count("counts").ToStream((window, _) => window.Key).To("out");
+                    partitionTime >= DateTimeOffset.UnixEpoch && record.Timestamp > partitionTime.AddHours(1)
+                        ? partitionTime
+                        : record.Timestamp)
+            .GroupByKey()
+            .WindowedBy(TimeWindows.Tumbling(TimeSpan.FromMinutes(1)))
+            .Count("counts")
+            .ToStream((window, _) => window.Key)
+            .To("out");
         using var driver = new TopologyTestDriver(builder.Build(), Start);
         driver.Send("in", "a", "x", Start);
         driver.Send("in", "a", "a device that is a year ahead", Start.AddYears(1));

@@ -29,7 +29,8 @@ public sealed class CustomStoreTests
         using var second = new TestTask(builder.Build());
         first.Logged.ForEach(entry => second.Task.Stores["names"].Restore(entry.Key, entry.Value, entry.TimestampMs));
         Assert.Equal(2, maps.Count);
-        Assert.All(maps, map => Assert.Equal([0, 0, 0, 0, 0, 0, 0, 7, (byte)'y'], Assert.Single(map.Scan(null, null)).Value));
+        Assert.All(
+            maps, map => Assert.Equal([0, 0, 0, 0, 0, 0, 0, 7, (byte)'y'], Assert.Single(map.Scan(null, null)).Value));
     }
 
     [Fact]
@@ -47,8 +48,12 @@ public sealed class CustomStoreTests
         };
         var builder = new StreamsBuilder();
         builder.Table<string, string>("in", store: store);
-        Assert.Contains("has to be empty", Assert.Throws<StreamsException>(() => new TestTask(builder.Build())).Message, StringComparison.Ordinal);
-        Assert.Throws<ArgumentException>(() => new StreamsBuilder().AddKeyValueStore(store with { History = TimeSpan.FromHours(1) }));
+        Assert.Contains(
+            "has to be empty",
+            Assert.Throws<StreamsException>(() => new TestTask(builder.Build())).Message,
+            StringComparison.Ordinal);
+        Assert.Throws<ArgumentException>(
+            () => new StreamsBuilder().AddKeyValueStore(store with { History = TimeSpan.FromHours(1) }));
     }
 
     [Fact]
@@ -69,7 +74,9 @@ public sealed class CustomStoreTests
 
         var store = new Materialized<string, string> { OwnStore = OpenOnlyOnce };
         var builder = new StreamsBuilder();
-        builder.Table<string, string>("in", store: store with { Name = "first" }).ToStream().ToTable(store: store with { Name = "second" });
+        builder.Table<string, string>("in", store: store with { Name = "first" })
+            .ToStream()
+            .ToTable(store: store with { Name = "second" });
 
         Assert.Throws<IOException>(() => new TestTask(builder.Build()));
         Assert.True(first.IsDisposed);

@@ -6,7 +6,9 @@ using Milena.Model;
 
 namespace Milena.Streams.Tests.Tasks;
 
-/// <summary>A foreign-key join in four tasks, whose messages to each other arrive in any order that topics allow.</summary>
+/// <summary>
+/// A foreign-key join in four tasks, whose messages to each other arrive in any order that topics allow.
+/// </summary>
 public sealed class ForeignKeyJoinTests
 {
     [Theory]
@@ -29,7 +31,9 @@ public sealed class ForeignKeyJoinTests
                 }
 
                 var isReference = random.Next(2) == 0;
-                var (topic, table, key) = isReference ? ("a", references, $"a{random.Next(2)}") : ("b", names, $"b{random.Next(3)}");
+                var (topic, table, key) = isReference
+                    ? ("a", references, $"a{random.Next(2)}")
+                    : ("b", names, $"b{random.Next(3)}");
                 string? value = null;
                 if (random.Next(4) != 0)
                 {
@@ -38,7 +42,12 @@ public sealed class ForeignKeyJoinTests
                 }
 
                 table[key] = value;
-                tasks.Send(topic, null, Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value), sender: -1);
+                tasks.Send(
+                    topic,
+                    null,
+                    Encoding.UTF8.GetBytes(key),
+                    value is null ? null : Encoding.UTF8.GetBytes(value),
+                    sender: -1);
             }
 
             while (tasks.Deliver())
@@ -46,11 +55,16 @@ public sealed class ForeignKeyJoinTests
             }
 
             var expected = references.Where(entry => entry.Value is not null)
-                .Select(entry => (entry.Key, Value: Join(entry.Value!, names.GetValueOrDefault(KeyOf(entry.Value!) ?? ""), isLeft)))
+                .Select(
+                    entry => (entry.Key,
+                        Value: Join(entry.Value!, names.GetValueOrDefault(KeyOf(entry.Value!) ?? ""), isLeft)))
                 .Where(entry => entry.Value is not null);
             Assert.True(
                 expected.Order()
-                    .SequenceEqual(tasks.Results.Where(entry => entry.Value is not null).Select(entry => (entry.Key, entry.Value)).Order()),
+                    .SequenceEqual(
+                        tasks.Results.Where(entry => entry.Value is not null)
+                            .Select(entry => (entry.Key, entry.Value))
+                            .Order()),
                 $"Seed {seed}: expected {string.Join(", ", expected.Order())}, and got {string.Join(", ", tasks.Results)}.");
         }
     }
@@ -59,7 +73,8 @@ public sealed class ForeignKeyJoinTests
 
     private static string? KeyOf(string reference) => reference.Split('/')[0] is { Length: > 0 } key ? key : null;
 
-    private static string? Join(string reference, string? name, bool isLeft) => name is null && !isLeft ? null : $"{reference}+{name}";
+    private static string? Join(string reference, string? name, bool isLeft) =>
+        name is null && !isLeft ? null : $"{reference}+{name}";
 
     private static Topology BuildTopology(bool isLeft)
     {
@@ -73,7 +88,10 @@ public sealed class ForeignKeyJoinTests
         return builder.Build();
     }
 
-    /// <summary>Two tasks for each part of a topology. What one task sends to a partition stays in order; what several send mixes.</summary>
+    /// <summary>
+    /// Two tasks for each part of a topology. What one task sends to a partition stays in order; what several send
+    /// mixes.
+    /// </summary>
     private sealed class Tasks
     {
         private readonly List<StreamTask> _tasks = [];
@@ -90,7 +108,11 @@ public sealed class ForeignKeyJoinTests
                 {
                     var output = new Output(this, _tasks.Count);
                     var context = new TaskContext(
-                        "test", new TaskId(part.Id, partition), output, TimeProvider.System, new Dictionary<string, IStateStore>(),
+                        "test",
+                        new TaskId(part.Id, partition),
+                        output,
+                        TimeProvider.System,
+                        new Dictionary<string, IStateStore>(),
                         new DroppedRecords(NullLogger.Instance));
                     var task = new StreamTask(topology, part.Nodes, context, ErrorHandling.Fails);
                     task.Open();
@@ -133,7 +155,9 @@ public sealed class ForeignKeyJoinTests
             var (key, value) = queue.Dequeue();
             var task = _tasks.Single(task => task.Id.Partition == partition && task.Reads(topic));
             task.AddPartition(new TopicPartition(topic, partition));
-            task.Add(new ConsumedRecord<byte[], byte[]>(topic, partition, _sent++, DateTimeOffset.UnixEpoch, key, value, []));
+            task.Add(
+                new ConsumedRecord<byte[], byte[]>(
+                    topic, partition, _sent++, DateTimeOffset.UnixEpoch, key, value, []));
             while (task.Process())
             {
             }
@@ -146,7 +170,8 @@ public sealed class ForeignKeyJoinTests
     {
         public int PartitionsOf(string topic) => 2;
 
-        public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
+        public void Send<TKey, TValue>(
+            string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
             tasks.Send(topic, partition, BytesOf(record.MaybeKey, keys), BytesOf(record.MaybeValue, values), sender);
 
         public void Log(

@@ -4,7 +4,9 @@ namespace Milena.Streams.Tests.Tasks;
 
 public sealed class JoinStoreTests
 {
-    /// <summary>A task that is restored from its changelogs makes of the rest what the first task would have made.</summary>
+    /// <summary>
+    /// A task that is restored from its changelogs makes of the rest what the first task would have made.
+    /// </summary>
     [Theory]
     [InlineData("stream-stream-join")]
     [InlineData("stream-stream-left-join-at-one-time")]
@@ -19,7 +21,8 @@ public sealed class JoinStoreTests
         var random = new Random(27);
         var inputs = Enumerable.Range(1, 200).Select(
             i =>
-                (Topic: random.Next(2) == 0 ? "a" : "b", Key: $"k{random.Next(4)}", Value: $"{random.Next(9)}", TimestampMs: 10_000L + (i * 300)))
+                (Topic: random.Next(2) == 0 ? "a" : "b", Key: $"k{random.Next(4)}", Value: $"{random.Next(9)}",
+                    TimestampMs: 10_000L + (i * 300)))
                     .ToList();
         // Much later records close all windows.
         inputs.AddRange([("a", "end", "1", 900_000), ("b", "end", "1", 990_000)]);
@@ -30,16 +33,23 @@ public sealed class JoinStoreTests
         Assert.Equal(whole.Sent.Order(), first.Sent.Concat(second.Sent).Order());
     }
 
-    /// <summary>A changelog is cut before its first record that is still needed, so nothing behind a record of the far future is deleted.</summary>
+    /// <summary>
+    /// A changelog is cut before its first record that is still needed, so nothing behind a record of the far future is
+    /// deleted.
+    /// </summary>
     [Fact]
     public void Records_that_are_too_late_for_the_store_do_not_fill_its_changelog()
     {
         var future = DateTimeOffset.UnixEpoch.AddYears(500).ToUnixTimeMilliseconds();
-        using var task = Run("stream-stream-join", [("a", "k", "1", future), ("a", "k", "2", 1000), ("a", "k", "3", 2000)], null);
+        using var task = Run(
+            "stream-stream-join", [("a", "k", "1", future), ("a", "k", "2", 1000), ("a", "k", "3", 2000)], null);
         Assert.Equal([future], task.Logged.Select(change => change.TimestampMs));
     }
 
-    private static TestTask Run(string topology, IEnumerable<(string Topic, string Key, string Value, long TimestampMs)> inputs, TestTask? before)
+    private static TestTask Run(
+        string topology,
+        IEnumerable<(string Topic, string Key, string Value, long TimestampMs)> inputs,
+        TestTask? before)
     {
         var described = JoinTopologies.All[topology]();
         // A topology that does not read b needs no records of it.

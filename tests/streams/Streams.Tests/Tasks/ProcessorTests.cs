@@ -10,7 +10,8 @@ public sealed class ProcessorTests
     public void An_action_that_is_scheduled_by_the_clock_is_called_until_it_is_ended()
     {
         IDisposable schedule = null!;
-        using var driver = CreateDriver(processor => schedule = processor.SchedulePunctuation(TimeSpan.FromSeconds(10), PunctuationTime.Clock));
+        using var driver = CreateDriver(
+            processor => schedule = processor.SchedulePunctuation(TimeSpan.FromSeconds(10), PunctuationTime.Clock));
         driver.Advance(TimeSpan.FromSeconds(9));
         Assert.Empty(ReadPunctuationTimes(driver));
         driver.Advance(TimeSpan.FromSeconds(1));
@@ -28,7 +29,8 @@ public sealed class ProcessorTests
     [Fact]
     public void An_action_that_is_scheduled_by_the_time_of_records_stands_still_with_them()
     {
-        using var driver = CreateDriver(processor => processor.SchedulePunctuation(TimeSpan.FromSeconds(10), PunctuationTime.Stream));
+        using var driver = CreateDriver(
+            processor => processor.SchedulePunctuation(TimeSpan.FromSeconds(10), PunctuationTime.Stream));
         driver.Advance(TimeSpan.FromSeconds(100));
         Assert.Empty(ReadPunctuationTimes(driver));
         driver.Send("in", "a", "1", Start + TimeSpan.FromSeconds(3));
@@ -40,7 +42,9 @@ public sealed class ProcessorTests
     [Fact]
     public void A_schedule_may_begin_at_a_time_that_is_given()
     {
-        using var driver = CreateDriver(processor => processor.SchedulePunctuation(TimeSpan.FromSeconds(60), PunctuationTime.Clock, Start - TimeSpan.FromSeconds(45)));
+        using var driver = CreateDriver(
+            processor => processor.SchedulePunctuation(
+                TimeSpan.FromSeconds(60), PunctuationTime.Clock, Start - TimeSpan.FromSeconds(45)));
         driver.Advance(TimeSpan.FromSeconds(14));
         Assert.Empty(ReadPunctuationTimes(driver));
         driver.Advance(TimeSpan.FromSeconds(1));
@@ -58,15 +62,23 @@ public sealed class ProcessorTests
         driver.Send("in", "b", "blue");
         Assert.Equal("a", Assert.Single(driver.ReadAll<string, string>("reds")).Key);
         Assert.Equal("b", Assert.Single(driver.ReadAll<string, string>("blues")).Key);
-        Assert.Contains("'green'", Assert.Throws<StreamsException>(() => driver.Send("in", "c", "green")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "'green'",
+            Assert.Throws<StreamsException>(() => driver.Send("in", "c", "green")).Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_processor_reads_what_a_store_held_at_a_time()
     {
         var store = new Materialized<string, string> { Name = "prices", History = TimeSpan.FromMinutes(1) };
-        using var driver = new TopologyTestDriver(new Topology().AddSource<string, string>("source", "in").AddProcessor("look", () => new Historian(), "source")
-            .AddStateStore(store).ConnectProcessorAndStateStores("look", "prices").AddSink<string, string>("sink", "out", ["look"]));
+        using var driver = new TopologyTestDriver(
+            new Topology()
+                .AddSource<string, string>("source", "in")
+                .AddProcessor("look", () => new Historian(), "source")
+                .AddStateStore(store)
+                .ConnectProcessorAndStateStores("look", "prices")
+                .AddSink<string, string>("sink", "out", ["look"]));
         driver.Send("in", "a", "1", Start);
         driver.Send("in", "a", "3", Start + TimeSpan.FromSeconds(20));
         driver.Send("in", "a", "2", Start + TimeSpan.FromSeconds(10));
@@ -105,7 +117,8 @@ public sealed class ProcessorTests
         var table = builder.Table<string, string>("b");
         Assert.Contains(
             "History",
-            Assert.Throws<ArgumentException>(() => stream.Join(table, (x, y) => x + y, grace: TimeSpan.FromSeconds(1))).Message,
+            Assert.Throws<ArgumentException>(() => stream.Join(table, (x, y) => x + y, grace: TimeSpan.FromSeconds(1)))
+                .Message,
             StringComparison.Ordinal);
     }
 
@@ -113,7 +126,9 @@ public sealed class ProcessorTests
     public void Records_of_one_time_meet_in_a_window_of_nothing()
     {
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>("a").Join(builder.Stream<string, string>("b"), (x, y) => x + y, JoinWindows.Of(TimeSpan.Zero)).To("out");
+        builder.Stream<string, string>("a")
+            .Join(builder.Stream<string, string>("b"), (x, y) => x + y, JoinWindows.Of(TimeSpan.Zero))
+            .To("out");
         using var driver = new TopologyTestDriver(builder.Build());
         driver.Send("a", "k", "1", Start);
         driver.Send("b", "k", "2", Start);
@@ -123,12 +138,15 @@ public sealed class ProcessorTests
 
     private static TopologyTestDriver CreateDriver(Action<Clock> open) =>
         new(
-            new Topology().AddSource<string, string>("source", "in").AddProcessor("clock", () => new Clock(open), "source")
+            new Topology()
+                .AddSource<string, string>("source", "in")
+                .AddProcessor("clock", () => new Clock(open), "source")
                 .AddSink<string, long>("sink", "out", ["clock"]),
             Start);
 
     /// <summary>When the actions were called, in seconds from the start.</summary>
-    private static IEnumerable<long> ReadPunctuationTimes(TopologyTestDriver driver) => driver.ReadAll<string, long>("out").Select(record => record.Value);
+    private static IEnumerable<long> ReadPunctuationTimes(TopologyTestDriver driver) =>
+        driver.ReadAll<string, long>("out").Select(record => record.Value);
 
     private sealed class Clock(Action<Clock> open) : Processor<string, string, string, long>
     {
@@ -139,7 +157,11 @@ public sealed class ProcessorTests
         }
 
         public IDisposable SchedulePunctuation(TimeSpan interval, PunctuationTime by, DateTimeOffset? start = null) =>
-            Context.Schedule(interval, by, now => Context.Forward(new Record<string, long>("", (long)(now - Start).TotalSeconds, now)), start);
+            Context.Schedule(
+                interval,
+                by,
+                now => Context.Forward(new Record<string, long>("", (long)(now - Start).TotalSeconds, now)),
+                start);
     }
 
     private sealed class Sorter : Processor<string, string, string, string>
@@ -159,7 +181,8 @@ public sealed class ProcessorTests
                 return;
             }
 
-            Context.Forward(record.WithValue(prices.TryGet(record.Key, record.Timestamp, out var price) ? price : "none"));
+            Context.Forward(
+                record.WithValue(prices.TryGet(record.Key, record.Timestamp, out var price) ? price : "none"));
         }
     }
 }

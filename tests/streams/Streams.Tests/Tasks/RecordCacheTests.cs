@@ -3,12 +3,19 @@ namespace Milena.Streams.Tests.Tasks;
 /// <summary>What tables and stores hold back until a commit.</summary>
 public sealed class RecordCacheTests
 {
-    /// <summary>After a crash, a store that knows of a change already tells nothing of it, and the sum of its group would stay wrong.</summary>
+    /// <summary>
+    /// After a crash, a store that knows of a change already tells nothing of it, and the sum of its group would stay
+    /// wrong.
+    /// </summary>
     [Fact]
     public void The_topic_of_a_store_hears_of_a_change_after_all_others()
     {
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>("votes").GroupByKey().Reduce((_, vote) => vote, "latest").GroupBy((_, vote) => (vote, vote)).Count("results");
+        builder.Stream<string, string>("votes")
+            .GroupByKey()
+            .Reduce((_, vote) => vote, "latest")
+            .GroupBy((_, vote) => (vote, vote))
+            .Count("results");
         var topology = builder.Build();
         using var task = new TestTask(topology, heldBytes: 200);
         task.Task.Open();

@@ -3,7 +3,8 @@ namespace Milena.Streams.Tests.Tasks;
 /// <summary>A stream's join with itself, with one store beside two.</summary>
 public sealed class SelfJoinTests
 {
-    private static readonly JoinWindows Windows = JoinWindows.Of(TimeSpan.FromMilliseconds(20), grace: TimeSpan.FromMilliseconds(10));
+    private static readonly JoinWindows Windows = JoinWindows.Of(
+        TimeSpan.FromMilliseconds(20), grace: TimeSpan.FromMilliseconds(10));
 
     [Fact]
     public void One_store_gives_the_same_results_and_continues_from_the_changelog_of_two()
@@ -42,14 +43,19 @@ public sealed class SelfJoinTests
         var stream = new StreamsBuilder().Stream<string, string>("in");
         var stores = new StreamJoined<string, string, string> { HasOneStore = true };
         Assert.Throws<ArgumentException>(() => stream.LeftJoin(stream, (left, right) => left + right, Windows, stores));
-        Assert.Throws<ArgumentException>(() => stream.Join(stream.Filter((_, _) => true), (left, right) => left + right, Windows, stores));
+        Assert.Throws<ArgumentException>(
+            () => stream.Join(stream.Filter((_, _) => true), (left, right) => left + right, Windows, stores));
     }
 
     private static Topology BuildTopology(bool hasOneStore)
     {
         var builder = new StreamsBuilder();
         var stream = builder.Stream<string, string>("in");
-        stream.Join(stream, (left, right) => $"{left}+{right}", Windows, new StreamJoined<string, string, string> { HasOneStore = hasOneStore })
+        stream.Join(
+            stream,
+            (left, right) => $"{left}+{right}",
+            Windows,
+            new StreamJoined<string, string, string> { HasOneStore = hasOneStore })
             .To("out");
         return builder.Build();
     }

@@ -9,17 +9,25 @@ public sealed class SkippedRecordTests
     private static readonly Dictionary<string, Func<StreamsBuilder, KStream<string, string>>> Waiting = new()
     {
         ["closed windows"] = b =>
-            b.Stream<string, string>("in").GroupByKey().WindowedBy(TimeWindows.Tumbling(Second, TimeSpan.Zero), EmitStrategy.OnWindowClose)
+            b.Stream<string, string>("in")
+                .GroupByKey()
+                .WindowedBy(TimeWindows.Tumbling(Second, TimeSpan.Zero), EmitStrategy.OnWindowClose)
             .Reduce((_, value) => value).ToStream().SelectKey((key, _) => key.Key),
         ["closed sessions"] = b =>
-            b.Stream<string, string>("in").GroupByKey().WindowedBy(new SessionWindows(Second / 2, TimeSpan.Zero), EmitStrategy.OnWindowClose)
+            b.Stream<string, string>("in")
+                .GroupByKey()
+                .WindowedBy(new SessionWindows(Second / 2, TimeSpan.Zero), EmitStrategy.OnWindowClose)
             .Reduce((_, value) => value).ToStream().SelectKey((key, _) => key.Key),
-        ["suppressed changes"] = b => b.Table<string, string>("in").Suppress(Suppressed.UntilTimeLimit(Second / 2)).ToStream(),
+        ["suppressed changes"] = b =>
+            b.Table<string, string>("in").Suppress(Suppressed.UntilTimeLimit(Second / 2)).ToStream(),
         ["records without a partner"] = b =>
-            b.Stream<string, string>("in").LeftJoin(b.Stream<string, string>("none"), (value, _) => value, JoinWindows.Of(Second / 2, TimeSpan.Zero)),
+            b.Stream<string, string>("in")
+                .LeftJoin(
+                    b.Stream<string, string>("none"), (value, _) => value, JoinWindows.Of(Second / 2, TimeSpan.Zero)),
         ["records that wait for a table"] = b => b.Stream<string, string>("in")
             .LeftJoin(
-                b.Table<string, string>("none", store: new Materialized<string, string> { Name = "table", History = 10 * Second }),
+                b.Table<string, string>(
+                    "none", store: new Materialized<string, string> { Name = "table", History = 10 * Second }),
                 (value, _) => value,
                 grace: Second / 2),
     };
@@ -34,7 +42,9 @@ public sealed class SkippedRecordTests
         Waiting[waiting](builder).MapValues(RejectBadValue).To("out");
         var failed = new List<string>();
         using var task = new TestTask(
-            builder.Build(), new ErrorHandling(_ => ErrorResponse.Fail, _ => ErrorResponse.Continue, record => failed.Add(record.Error.Message)));
+            builder.Build(),
+            new ErrorHandling(
+                _ => ErrorResponse.Fail, _ => ErrorResponse.Continue, record => failed.Add(record.Error.Message)));
         task.Task.Open();
         string[] values = ["first", "bad", "second", "third", "fourth", "last"];
         for (var i = 0; i < values.Length; i++)

@@ -26,7 +26,10 @@ public sealed class StandbyAssignmentTests
                             (IReadOnlySet<TaskId>)tasks.Where(task => owners[task] == name).ToHashSet(),
                             (IReadOnlySet<TaskId>)before[name].ToHashSet())),
                     copies);
-                Assert.All(tasks, task => Assert.Equal(Math.Min(copies, names.Count - 1), plan.Values.Count(copied => copied.Contains(task))));
+                Assert.All(
+                    tasks,
+                    task => Assert.Equal(
+                        Math.Min(copies, names.Count - 1), plan.Values.Count(copied => copied.Contains(task))));
                 Assert.All(plan, pair => Assert.DoesNotContain(pair.Value, task => owners[task] == pair.Key));
                 if (round == 1)
                 {
@@ -45,17 +48,24 @@ public sealed class StandbyAssignmentTests
         var plan = StandbyPlan.Of(
             names.Index().ToDictionary(
                 entry => entry.Item,
-                entry => ((IReadOnlySet<TaskId>)new HashSet<TaskId> { new(0, entry.Index) }, (IReadOnlySet<TaskId>)new HashSet<TaskId>())),
+                entry => ((IReadOnlySet<TaskId>)new HashSet<TaskId> { new(0, entry.Index) },
+                    (IReadOnlySet<TaskId>)new HashSet<TaskId>())),
             copies: 2,
             names.ToDictionary(name => name, name => (IReadOnlyCollection<string>)[$"zone={name[0]}"]));
         Assert.All(names.Index(), owner => Assert.Equal(
-            "abc", string.Concat(names.Where(name => name == owner.Item || plan[name].Contains(new(0, owner.Index))).Select(name => name[0]))));
+            "abc",
+            string.Concat(
+                names.Where(name => name == owner.Item || plan[name].Contains(new(0, owner.Index)))
+                    .Select(name => name[0]))));
     }
 
     [Fact]
     public void Tags_leave_the_subscription_info_readable_for_versions_without_them()
     {
-        var info = new SubscriptionInfo("x", null, [], [new TaskId(3, 4)]) { Tags = [SubscriptionInfo.FormatTag(new("a zone", "1_2\n3_4"))] };
+        var info = new SubscriptionInfo("x", null, [], [new TaskId(3, 4)])
+        {
+            Tags = [SubscriptionInfo.FormatTag(new("a zone", "1_2\n3_4"))],
+        };
         Assert.Equal("\nx\n\n3_4 a%20zone=1_2%0A3_4"u8.ToArray(), info.Write());
         Assert.Equal(info.Tags, SubscriptionInfo.Read(info.Write())!.Tags);
         Assert.Equal(info.Ready, SubscriptionInfo.Read(info.Write())!.Ready);
@@ -79,9 +89,17 @@ public sealed class StandbyAssignmentTests
     [Fact]
     public void Tasks_without_an_owner_go_to_a_copy_and_shares_stay_as_large_as_they_were()
     {
-        var shares = new Dictionary<string, List<TopicPartition>> { ["a"] = [new("0", 0), new("0", 2)], ["b"] = [new("0", 1), new("0", 3)] };
+        var shares = new Dictionary<string, List<TopicPartition>>
+        {
+            ["a"] = [new("0", 0), new("0", 2)],
+            ["b"] = [new("0", 1), new("0", 3)],
+        };
         TaskAssignor.PreferCopies(
-            shares, [Member("a", [new("0", 0)], new TaskId(0, 1)), Member("b", [], new TaskId(0, 0), new TaskId(0, 2), new TaskId(0, 3))]);
+            shares,
+            [
+                Member("a", [new("0", 0)], new TaskId(0, 1)),
+                Member("b", [], new TaskId(0, 0), new TaskId(0, 2), new TaskId(0, 3)),
+            ]);
         Assert.Equal([new TopicPartition("0", 0), new("0", 1)], shares["a"]);
         Assert.Equal([new TopicPartition("0", 2), new("0", 3)], shares["b"].OrderBy(task => task.Partition));
     }
@@ -102,13 +120,15 @@ public sealed class StandbyAssignmentTests
         Assert.Equal(tasks, Shared()["a"]);
         Assert.Equal([tasks[1], tasks[2], tasks[3]], Shared(new TaskId(0, 0))["a"]);
         Assert.Equal([tasks[0], tasks[3]], Shared(new TaskId(0, 1), new TaskId(0, 2))["a"]);
-        Assert.Equal([tasks[0], tasks[1]], Shared(new TaskId(0, 0), new TaskId(0, 1), new TaskId(0, 2), new TaskId(0, 3))["a"]);
+        Assert.Equal(
+            [tasks[0], tasks[1]], Shared(new TaskId(0, 0), new TaskId(0, 1), new TaskId(0, 2), new TaskId(0, 3))["a"]);
     }
 
     [Fact]
     public void Instances_tell_of_their_address_and_copies()
     {
-        var info = new SubscriptionInfo("x", "http://here:1", [new TaskId(0, 12), new TaskId(3, 4)], [new TaskId(3, 4)]);
+        var info =
+            new SubscriptionInfo("x", "http://here:1", [new TaskId(0, 12), new TaskId(3, 4)], [new TaskId(3, 4)]);
         var read = SubscriptionInfo.Read(info.Write())!;
         Assert.Equal((info.Instance, info.Address), (read.Instance, read.Address));
         Assert.Equal(info.Copies, read.Copies);
@@ -118,5 +138,9 @@ public sealed class StandbyAssignmentTests
     }
 
     private static MemberSubscription Member(string id, IReadOnlyList<TopicPartition> owned, params TaskId[] copies) =>
-        new(id, ["0"]) { Owned = owned, UserData = (byte[])[0, 0, 0, 0, .. new SubscriptionInfo(id, null, copies, copies).Write()] };
+        new(id, ["0"])
+        {
+            Owned = owned,
+            UserData = (byte[])[0, 0, 0, 0, .. new SubscriptionInfo(id, null, copies, copies).Write()],
+        };
 }

@@ -12,12 +12,17 @@ internal sealed class TestTask : IOutput, IDisposable
 {
     private readonly Dictionary<string, long> _offsets = [];
 
-    /// <param name="heldBytes">What stores may keep from their topics, and tables from the steps behind them, until the task commits.</param>
-    /// <param name="hasWatermarks">Whether windows behind repartition topics wait for their writers, as on a cluster.</param>
+    /// <param name="heldBytes">
+    /// What stores may keep from their topics, and tables from the steps behind them, until the task commits.
+    /// </param>
+    /// <param name="hasWatermarks">
+    /// Whether windows behind repartition topics wait for their writers, as on a cluster.
+    /// </param>
     public TestTask(Topology topology, ErrorHandling? errors = null, long heldBytes = 0, bool hasWatermarks = false)
     {
         var dropped = new DroppedRecords(NullLogger.Instance);
-        var context = new TaskContext("test", new TaskId(0, 0), this, TimeProvider.System, new Dictionary<string, IStateStore>(), dropped)
+        var context = new TaskContext(
+            "test", new TaskId(0, 0), this, TimeProvider.System, new Dictionary<string, IStateStore>(), dropped)
         {
             MaxWaitingBytes = heldBytes,
             HoldsUpdates = heldBytes > 0,
@@ -45,7 +50,8 @@ internal sealed class TestTask : IOutput, IDisposable
 
     public int PartitionsOf(string topic) => Partitions;
 
-    public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
+    public void Send<TKey, TValue>(
+        string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
     {
         var key = BytesOf(record.MaybeKey, keys);
         var value = BytesOf(record.MaybeValue, values);
@@ -91,12 +97,19 @@ internal sealed class TestTask : IOutput, IDisposable
 
     public void Dispose() => Task.Close();
 
-    private void Add(string topic, byte[]? key, byte[]? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void Add(
+        string topic,
+        byte[]? key,
+        byte[]? value,
+        long timestampMs,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         Task.AddPartition(new TopicPartition(topic, 0));
         var offset = _offsets.GetValueOrDefault(topic, -1) + 1;
         _offsets[topic] = offset;
-        Task.Add(new ConsumedRecord<byte[], byte[]>(topic, 0, offset, DateTimeOffset.FromUnixTimeMilliseconds(timestampMs), key, value, headers));
+        Task.Add(
+            new ConsumedRecord<byte[], byte[]>(
+                topic, 0, offset, DateTimeOffset.FromUnixTimeMilliseconds(timestampMs), key, value, headers));
     }
 
     private static byte[]? Encode(string? text) => text is null ? null : Encoding.UTF8.GetBytes(text);

@@ -7,7 +7,9 @@ public sealed class VersionedRestoreTests
 {
     private const long Hour = 3_600_000;
 
-    /// <remarks>After a late record of its key, the latest value is written once more, and compaction leaves only that.</remarks>
+    /// <remarks>
+    /// After a late record of its key, the latest value is written once more, and compaction leaves only that.
+    /// </remarks>
     [Fact]
     public void The_latest_value_of_a_key_is_there_though_it_is_older_than_the_history()
     {
@@ -24,7 +26,8 @@ public sealed class VersionedRestoreTests
     public void A_late_record_takes_nothing_away_when_its_task_ended_before_it_committed()
     {
         var builder = new StreamsBuilder();
-        builder.Table<string, string>("in", store: new Materialized<string, string> { Name = "prices", History = TimeSpan.FromHours(1) });
+        builder.Table<string, string>(
+            "in", store: new Materialized<string, string> { Name = "prices", History = TimeSpan.FromHours(1) });
         var topology = builder.Build();
         using var first = new TestTask(topology, heldBytes: 1 << 20);
         first.Task.Open();

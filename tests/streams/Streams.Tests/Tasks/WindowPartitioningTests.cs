@@ -10,7 +10,11 @@ public sealed class WindowPartitioningTests
         const int partitions = 12;
         var size = TimeSpan.FromSeconds(1);
         var builder = new StreamsBuilder();
-        builder.Stream<string, string>("in").GroupByKey().WindowedBy(TimeWindows.Tumbling(size)).Reduce((_, value) => value).ToStream()
+        builder.Stream<string, string>("in")
+            .GroupByKey()
+            .WindowedBy(TimeWindows.Tumbling(size))
+            .Reduce((_, value) => value)
+            .ToStream()
             .To("out", new TimeWindowedSerde<string>(Serdes.For<string>(), size), Serdes.For<string>());
         using var task = new TestTask(builder.Build()) { Partitions = partitions };
         task.Task.Open();

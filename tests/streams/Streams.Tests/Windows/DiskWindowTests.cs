@@ -55,7 +55,8 @@ public sealed class DiskWindowTests : IDisposable
                     Assert.Equal(expected.Get(key, start), actual.Get(key, start));
                     break;
                 default:
-                    Assert.Equal(expected.Fetch(key, start, to).Select(Text), actual.Fetch(key, start, to).Select(Text));
+                    Assert.Equal(
+                        expected.Fetch(key, start, to).Select(Text), actual.Fetch(key, start, to).Select(Text));
                     break;
             }
 
@@ -76,7 +77,8 @@ public sealed class DiskWindowTests : IDisposable
     [InlineData(1, 2000, 100_000_000, false)]
     [InlineData(2, 2000, 20_000, true)]
     [InlineData(3, 70_001, 200_000, true)]
-    public void The_records_of_a_join_are_found_in_their_order_across_spills_and_restarts(int seed, int retentionMs, int maxBytes, bool usesDisk)
+    public void The_records_of_a_join_are_found_in_their_order_across_spills_and_restarts(
+        int seed, int retentionMs, int maxBytes, bool usesDisk)
     {
         var memory = new StateMemory(new RocksDisk(_folder), maxBytes);
         var expected = new MemoryWindows(retentionMs);
@@ -128,7 +130,8 @@ public sealed class DiskWindowTests : IDisposable
     [Fact]
     public void A_join_whose_windows_fit_into_the_memory_never_uses_the_disk()
     {
-        var windows = new StateMemory(new RocksDisk(_folder), maxBytes: 4_000_000).CreateWindows("join", retentionMs: 2000);
+        var windows = new StateMemory(new RocksDisk(_folder), maxBytes: 4_000_000)
+            .CreateWindows("join", retentionMs: 2000);
         for (var time = 0; time < 50_000; time++)
         {
             windows.Add(BitConverter.GetBytes(time), time, new byte[1000]);
@@ -147,7 +150,8 @@ public sealed class DiskWindowTests : IDisposable
         var time = 20_000L;
         var records = Enumerable.Range(0, 300).Select(
             _ =>
-                ($"k{random.Next(6)}", (string?)$"{random.Next(10)}", (time += random.Next(900)) - (random.Next(4) == 0 ? random.Next(9000) : 0)))
+                ($"k{random.Next(6)}", (string?)$"{random.Next(10)}",
+                    (time += random.Next(900)) - (random.Next(4) == 0 ? random.Next(9000) : 0)))
                     .ToList();
         var inMemory = new TaskRun(topology);
         var onDisk = new TaskRun(topology, memory: new StateMemory(new RocksDisk(_folder), maxBytes: 200));
@@ -164,7 +168,8 @@ public sealed class DiskWindowTests : IDisposable
     private static bool IsSingleTaskWithWindows(string name)
     {
         var topology = TaskRun.Build(name);
-        return topology.Stores.Values.Any(store => store.Retention is not null) && Subtopology.SplitTopology(topology).Count == 1;
+        return topology.Stores.Values.Any(store => store.Retention is not null)
+            && Subtopology.SplitTopology(topology).Count == 1;
     }
 
     private static List<string> FetchAllSorted(WindowEntries windows, long from, long to)
@@ -177,10 +182,12 @@ public sealed class DiskWindowTests : IDisposable
         // Several of one key and time have no order there.
         return
         [
-            .. all.Select(entry => $"{entry.StartMs} {Encoding.UTF8.GetString(entry.Key)} {Encoding.UTF8.GetString(entry.Value)}")
+            .. all.Select(
+                entry => $"{entry.StartMs} {Encoding.UTF8.GetString(entry.Key)} {Encoding.UTF8.GetString(entry.Value)}")
                 .Order(StringComparer.Ordinal)
         ];
     }
 
-    private static string Text((long StartMs, byte[] Value) window) => $"{window.StartMs} {Encoding.UTF8.GetString(window.Value)}";
+    private static string Text((long StartMs, byte[] Value) window) =>
+        $"{window.StartMs} {Encoding.UTF8.GetString(window.Value)}";
 }

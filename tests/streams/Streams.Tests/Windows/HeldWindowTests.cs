@@ -3,7 +3,10 @@ using Milena.Streams.Tests.Tasks;
 
 namespace Milena.Streams.Tests.Windows;
 
-/// <summary>While another writer is far behind, all windows stay in their store. That must change nothing for the late records of a writer.</summary>
+/// <summary>
+/// While another writer is far behind, all windows stay in their store. That must change nothing for the late records
+/// of a writer.
+/// </summary>
 public sealed class HeldWindowTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -19,7 +22,8 @@ public sealed class HeldWindowTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Late_records_count_as_they_do_live(string kind) => Assert.Equal(Run(kind, isHeld: false), Run(kind, isHeld: true));
+    public void Late_records_count_as_they_do_live(string kind) =>
+        Assert.Equal(Run(kind, isHeld: false), Run(kind, isHeld: true));
 
     private static List<(string Topic, string? Key, string? Value)> Run(string kind, bool isHeld)
     {

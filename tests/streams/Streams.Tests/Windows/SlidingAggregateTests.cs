@@ -14,15 +14,20 @@ public sealed class SlidingAggregateTests
             var random = new Random(seed);
             var differenceMs = random.Next(8);
             var times = Enumerable.Range(0, 12).Select(_ => originMs + random.Next(30)).ToList();
-            using var driver = CountByStart(new SlidingWindows(TimeSpan.FromMilliseconds(differenceMs), grace: TimeSpan.FromHours(1)));
+            using var driver = CountByStart(
+                new SlidingWindows(TimeSpan.FromMilliseconds(differenceMs), grace: TimeSpan.FromHours(1)));
             times.ForEach(time => driver.Send("in", "key", "", DateTimeOffset.FromUnixTimeMilliseconds(time)));
 
             // Each record ends one window, and another starts right after it. Empty windows do not exist.
             var expected = times.SelectMany(time => new[] { Math.Max(0, time - differenceMs), time + 1 }).Distinct()
-                .Select(start => (Start: start, Count: times.LongCount(time => time >= start && time <= start + differenceMs)))
+                .Select(
+                    start =>
+                        (Start: start, Count: times.LongCount(time => time >= start && time <= start + differenceMs)))
                 .Where(window => window.Count > 0);
-            var actual = driver.ReadAll<long, long>("out").GroupBy(record => record.Key, (start, updates) => (start, updates.Last().Value));
-            Assert.Equal($"{seed}: {string.Join(' ', expected.Order())}", $"{seed}: {string.Join(' ', actual.Order())}");
+            var actual = driver.ReadAll<long, long>("out")
+                .GroupBy(record => record.Key, (start, updates) => (start, updates.Last().Value));
+            Assert.Equal(
+                $"{seed}: {string.Join(' ', expected.Order())}", $"{seed}: {string.Join(' ', actual.Order())}");
         }
     }
 

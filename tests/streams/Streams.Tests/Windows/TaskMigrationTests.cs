@@ -19,7 +19,8 @@ public sealed class TaskMigrationTests
         Compare(
             topology,
             [
-                .. Enumerable.Range(0, 200).Select(_ => ($"k{random.Next(4)}", (string?)$"{random.Next(10)}", time += random.Next(900))),
+                .. Enumerable.Range(0, 200)
+                    .Select(_ => ($"k{random.Next(4)}", (string?)$"{random.Next(10)}", time += random.Next(900))),
                 ("k0", "1", time + 100_000)
             ]);
     }
@@ -34,7 +35,8 @@ public sealed class TaskMigrationTests
             var time = 10_000L;
             List<(string, string?, long)> records =
             [
-                .. Enumerable.Range(0, 200).Select(_ => ($"k{random.Next(4)}", (string?)$"{random.Next(10)}", time += random.Next(900))),
+                .. Enumerable.Range(0, 200)
+                    .Select(_ => ($"k{random.Next(4)}", (string?)$"{random.Next(10)}", time += random.Next(900))),
                 ("k0", "1", time + 100_000)
             ];
             var whole = new TaskRun(topology);
@@ -65,7 +67,8 @@ public sealed class TaskMigrationTests
     }
 
     /// <summary>
-    /// Records without a partner go on at the next search for them, and until then a late one may come. When that is depends on where the task began.
+    /// Records without a partner go on at the next search for them, and until then a late one may come. When that is
+    /// depends on where the task began.
     /// </summary>
     public static TheoryData<string> NamesWithoutSearches => [.. All.Where(name => !HasUnmatchedStore(name))];
 

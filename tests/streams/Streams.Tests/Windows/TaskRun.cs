@@ -8,7 +8,8 @@ using Milena.Streams.Tests.KafkaParity;
 namespace Milena.Streams.Tests.Windows;
 
 /// <summary>
-/// One task of a topology that has no more than one part, and what it writes. Its stores write to their topics when it commits, as in an application.
+/// One task of a topology that has no more than one part, and what it writes. Its stores write to their topics when it
+/// commits, as in an application.
 /// </summary>
 internal sealed class TaskRun : IOutput
 {
@@ -24,12 +25,18 @@ internal sealed class TaskRun : IOutput
         _name = name;
         _topology = Build(name);
         var context = new TaskContext(
-            "test", new TaskId(0, 0), this, TimeProvider.System, new Dictionary<string, IStateStore>(), new DroppedRecords(NullLogger.Instance))
+            "test",
+            new TaskId(0, 0),
+            this,
+            TimeProvider.System,
+            new Dictionary<string, IStateStore>(),
+            new DroppedRecords(NullLogger.Instance))
         {
             Memory = memory ?? new StateMemory(null, 0),
             MaxWaitingBytes = 1 << 20,
         };
-        _task = new StreamTask(_topology, Subtopology.SplitTopology(_topology).Single().Nodes, context, ErrorHandling.Fails);
+        _task = new StreamTask(
+            _topology, Subtopology.SplitTopology(_topology).Single().Nodes, context, ErrorHandling.Fails);
         foreach (var (topic, records) in before?.Changelogs ?? [])
         {
             var store = _task.Stores.Single(pair => topic == $"test-{pair.Key}-changelog").Value;
@@ -110,7 +117,8 @@ internal sealed class TaskRun : IOutput
 
     public int PartitionsOf(string topic) => 1;
 
-    public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
+    public void Send<TKey, TValue>(
+        string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
         Written.Add($"{topic} {Text(record.MaybeKey, keys)} {Text(record.MaybeValue, values)} {record.TimestampMs}");
 
     public void Log(
@@ -127,7 +135,8 @@ internal sealed class TaskRun : IOutput
         }
 
         // Topics of state stores are compacted: older values of a key may be gone, unless they are part of a history.
-        if (!_topology.Stores.Single(store => topic == $"test-{store.Key}-changelog").Value.TopicSettings.ContainsKey("min.compaction.lag.ms"))
+        if (!_topology.Stores.Single(store => topic == $"test-{store.Key}-changelog").Value.TopicSettings.ContainsKey(
+            "min.compaction.lag.ms"))
         {
             records.RemoveAll(record => record.Key.AsSpan().SequenceEqual(key.Span));
         }
@@ -149,5 +158,7 @@ internal sealed class TaskRun : IOutput
 
     /// <param name="Changelogs">The records of each topic of a store.</param>
     /// <param name="Times">Those that were committed with the positions.</param>
-    public sealed record Left(Dictionary<string, List<(byte[] Key, byte[]? Value, long TimestampMs)>> Changelogs, IReadOnlyList<string> Times);
+    public sealed record Left(
+        Dictionary<string, List<(byte[] Key, byte[]? Value, long TimestampMs)>> Changelogs,
+        IReadOnlyList<string> Times);
 }

@@ -2,7 +2,9 @@ using Milena.Streams.Tests.Tasks;
 
 namespace Milena.Streams.Tests.Windows;
 
-/// <summary>A crash between the changes of a store and the commit has records processed again, with the later state.</summary>
+/// <summary>
+/// A crash between the changes of a store and the commit has records processed again, with the later state.
+/// </summary>
 public sealed class UncommittedStoreTests
 {
     [Theory]
@@ -25,7 +27,8 @@ public sealed class UncommittedStoreTests
         crashed.Run();
 
         using var next = new TestTask(builder.Build());
-        crashed.Logged.ForEach(change => next.Task.Stores["counts"].Restore(change.Key, change.Value, change.TimestampMs));
+        crashed.Logged.ForEach(
+            change => next.Task.Stores["counts"].Restore(change.Key, change.Value, change.TimestampMs));
         next.Task.Open();
         next.Add("in", "tea", "x", 1000);
         next.Run();

@@ -3,7 +3,10 @@ using Milena.Streams.Tests.Tasks;
 
 namespace Milena.Streams.Tests.Windows;
 
-/// <summary>A history is processed before the task hears how far its writers are. Then the watermark moves over all of it at once.</summary>
+/// <summary>
+/// A history is processed before the task hears how far its writers are. Then the watermark moves over all of it at
+/// once.
+/// </summary>
 public sealed class WatermarkTests
 {
     private const int Seconds = 100;
@@ -20,7 +23,10 @@ public sealed class WatermarkTests
             all.LeftJoin(few, (value, other) => $"{value} {other}", JoinWindows.Of(Second, TimeSpan.Zero))
                 .Join(few, (both, other) => $"{both} {other}", JoinWindows.Of(5 * Second, 5 * Second)),
         ["a buffer has room for the windows that are open live"] = (all, _) => Text(
-            all.GroupByKey().WindowedBy(Tens).Count().Suppress(Suppressed.UntilWindowCloses(new BufferConfig { MaxRecords = 3 }))),
+            all.GroupByKey()
+                .WindowedBy(Tens)
+                .Count()
+                .Suppress(Suppressed.UntilWindowCloses(new BufferConfig { MaxRecords = 3 }))),
     };
 
     public static TheoryData<string> Names => [.. Topologies.Keys];
@@ -40,7 +46,9 @@ public sealed class WatermarkTests
     private static List<string?> Run(string topology, bool isHeld)
     {
         var builder = new StreamsBuilder();
-        Topologies[topology](builder.Stream<string, string>("all").Repartition(1), builder.Stream<string, string>("few").Repartition(1)).To("out");
+        Topologies[topology](
+            builder.Stream<string, string>("all").Repartition(1),
+            builder.Stream<string, string>("few").Repartition(1)).To("out");
         var built = builder.Build();
         using var task = new TestTask(built, hasWatermarks: isHeld);
         foreach (var topic in built.InternalTopics.Keys)

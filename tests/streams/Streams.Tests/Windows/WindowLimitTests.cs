@@ -33,7 +33,8 @@ public sealed class WindowLimitTests
     [Fact]
     public void Results_of_open_windows_never_pass_for_the_last_ones() =>
         Assert.Throws<ArgumentException>(
-            () => Suppressed.UntilWindowCloses(new BufferConfig { MaxRecords = 10, WhenFull = BufferFullStrategy.EmitEarly }));
+            () => Suppressed.UntilWindowCloses(
+                new BufferConfig { MaxRecords = 10, WhenFull = BufferFullStrategy.EmitEarly }));
 
     [Fact]
     public void A_store_that_would_forget_open_windows_is_refused()
@@ -49,12 +50,17 @@ public sealed class WindowLimitTests
     public void A_full_buffer_that_may_not_emit_early_stops_the_task()
     {
         var builder = new StreamsBuilder();
-        Group(builder).WindowedBy(TimeWindows.Tumbling(Second)).Count().Suppress(Suppressed.UntilWindowCloses(new BufferConfig { MaxRecords = 1 }))
+        Group(builder)
+            .WindowedBy(TimeWindows.Tumbling(Second))
+            .Count()
+            .Suppress(Suppressed.UntilWindowCloses(new BufferConfig { MaxRecords = 1 }))
             .ToStream().To("out");
         using var driver = new TopologyTestDriver(builder.Build(), Start);
         driver.Send("in", "a", "");
         Assert.Contains(
-            "is full: 2 records of at most 1", Assert.Throws<StreamsException>(() => driver.Send("in", "b", "")).Message, StringComparison.Ordinal);
+            "is full: 2 records of at most 1",
+            Assert.Throws<StreamsException>(() => driver.Send("in", "b", "")).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -86,7 +92,11 @@ public sealed class WindowLimitTests
     public void Records_of_one_moment_share_a_sliding_window_without_a_length()
     {
         var builder = new StreamsBuilder();
-        Group(builder).WindowedBy(new SlidingWindows(TimeSpan.Zero)).Count().ToStream((window, _) => window.Key).To("out");
+        Group(builder)
+            .WindowedBy(new SlidingWindows(TimeSpan.Zero))
+            .Count()
+            .ToStream((window, _) => window.Key)
+            .To("out");
         using var driver = new TopologyTestDriver(builder.Build(), Start);
         driver.Send("in", "a", "");
         driver.Send("in", "a", "");
@@ -105,7 +115,9 @@ public sealed class WindowLimitTests
         driver.Send("in", "a", "");
         driver.Send("in", "b", "", Start + Second + TimeSpan.FromMilliseconds(1));
         driver.Send("in", "a", "");
-        Assert.Equal([1, 2], driver.ReadAll<string, long>("out").Where(record => record.Key == "a").Select(record => record.Value));
+        Assert.Equal(
+            [1, 2],
+            driver.ReadAll<string, long>("out").Where(record => record.Key == "a").Select(record => record.Value));
         Assert.Equal(1, driver.Dropped["its window is closed"]);
     }
 
@@ -122,7 +134,8 @@ public sealed class WindowLimitTests
 
         var visits = driver.SessionStore<string, long>("visits");
         var first = new Window(Start, Start + (2 * Second));
-        Assert.Equal(KeyValuePair.Create(first, 3L), Assert.Single(visits.Fetch("a", Start + Second, Start + (5 * Second))));
+        Assert.Equal(
+            KeyValuePair.Create(first, 3L), Assert.Single(visits.Fetch("a", Start + Second, Start + (5 * Second))));
         Assert.Equal(2, visits.Fetch("a", Start, Start + (10 * Second)).Count());
         Assert.True(visits.TryGet("a", first, out var count) && count == 3);
         Assert.False(visits.TryGet("a", new Window(Start, Start + Second), out _));
@@ -137,7 +150,8 @@ public sealed class WindowLimitTests
         using var driver = new TopologyTestDriver(builder.Build(), Start);
         driver.Send("in", "a", "", DateTimeOffset.MaxValue);
         driver.Send("in", "a", "", DateTimeOffset.MaxValue - (Second / 2));
-        var windows = driver.ReadAll<Windowed<string>, long>("out", new TimeWindowedSerde<string>(Serdes.For<string>(), Second))
+        var windows = driver.ReadAll<Windowed<string>, long>(
+            "out", new TimeWindowedSerde<string>(Serdes.For<string>(), Second))
             .Select(record => record.Key.Window).ToList();
         Assert.Equal(3, windows.Count);
         Assert.All(windows, window => Assert.True(window.Start <= window.End));
@@ -146,14 +160,16 @@ public sealed class WindowLimitTests
     [Fact]
     public void Keys_that_are_too_short_for_their_windows_are_refused()
     {
-        Assert.Throws<FormatException>(() => new TimeWindowedSerde<string>(Serdes.For<string>(), Second).Read(new byte[7]));
+        Assert.Throws<FormatException>(
+            () => new TimeWindowedSerde<string>(Serdes.For<string>(), Second).Read(new byte[7]));
         Assert.Throws<FormatException>(() => new SessionWindowedSerde<string>(Serdes.For<string>()).Read(new byte[15]));
     }
 
     [Fact]
     public void Entries_of_a_buffer_are_refused_wherever_they_are_cut()
     {
-        var entry = new BufferedChange((new Model.TopicPartition("a", 3), 7), 1000, [KeyValuePair.Create("h", (byte[]?)[1])], [1, 2], [3], [4])
+        var entry = new BufferedChange(
+            (new Model.TopicPartition("a", 3), 7), 1000, [KeyValuePair.Create("h", (byte[]?)[1])], [1, 2], [3], [4])
             .Write(2000);
         Assert.Equal([4], BufferedChange.Read(entry, out var leavesAt).New);
         Assert.Equal(2000, leavesAt);
@@ -163,5 +179,6 @@ public sealed class WindowLimitTests
         }
     }
 
-    private static KGroupedStream<string, string> Group(StreamsBuilder builder) => builder.Stream<string, string>("in").GroupByKey();
+    private static KGroupedStream<string, string> Group(StreamsBuilder builder) =>
+        builder.Stream<string, string>("in").GroupByKey();
 }

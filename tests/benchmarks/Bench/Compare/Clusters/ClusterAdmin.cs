@@ -13,7 +13,9 @@ internal sealed class ClusterAdmin(MeasuredCluster cluster)
 
     public void CreateTopics(IEnumerable<string> names, int partitions, bool isDurable = false)
     {
-        cluster.WaitUntil(() => ReadMetadata(new() { Topics = [] }).Brokers.Count == cluster.Ports.Count, "all brokers are registered");
+        cluster.WaitUntil(
+            () => ReadMetadata(new() { Topics = [] }).Brokers.Count == cluster.Ports.Count,
+            "all brokers are registered");
         var topics = names.Select(name => new CreateTopicsRequest.CreatableTopic
         {
             Name = name,
@@ -57,7 +59,8 @@ internal sealed class ClusterAdmin(MeasuredCluster cluster)
 
         bool TryCommit()
         {
-            var coordinator = SendRequest<FindCoordinatorResponse>(ApiKey.FindCoordinator, 3, new FindCoordinatorRequest { Key = group });
+            var coordinator = SendRequest<FindCoordinatorResponse>(
+                ApiKey.FindCoordinator, 3, new FindCoordinatorRequest { Key = group });
             if (coordinator.ErrorCode != ErrorCode.None)
             {
                 return false;
@@ -65,7 +68,8 @@ internal sealed class ClusterAdmin(MeasuredCluster cluster)
 
             target = target with { Port = coordinator.Port };
             var request = RepeatedCommit.BuildRequest(target, group);
-            var response = LoadTarget.SendRequest<OffsetCommitResponse>(target.Port, ApiKey.OffsetCommit, RepeatedCommit.Version, request);
+            var response = LoadTarget.SendRequest<OffsetCommitResponse>(
+                target.Port, ApiKey.OffsetCommit, RepeatedCommit.Version, request);
             return response.Topics[0].Partitions[0].ErrorCode == ErrorCode.None;
         }
     }
@@ -87,8 +91,10 @@ internal sealed class ClusterAdmin(MeasuredCluster cluster)
                select new LoadTarget(broker.Port, topic, partition.PartitionIndex);
     }
 
-    private MetadataResponse ReadMetadata(MetadataRequest request) => SendRequest<MetadataResponse>(ApiKey.Metadata, 12, request);
+    private MetadataResponse ReadMetadata(MetadataRequest request) =>
+        SendRequest<MetadataResponse>(ApiKey.Metadata, 12, request);
 
     private TResponse SendRequest<TResponse>(ApiKey key, short version, IRequestMessage request)
-        where TResponse : class, IResponseMessage => LoadTarget.SendRequest<TResponse>(cluster.Ports[0], key, version, request);
+        where TResponse : class, IResponseMessage =>
+            LoadTarget.SendRequest<TResponse>(cluster.Ports[0], key, version, request);
 }

@@ -4,7 +4,8 @@ using Milena.Bench.Raw;
 namespace Milena.Bench.Compare;
 
 /// <summary>The <see cref="FloorServer"/>, in a process of its own.</summary>
-internal sealed class FloorCluster(CancellationToken cancellationToken) : MeasuredCluster(SystemNames.Floor, nodes: 1, cancellationToken)
+internal sealed class FloorCluster(CancellationToken cancellationToken)
+    : MeasuredCluster(SystemNames.Floor, nodes: 1, cancellationToken)
 {
     protected override ProcessStartInfo BuildCommand(int node) =>
         new("dotnet", [typeof(FloorServer).Assembly.Location, FloorServer.Command, Folder, $"{Ports[node]}"]);

@@ -13,7 +13,8 @@ internal sealed class KafkaCluster(string libraries, int nodes, string[] setting
     /// <summary>The heap and the collector that Kafka's own start script chooses.</summary>
     private static readonly string[] ServerOptions =
     [
-        "-server", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
+        "-server", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+        "-XX:InitiatingHeapOccupancyPercent=35",
         "-XX:+ExplicitGCInvokesConcurrent",
     ];
 
@@ -51,7 +52,9 @@ internal sealed class KafkaCluster(string libraries, int nodes, string[] setting
             ];
             var file = GetSettingsFile(node);
             File.WriteAllLines(file, lines);
-            ExternalProgram.Run("java", "-cp", _classPath, "kafka.tools.StorageTool", "format", "-t", ClusterId, "-c", file).EnsureSuccess();
+            ExternalProgram.Run(
+                "java", "-cp", _classPath, "kafka.tools.StorageTool", "format", "-t", ClusterId, "-c",
+                file).EnsureSuccess();
         }
     }
 

@@ -110,7 +110,9 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
         SyncDisk();
     }
 
-    /// <summary>Brokers remove the files of a deleted topic in the background, which would disturb a later round.</summary>
+    /// <summary>
+    /// Brokers remove the files of a deleted topic in the background, which would disturb a later round.
+    /// </summary>
     /// <param name="topicPattern">A topic's name, which may contain <c>*</c>.</param>
     public void WaitForFileDeletion(string topicPattern) => WaitUntil(
         () => !Directory.EnumerateDirectories(Folder, $"{topicPattern}-*", SearchOption.AllDirectories).Any(),

@@ -5,7 +5,8 @@ namespace Milena.Bench.Compare;
 
 /// <summary>Nodes of one build of Milena, with default settings. Unlike in tests, all services listen.</summary>
 /// <param name="settings">Each is KEY=VALUE.</param>
-internal sealed class MilenaCluster(string system, string program, int nodes, string[] settings, CancellationToken cancellationToken)
+internal sealed class MilenaCluster(
+    string system, string program, int nodes, string[] settings, CancellationToken cancellationToken)
     : MeasuredCluster(system, nodes, cancellationToken)
 {
     private static readonly string[] Services = ["REGISTRY", "REST", "CONNECT", "SQL", "POSTGRES", "CONSOLE"];

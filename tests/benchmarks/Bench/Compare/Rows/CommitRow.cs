@@ -7,7 +7,8 @@ internal sealed class CommitRow(string name) : ClusterRow(name)
 {
     private const int Groups = 200;
 
-    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override Dictionary<string, double> MeasureRound(
+        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
     {
         var topic = cluster.CreateTopic(partitions: 1);
         var admin = new ClusterAdmin(cluster);

@@ -9,7 +9,8 @@ internal sealed class CompactionRow(string name) : ClusterRow(name, ClusterSetup
     private const int Records = 2 << 20;
     private const int MinRecords = 150_000;
 
-    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override Dictionary<string, double> MeasureRound(
+        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
     {
         var defaults = new BenchOptions(Command.Compact, cluster.Bootstrap);
         var compaction = defaults with
@@ -28,7 +29,12 @@ internal sealed class CompactionRow(string name) : ClusterRow(name, ClusterSetup
             throw new BenchException("The compaction was too short to be measured.", BenchException.Failed);
         }
 
-        return new() { [Units.Throughput] = compacted.MegabytesPerSecond, [Units.P99] = meanwhile.P99, [Units.UndisturbedP99] = before.P99 };
+        return new()
+        {
+            [Units.Throughput] = compacted.MegabytesPerSecond,
+            [Units.P99] = meanwhile.P99,
+            [Units.UndisturbedP99] = before.P99,
+        };
     }
 
     private static async Task<List<RunResult>> CompactAsync(BenchOptions options, CancellationToken stop)

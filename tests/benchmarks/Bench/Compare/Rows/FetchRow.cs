@@ -8,11 +8,13 @@ internal sealed class FetchRow(string name, int maxBytes) : ClusterRow(name)
     private const int Partitions = 8;
     private const long TopicBytes = 300 * Megabyte;
 
-    private static readonly ProduceShape Filling = new(Connections: Partitions, InFlight: 2, Records: 16, ValueBytes: 1000);
+    private static readonly ProduceShape Filling =
+        new(Connections: Partitions, InFlight: 2, Records: 16, ValueBytes: 1000);
 
     public override bool Supports(string system, int nodes) => true;
 
-    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override Dictionary<string, double> MeasureRound(
+        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
     {
         var topic = cluster.CreateTopic(Partitions);
         topic.Produce(Filling, load => load.RunFor(TimeSpan.MaxValue, options.ScaleCount(TopicBytes)));

@@ -3,7 +3,9 @@ using Confluent.Kafka;
 
 namespace Milena.Bench.Compare;
 
-/// <summary>Finds out when partitions are usable, as an application would: a new producer retries until each has taken a record.</summary>
+/// <summary>
+/// Finds out when partitions are usable, as an application would: a new producer retries until each has taken a record.
+/// </summary>
 internal static class FirstRecords
 {
     private const int DeliveryTimeoutMs = 280_000;
@@ -13,7 +15,8 @@ internal static class FirstRecords
     /// <param name="start">The timestamp from which the time counts.</param>
     /// <returns>The time until the last acknowledgement.</returns>
     /// <exception cref="BenchException">A partition has not taken its record.</exception>
-    public static TimeSpan WriteToAll(MeasuredCluster cluster, IReadOnlyList<TopicPartition> partitions, ProducerConfig settings, long start)
+    public static TimeSpan WriteToAll(
+        MeasuredCluster cluster, IReadOnlyList<TopicPartition> partitions, ProducerConfig settings, long start)
     {
         settings.BootstrapServers = cluster.Bootstrap;
         settings.MessageTimeoutMs = DeliveryTimeoutMs;
@@ -34,7 +37,8 @@ internal static class FirstRecords
         var elapsed = Stopwatch.GetElapsedTime(start);
         if (reports.Find(report => report.Error.IsError) is { } failed)
         {
-            throw new BenchException($"{failed.TopicPartition} took no record: {failed.Error.Reason}", BenchException.Failed);
+            throw new BenchException(
+                $"{failed.TopicPartition} took no record: {failed.Error.Reason}", BenchException.Failed);
         }
 
         return elapsed;

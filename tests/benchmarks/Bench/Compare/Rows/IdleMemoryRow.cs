@@ -5,7 +5,8 @@ internal sealed class IdleMemoryRow(string name) : ClusterRow(name, ClusterSetup
 {
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
 
-    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override Dictionary<string, double> MeasureRound(
+        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
     {
         cluster.StartNodes();
         cluster.LeaveIdle(IdleTime * options.Scale);

@@ -3,8 +3,12 @@ using Confluent.Kafka;
 
 namespace Milena.Bench.Compare;
 
-/// <summary>The time until every partition has acknowledged a record: after their creation, and after all nodes were killed.</summary>
-/// <remarks>It has its own clusters, because what other rows leave would count in the memory and in the recovery.</remarks>
+/// <summary>
+/// The time until every partition has acknowledged a record: after their creation, and after all nodes were killed.
+/// </summary>
+/// <remarks>
+/// It has its own clusters, because what other rows leave would count in the memory and in the recovery.
+/// </remarks>
 internal sealed class ManyPartitionsRow(string name) : ClusterRow(name, ClusterSetup.Dedicated)
 {
     private const int Topics = 50;
@@ -17,7 +21,8 @@ internal sealed class ManyPartitionsRow(string name) : ClusterRow(name, ClusterS
 
     public override bool IsRepeatable => false;
 
-    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override Dictionary<string, double> MeasureRound(
+        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
     {
         var topics = Enumerable.Range(0, options.ScaleCount(Topics)).Select(topic => $"many-{topic}").ToList();
         var figures = new Dictionary<string, double>();
@@ -51,7 +56,9 @@ internal sealed class ManyPartitionsRow(string name) : ClusterRow(name, ClusterS
 
     private static TimeSpan WriteToAllPartitions(MeasuredCluster cluster, List<string> topics, long start)
     {
-        var partitions = topics.SelectMany(topic => Enumerable.Range(0, PartitionsPerTopic).Select(index => new TopicPartition(topic, index)));
-        return FirstRecords.WriteToAll(cluster, [.. partitions], new ProducerConfig { LingerMs = 50, ReconnectBackoffMaxMs = 200 }, start);
+        var partitions = topics.SelectMany(
+            topic => Enumerable.Range(0, PartitionsPerTopic).Select(index => new TopicPartition(topic, index)));
+        return FirstRecords.WriteToAll(
+            cluster, [.. partitions], new ProducerConfig { LingerMs = 50, ReconnectBackoffMaxMs = 200 }, start);
     }
 }

@@ -3,7 +3,8 @@ using Milena.Bench.Raw;
 namespace Milena.Bench.Compare;
 
 /// <summary>Produces at full speed.</summary>
-internal sealed class ProduceRow(string name, int partitions, ProduceShape shape, bool isDurable = false) : ClusterRow(name)
+internal sealed class ProduceRow(string name, int partitions, ProduceShape shape, bool isDurable = false)
+    : ClusterRow(name)
 {
     // With more than the page cache takes, a round would measure the disk.
     private const long MaxWarmUpBytes = 300 * Megabyte;
@@ -11,14 +12,16 @@ internal sealed class ProduceRow(string name, int partitions, ProduceShape shape
 
     public override bool Supports(string system, int nodes) => true;
 
-    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override Dictionary<string, double> MeasureRound(
+        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
     {
         var topic = cluster.CreateTopic(partitions, isDurable);
         topic.Produce(shape, load => load.RunFor(options.Duration / 2, MaxWarmUpBytes));
         cluster.SyncDisk();
 
         var unit = shape.Records > 1 ? Units.Throughput : Units.RequestRate;
-        var figures = MeasureLoad(cluster, unit, () => topic.Produce(shape, load => load.RunFor(options.Duration, MaxBytes)));
+        var figures = MeasureLoad(
+            cluster, unit, () => topic.Produce(shape, load => load.RunFor(options.Duration, MaxBytes)));
         cluster.VerifyAndDeleteTopic(topic);
         return figures;
     }

@@ -8,11 +8,23 @@ internal abstract class Row(string name)
     /// <summary>In the order in which they run.</summary>
     public static IReadOnlyList<Row> All { get; } =
     [
-        new ProduceRow("produce-1", partitions: 1, new ProduceShape(Connections: 1, InFlight: 1, Records: 1, ValueBytes: 100)),
-        new ProduceRow("produce-64", partitions: 8, new ProduceShape(Connections: 64, InFlight: 5, Records: 1, ValueBytes: 100)),
-        new ProduceRow("produce-16k", partitions: 8, new ProduceShape(Connections: 16, InFlight: 5, Records: 16, ValueBytes: 1000)),
-        new ProduceRow("produce-500k", partitions: 8, new ProduceShape(Connections: 8, InFlight: 2, Records: 500, ValueBytes: 1000)),
-        new ProduceRow("durable", partitions: 4, new ProduceShape(Connections: 64, InFlight: 5, Records: 1, ValueBytes: 1000), isDurable: true),
+        new ProduceRow(
+            "produce-1", partitions: 1, new ProduceShape(Connections: 1, InFlight: 1, Records: 1, ValueBytes: 100)),
+        new ProduceRow(
+            "produce-64", partitions: 8, new ProduceShape(Connections: 64, InFlight: 5, Records: 1, ValueBytes: 100)),
+        new ProduceRow(
+            "produce-16k",
+            partitions: 8,
+            new ProduceShape(Connections: 16, InFlight: 5, Records: 16, ValueBytes: 1000)),
+        new ProduceRow(
+            "produce-500k",
+            partitions: 8,
+            new ProduceShape(Connections: 8, InFlight: 2, Records: 500, ValueBytes: 1000)),
+        new ProduceRow(
+            "durable",
+            partitions: 4,
+            new ProduceShape(Connections: 64, InFlight: 5, Records: 1, ValueBytes: 1000),
+            isDurable: true),
         new FetchRow("fetch-32k", maxBytes: 32 << 10),
         new FetchRow("fetch-1m", maxBytes: 1 << 20),
         new WaitingConsumersRow("waiting"),
@@ -60,10 +72,12 @@ internal abstract class ClusterRow(string name, ClusterSetup setup = ClusterSetu
         system != SystemNames.Floor && (nodes == 1 || setup is ClusterSetup.Warm or ClusterSetup.Dedicated);
 
     /// <returns>The figures, by their <see cref="Units"/>.</returns>
-    public abstract Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop);
+    public abstract Dictionary<string, double> MeasureRound(
+        MeasuredCluster cluster, CompareOptions options, CancellationToken stop);
 
     /// <param name="rateUnit"><see cref="Units.RequestRate"/> or <see cref="Units.Throughput"/>.</param>
-    protected static Dictionary<string, double> MeasureLoad(MeasuredCluster cluster, string rateUnit, Func<RawLoadResult> runLoad)
+    protected static Dictionary<string, double> MeasureLoad(
+        MeasuredCluster cluster, string rateUnit, Func<RawLoadResult> runLoad)
     {
         var cpuBefore = cluster.CpuSeconds;
         var result = runLoad();

@@ -3,10 +3,13 @@ using Confluent.Kafka;
 
 namespace Milena.Bench.Compare;
 
-/// <summary>The time from the start of a new node until it acknowledges a record, in a topic that it creates on the way.</summary>
+/// <summary>
+/// The time from the start of a new node until it acknowledges a record, in a topic that it creates on the way.
+/// </summary>
 internal sealed class StartRow(string name) : ClusterRow(name, ClusterSetup.Fresh)
 {
-    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override Dictionary<string, double> MeasureRound(
+        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
     {
         // The client's default pauses would count as start time.
         var settings = new ProducerConfig

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Bench.Compare;
 
-/// <summary>Runs a row of <c>bench-streams compare</c>. Its systems are the two libraries, both on a broker of Milena.</summary>
+/// <summary>
+/// Runs a row of <c>bench-streams compare</c>. Its systems are the two libraries, both on a broker of Milena.
+/// </summary>
 internal sealed class StreamsRow(string name, string streamsRow) : Row(name)
 {
     private static readonly TimeSpan CancellationInterval = TimeSpan.FromSeconds(1);
@@ -12,7 +14,8 @@ internal sealed class StreamsRow(string name, string streamsRow) : Row(name)
     private sealed record Pass(string Library, double RecordsPerSecond, double PeakMebibytes);
 
     // The library is compiled into bench-streams, so the baseline's is not available.
-    public override bool Supports(string system, int nodes) => nodes == 1 && system is SystemNames.Kafka or SystemNames.Milena;
+    public override bool Supports(string system, int nodes) =>
+        nodes == 1 && system is SystemNames.Kafka or SystemNames.Milena;
 
     public void MeasureAllRounds(CompareOptions options, Measurements measurements, CancellationToken stop)
     {
@@ -56,10 +59,12 @@ internal sealed class StreamsRow(string name, string streamsRow) : Row(name)
     {
         string[] arguments =
         [
-            "compare", $"--rows={streamsRow}", "--brokers=milena", $"--libraries={string.Join(',', options.FindSystems(this))}",
+            "compare", $"--rows={streamsRow}", "--brokers=milena",
+            $"--libraries={string.Join(',', options.FindSystems(this))}",
             $"--milena={options.MilenaProgram}", $"--kafka-libs={options.KafkaLibraries}", $"--json={file}",
             $"--turns={options.Rounds}", $"--warm-up={options.WarmUp.TotalSeconds / 2}", $"--scale={options.Scale}",
         ];
-        return new(Checkout.InProject("Bench.Streams", "bin", Checkout.Configuration, "net10.0", "bench-streams"), arguments);
+        return new(
+            Checkout.InProject("Bench.Streams", "bin", Checkout.Configuration, "net10.0", "bench-streams"), arguments);
     }
 }

@@ -2,7 +2,10 @@ using Milena.Bench.Raw;
 
 namespace Milena.Bench.Compare;
 
-/// <summary>Many consumers wait at the end of a few partitions. Latency counts from a record's timestamp until a consumer has it.</summary>
+/// <summary>
+/// Many consumers wait at the end of a few partitions. Latency counts from a record's timestamp until a consumer has
+/// it.
+/// </summary>
 internal sealed class WaitingConsumersRow(string name) : ClusterRow(name)
 {
     private const int Consumers = 2000;
@@ -11,9 +14,11 @@ internal sealed class WaitingConsumersRow(string name) : ClusterRow(name)
     private const int MaxFetchBytes = 64 << 10;
 
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(4);
-    private static readonly ProduceShape Producers = new(Connections: Partitions, InFlight: 5, Records: 1, ValueBytes: 100);
+    private static readonly ProduceShape Producers =
+        new(Connections: Partitions, InFlight: 5, Records: 1, ValueBytes: 100);
 
-    public override Dictionary<string, double> MeasureRound(MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
+    public override Dictionary<string, double> MeasureRound(
+        MeasuredCluster cluster, CompareOptions options, CancellationToken stop)
     {
         var topic = cluster.CreateTopic(Partitions);
         var deliveries = new LatencyHistogram(TimeProvider.System);
@@ -25,12 +30,15 @@ internal sealed class WaitingConsumersRow(string name) : ClusterRow(name)
         double cpuSeconds;
         using var done = new CancellationTokenSource();
         using var fetches = new RawLoad(consumers, maxInFlight: 1, stop);
-        var fetching = Task.Factory.StartNew(() => fetches.RunUntil(() => done.IsCancellationRequested), TaskCreationOptions.LongRunning);
+        var fetching = Task.Factory.StartNew(
+            () => fetches.RunUntil(() => done.IsCancellationRequested), TaskCreationOptions.LongRunning);
         try
         {
             cluster.LeaveIdle(SettlingTime * options.Scale);
             var cpuBefore = cluster.CpuSeconds;
-            topic.Produce(Producers, load => load.RunAtRate(Partitions * recordsPerPartition, Partitions * RecordsPerPartitionAndSecond));
+            topic.Produce(
+                Producers,
+                load => load.RunAtRate(Partitions * recordsPerPartition, Partitions * RecordsPerPartitionAndSecond));
             cpuSeconds = cluster.CpuSeconds - cpuBefore;
             cluster.WaitUntil(
                 () => fetching.IsFaulted || consumers.TrueForAll(consumer => consumer.Offset == recordsPerPartition),

@@ -4,10 +4,13 @@ using Milena.Protocol;
 
 namespace Milena.Bench.Raw;
 
-/// <summary>A connection to the floor. It carries one <see cref="RepeatedRequest"/>, so only the first request is parsed.</summary>
+/// <summary>
+/// A connection to the floor. It carries one <see cref="RepeatedRequest"/>, so only the first request is parsed.
+/// </summary>
 internal sealed class FloorConnection : IDisposable
 {
-    // What precedes a request's topics: no transactional id, acks and timeout; or replica, wait, two byte limits and isolation.
+    // What precedes a request's topics: no transactional id, acks and timeout; or replica, wait, two byte limits and
+    // isolation.
     private const int ProduceOptionBytes = (2 * sizeof(short)) + sizeof(int);
     private const int FetchOptionBytes = (4 * sizeof(int)) + sizeof(byte);
 

@@ -4,7 +4,9 @@ using Milena.Model;
 
 namespace Milena.Bench.Raw;
 
-/// <summary>A partition of the floor. All its batches are alike, so an offset gives a position without an index.</summary>
+/// <summary>
+/// A partition of the floor. All its batches are alike, so an offset gives a position without an index.
+/// </summary>
 internal sealed class FloorLog(string path) : IDisposable
 {
     private readonly SafeFileHandle _file =

@@ -3,8 +3,12 @@ using System.Net.Sockets;
 
 namespace Milena.Bench.Raw;
 
-/// <summary>The least that a server can do for a <see cref="RawLoad"/>: one thread appends to files and responds.</summary>
-/// <remarks>It checks nothing, keeps no index, and serves one topic at a time. It runs until its process is ended.</remarks>
+/// <summary>
+/// The least that a server can do for a <see cref="RawLoad"/>: one thread appends to files and responds.
+/// </summary>
+/// <remarks>
+/// It checks nothing, keeps no index, and serves one topic at a time. It runs until its process is ended.
+/// </remarks>
 internal sealed class FloorServer(string folder)
 {
     /// <summary>The command by which <c>bench compare</c> starts it.</summary>

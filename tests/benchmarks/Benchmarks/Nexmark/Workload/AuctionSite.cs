@@ -68,30 +68,39 @@ internal sealed class AuctionSite(NpgsqlDataSource server, MilenaClient client)
     public async Task<bool> HasCommittedAsync(NexmarkQuery query, string result)
     {
         var groups = await client.Admin.ListGroupsAsync();
-        if (groups.SingleOrDefault(listed => Regex.IsMatch(listed.Id, $@"_{result}_\d+$", RegexOptions.IgnoreCase))?.Id is not { } group)
+        if (groups.SingleOrDefault(listed => Regex.IsMatch(listed.Id, $@"_{result}_\d+$", RegexOptions.IgnoreCase))?.Id
+            is not { } group)
         {
             return false;
         }
 
-        // The ends are read after the commits, so they include what the committed work has written. A repartition topic ends with a marker.
+        // The ends are read after the commits, so they include what the committed work has written. A repartition topic
+        // ends with a marker.
         var committed = await client.Admin.ListGroupOffsetsAsync(group);
         return await ReachesEndsAsync(query.Topics, markers: 0)
-            && await ReachesEndsAsync((await client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Where(IsRepartitionTopic), markers: 1);
+            && await ReachesEndsAsync(
+                (await client.Admin.ListTopicsAsync()).Select(topic => topic.Name).Where(IsRepartitionTopic),
+                markers: 1);
 
         bool IsRepartitionTopic(string topic) =>
-            topic.StartsWith($"{group}-", StringComparison.Ordinal) && topic.EndsWith("-repartition", StringComparison.Ordinal);
+            topic.StartsWith($"{group}-", StringComparison.Ordinal)
+            && topic.EndsWith("-repartition", StringComparison.Ordinal);
 
         async Task<bool> ReachesEndsAsync(IEnumerable<string> topics, int markers)
         {
-            var partitions = topics.Distinct().ToDictionary(topic => new TopicPartition(topic, 0), _ => OffsetSpec.Latest);
+            var partitions = topics.Distinct()
+                .ToDictionary(topic => new TopicPartition(topic, 0), _ => OffsetSpec.Latest);
             var ends = await client.Admin.ListOffsetsAsync(partitions);
             ends.ThrowIfFailed();
-            return ends.Values.All(end => end.Value.Offset <= (committed.TryGetValue(end.Key, out var position) ? position.Offset + markers : 0));
+            return ends.Values.All(
+                end => end.Value.Offset
+                    <= (committed.TryGetValue(end.Key, out var position) ? position.Offset + markers : 0));
         }
     }
 
     /// <summary>Reads what the statement has written.</summary>
-    public Task<ResultDigest> ReadAsync(NexmarkQuery query, string result) => DigestAsync($"SELECT {query.Columns} FROM {result}");
+    public Task<ResultDigest> ReadAsync(NexmarkQuery query, string result) =>
+        DigestAsync($"SELECT {query.Columns} FROM {result}");
 
     /// <summary>Runs the query once, on the sources.</summary>
     public Task<ResultDigest> QueryOnceAsync(NexmarkQuery query) => DigestAsync(query.Sql);

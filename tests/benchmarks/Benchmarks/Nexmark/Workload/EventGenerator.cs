@@ -5,10 +5,14 @@ namespace Milena.Benchmarks.Nexmark;
 /// <summary>A JSON value, and the stream that it belongs to.</summary>
 internal readonly record struct AuctionEvent(string Stream, byte[] Json);
 
-/// <summary>The seeded events of an auction site, ordered by time. Of every 50, one is a person, three are auctions and 46 are bids.</summary>
+/// <summary>
+/// The seeded events of an auction site, ordered by time. Of every 50, one is a person, three are auctions and 46 are
+/// bids.
+/// </summary>
 /// <remarks>
-/// Bids and auctions refer to recent ids, and to a few that are yet to come, so either side of a join may arrive first. One auction gets half of
-/// the bids, one person makes three quarters of them, and another opens three quarters of the auctions. These roles pass on after 100 ids.
+/// Bids and auctions refer to recent ids, and to a few that are yet to come, so either side of a join may arrive first.
+/// One auction gets half of the bids, one person makes three quarters of them, and another opens three quarters of the
+/// auctions. These roles pass on after 100 ids.
 /// </remarks>
 internal sealed class EventGenerator(int count, int eventsPerSecond)
 {
@@ -24,14 +28,20 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
     private const int RareChannels = 10_000;
     private const string Letters = "abcdefghijklmnopqrstuvwxyz";
 
-    private static readonly string[] GivenNames = ["Ada", "Bruno", "Chen", "Dalia", "Emeka", "Freya", "Goran", "Hana", "Ines", "Jonas"];
-    private static readonly string[] FamilyNames = ["Alvarez", "Berg", "Costa", "Dubois", "Eriksen", "Fischer", "Gupta", "Horvat"];
+    private static readonly string[] GivenNames =
+        ["Ada", "Bruno", "Chen", "Dalia", "Emeka", "Freya", "Goran", "Hana", "Ines", "Jonas"];
+    private static readonly string[] FamilyNames =
+        ["Alvarez", "Berg", "Costa", "Dubois", "Eriksen", "Fischer", "Gupta", "Horvat"];
     private static readonly string[] PopularChannels = ["Search", "Social", "Mail", "Store"];
     private static readonly (string City, string State)[] Places =
         [("Tucson", "AZ"), ("Fresno", "CA"), ("Nampa", "ID"), ("Eugene", "OR"), ("Spokane", "WA"), ("Laramie", "WY")];
 
-    /// <summary>Yesterday, so that the default retention keeps all results, and shortly before an hour at which q14's result changes.</summary>
-    public DateTimeOffset Start { get; } = new(DateTime.UtcNow.Date.AddDays(-1) + new TimeSpan(19, 59, 45), TimeSpan.Zero);
+    /// <summary>
+    /// Yesterday, so that the default retention keeps all results, and shortly before an hour at which q14's result
+    /// changes.
+    /// </summary>
+    public DateTimeOffset Start { get; } =
+        new(DateTime.UtcNow.Date.AddDays(-1) + new TimeSpan(19, 59, 45), TimeSpan.Zero);
 
     /// <summary>The value of q13's side input for a key below <see cref="Labels"/>.</summary>
     public static string LabelOf(int key) => $"label-{key}";
@@ -41,7 +51,10 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
         var random = new Random(1);
         var popular = PopularChannels.Select(name => (Name: name, Url: Url())).ToArray();
         var rare = Enumerable.Range(0, RareChannels)
-            .Select(id => (Name: $"partner-{id}", Url: random.Next(10) == 0 ? Url() : $"{Url()}&channel_id={random.Next()}")).ToArray();
+            .Select(
+                id => (Name: $"partner-{id}",
+                    Url: random.Next(10) == 0 ? Url() : $"{Url()}&channel_id={random.Next()}"))
+            .ToArray();
 
         // On average, an auction lasts until OpenAuctions further ones have begun.
         var meanDurationMs = (int)(1000L * OpenAuctions * Round / AuctionsPerRound / eventsPerSecond);
@@ -58,7 +71,8 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
             };
         }
 
-        // The fillers bring the values of a person to about 200 bytes, those of an auction to 500, and those of a bid, without its origin, to 100.
+        // The fillers bring the values of a person to about 200 bytes, those of an auction to 500, and those of a bid,
+        // without its origin, to 100.
         object Person(int id, long timeMs)
         {
             var (city, state) = Pick(Places);
@@ -116,7 +130,8 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
         // In cents, from 1 to 1,000,000 dollars. Each power of ten is equally likely.
         long Price() => (long)Math.Pow(10, 2 + (6 * random.NextDouble()));
 
-        string Text(int meanLength) => random.GetString(Letters, random.Next(meanLength * 4 / 5, (meanLength * 6 / 5) + 1));
+        string Text(int meanLength) =>
+            random.GetString(Letters, random.Next(meanLength * 4 / 5, (meanLength * 6 / 5) + 1));
 
         string Url() => $"https://www.example.com/{Text(4)}/{Text(4)}/{Text(4)}/item.html?page=1";
 
@@ -125,8 +140,12 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
 
     private static int Hot(int known) => FirstId + ((known - 1) / HotPeriod * HotPeriod);
 
-    private static AuctionEvent Event(string stream, object value) => new(stream, JsonSerializer.SerializeToUtf8Bytes(value, Json));
+    private static AuctionEvent Event(string stream, object value) =>
+        new(stream, JsonSerializer.SerializeToUtf8Bytes(value, Json));
 
     /// <summary>The default would escape the <c>&amp;</c> of URLs.</summary>
-    private static JsonSerializerOptions Json { get; } = new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static JsonSerializerOptions Json { get; } = new()
+    {
+        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 }

@@ -5,10 +5,12 @@ internal static class NexmarkQueries
 {
     private const string Day = "to_char(date_time, 'YYYY-MM-DD')";
     private const string Minute = "to_char(date_time, 'HH24:MI')";
-    private const string ValidBids = "auction a JOIN bid b ON b.auction = a.id AND b.date_time >= a.date_time AND b.date_time <= a.expires";
+    private const string ValidBids =
+        "auction a JOIN bid b ON b.auction = a.id AND b.date_time >= a.date_time AND b.date_time <= a.expires";
 
     private static readonly string BidCounts = CountsByPrice("*", "bids");
-    private static readonly string DistinctCounts = $"{CountsByPrice("DISTINCT bidder", "bidders")}, {CountsByPrice("DISTINCT auction", "auctions")}";
+    private static readonly string DistinctCounts =
+        $"{CountsByPrice("DISTINCT bidder", "bidders")}, {CountsByPrice("DISTINCT auction", "auctions")}";
 
     public static IReadOnlyList<NexmarkQuery> All { get; } =
     [
@@ -130,7 +132,8 @@ internal static class NexmarkQueries
         {
             KeyColumns = 2,
 
-            // Flink uses its deduplication operator only for this order. Among equal times, that operator keeps the later row.
+            // Flink uses its deduplication operator only for this order. Among equal times, that operator keeps the
+            // later row.
             FlinkSql = LastBids("date_time DESC"),
         },
         new("q19", "top ten bids", """

@@ -2,13 +2,17 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Benchmarks.Nexmark;
 
-/// <param name="Sql">The query in PostgreSQL's dialect. Milena keeps it current as a view, and its result is the expected one.</param>
+/// <param name="Sql">
+/// The query in PostgreSQL's dialect. Milena keeps it current as a view, and its result is the expected one.
+/// </param>
 internal sealed record NexmarkQuery(string Name, string Title, string Sql)
 {
     /// <summary>Whether the view drops the state of past windows.</summary>
     public bool HasWindows { get; init; }
 
-    /// <summary>A statement in ksqlDB's dialect that takes the place of the view. <c>{0}</c> is the name of its result.</summary>
+    /// <summary>
+    /// A statement in ksqlDB's dialect that takes the place of the view. <c>{0}</c> is the name of its result.
+    /// </summary>
     public string? Statement { get; init; }
 
     /// <summary>Selects the columns of <see cref="Sql"/> from the statement's result.</summary>
@@ -23,7 +27,8 @@ internal sealed record NexmarkQuery(string Name, string Title, string Sql)
     public FlinkOutput FlinkOutput { get; init; }
 
     public IEnumerable<string> Topics =>
-        Regex.Matches(Sql, @"(?:FROM |JOIN |tumble\(|hop\()(?:arriving_)?(person|auction|bid|side)\b").Select(source => source.Groups[1].Value);
+        Regex.Matches(Sql, @"(?:FROM |JOIN |tumble\(|hop\()(?:arriving_)?(person|auction|bid|side)\b")
+            .Select(source => source.Groups[1].Value);
 
     public string StatementFor(string result) => Statement?.Replace("{0}", result, StringComparison.Ordinal)
         ?? $"CREATE MATERIALIZED VIEW {result} {(HasWindows ? "WITH (grace_period = '4 seconds') " : "")}AS {Sql}";

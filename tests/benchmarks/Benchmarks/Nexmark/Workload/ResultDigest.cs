@@ -8,8 +8,8 @@ namespace Milena.Benchmarks.Nexmark;
 
 /// <summary>Identifies a set of rows, whatever their order. <c>FlinkDriver.java</c> computes the same.</summary>
 /// <param name="Sum">
-/// Adds up the first 8 bytes, big-endian, of the SHA-256 of each row's text. In that text, <c>|</c> follows each value, a time is its milliseconds
-/// since 1970, and a decimal has no trailing zeros.
+/// Adds up the first 8 bytes, big-endian, of the SHA-256 of each row's text. In that text, <c>|</c> follows each value,
+/// a time is its milliseconds since 1970, and a decimal has no trailing zeros.
 /// </param>
 internal sealed record ResultDigest(long Rows, long Sum)
 {

@@ -9,7 +9,8 @@ public sealed class ConsumerGroupOffsetTests
     private static readonly TimeSpan Retention = TimeSpan.FromHours(1);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(10);
 
-    private readonly GroupHarness _harness = new(new GroupSettings { OffsetsRetention = Retention, OffsetsRetentionCheckInterval = CheckInterval })
+    private readonly GroupHarness _harness = new(
+        new GroupSettings { OffsetsRetention = Retention, OffsetsRetentionCheckInterval = CheckInterval })
     {
         Cluster = TestCluster.With(("a", 1)),
     };
@@ -21,7 +22,8 @@ public sealed class ConsumerGroupOffsetTests
         consumer.Heartbeat();
         consumer.Reconcile();
         consumer.Heartbeat();
-        Assert.Equal(ErrorCode.None, Commits.Send(_harness, "group", "a", 0, 5, generation: consumer.Epoch, memberId: "m1"));
+        Assert.Equal(
+            ErrorCode.None, Commits.Send(_harness, "group", "a", 0, 5, generation: consumer.Epoch, memberId: "m1"));
         for (var waited = TimeSpan.Zero; waited < 2 * Retention; waited += TimeSpan.FromSeconds(30))
         {
             _harness.Advance(TimeSpan.FromSeconds(30));

@@ -22,8 +22,9 @@ internal sealed class Ticket(int number, IRequestMessage request, short apiKey, 
 }
 
 /// <summary>
-/// Drives a coordinator in virtual time. Requests and responses pass through their codecs, a request's bytes are overwritten after the call, and
-/// every record is written to a log and read from there into a second coordinator, which must then agree with the first.
+/// Drives a coordinator in virtual time. Requests and responses pass through their codecs, a request's bytes are
+/// overwritten after the call, and every record is written to a log and read from there into a second coordinator,
+/// which must then agree with the first.
 /// </summary>
 internal sealed class GroupHarness
 {
@@ -68,7 +69,9 @@ internal sealed class GroupHarness
 
     public int Failovers { get; private set; }
 
-    /// <summary>The topics that there are: names and ids are filled in from here, as the caller of the coordinator does.</summary>
+    /// <summary>
+    /// The topics that there are: names and ids are filled in from here, as the caller of the coordinator does.
+    /// </summary>
     public Dictionary<string, Guid> TopicIds { get; } = [];
 
     /// <summary>Topics and settings, as the coordinators read them.</summary>
@@ -80,11 +83,17 @@ internal sealed class GroupHarness
 
     /// <param name="producer">In whose transaction the request writes.</param>
     public Ticket Send(
-        IRequestMessage request, short version, string clientId = "client", string clientHost = "/10.0.0.1", TransactionalProducer? producer = null)
+        IRequestMessage request,
+        short version,
+        string clientId = "client",
+        string clientHost = "/10.0.0.1",
+        TransactionalProducer? producer = null)
     {
         var apiKey = (short)(ApiKey)Enum.Parse(typeof(ApiKey), request.GetType().Name[..^"Request".Length]);
         var bytes = Encode(request, version);
-        Assert.True(ApiCatalog.TryReadRequest(apiKey, version, bytes, out var decoded), $"{request.GetType().Name} v{version} does not decode.");
+        Assert.True(
+            ApiCatalog.TryReadRequest(apiKey, version, bytes, out var decoded),
+            $"{request.GetType().Name} v{version} does not decode.");
         if (decoded is OffsetFetchRequest fetch && version < OffsetFetchForms.ManyGroupsVersion)
         {
             decoded = OffsetFetchForms.ToMany(fetch);
@@ -197,7 +206,8 @@ internal sealed class GroupHarness
         return buffer.ToArray();
     }
 
-    private GroupCoordinator CreateCoordinator(GroupSettings? settings = null) => new(settings ?? _settings, NewGuid, () => Cluster);
+    private GroupCoordinator CreateCoordinator(GroupSettings? settings = null) =>
+        new(settings ?? _settings, NewGuid, () => Cluster);
 
     private Guid NewGuid()
     {
@@ -208,7 +218,8 @@ internal sealed class GroupHarness
 
     private void ResolveTopics(IRequestMessage request)
     {
-        string NameOf(string name, Guid id) => id == Guid.Empty ? name : TopicIds.Single(topic => topic.Value == id).Key;
+        string NameOf(string name, Guid id) =>
+            id == Guid.Empty ? name : TopicIds.Single(topic => topic.Value == id).Key;
         if (request is OffsetCommitRequest commit)
         {
             commit.Topics.ForEach(topic => topic.Name = NameOf(topic.Name, topic.TopicId));
@@ -258,7 +269,8 @@ internal sealed class GroupHarness
         _log.ReplayInto(_replica, from: _log.Append(_effects, Now));
         _replayed = null;
         Assert.Equal((0, 0), (_replica.UnknownRecords, _replica.MalformedRecords));
-        var groups = LastRecords.Select(record => (record.Key as GroupMetadataKey)?.Group ?? (record.Key as StreamsGroupMetadataKey)?.GroupId);
+        var groups = LastRecords.Select(
+            record => (record.Key as GroupMetadataKey)?.Group ?? (record.Key as StreamsGroupMetadataKey)?.GroupId);
         foreach (var groupId in groups.OfType<string>().Distinct())
         {
             _recorded.Remove(groupId);
@@ -278,14 +290,20 @@ internal sealed class GroupHarness
             var ticket = Assert.IsType<Ticket>(replyTo);
             Assert.False(ticket.HasResponse, $"Request {ticket.Number} gets two responses.");
             var isOne = response is OffsetFetchResponse && ticket.Version < OffsetFetchForms.ManyGroupsVersion;
-            var bytes = Encode(isOne ? OffsetFetchForms.ToOne(((OffsetFetchResponse)response).Groups.Single()) : response, ticket.Version);
-            Assert.True(ApiCatalog.TryReadResponse(ticket.ApiKey, ticket.Version, bytes, out var decoded), "A response does not decode.");
+            var bytes = Encode(
+                isOne ? OffsetFetchForms.ToOne(((OffsetFetchResponse)response).Groups.Single()) : response,
+                ticket.Version);
+            Assert.True(
+                ApiCatalog.TryReadResponse(ticket.ApiKey, ticket.Version, bytes, out var decoded),
+                "A response does not decode.");
             ticket.Response = decoded;
             Responded?.Invoke(ticket);
         }
     }
 
-    /// <summary>A settled group is what its records say; one that is between generations is recorded as it was before.</summary>
+    /// <summary>
+    /// A settled group is what its records say; one that is between generations is recorded as it was before.
+    /// </summary>
     private void AssertReplicaAgrees()
     {
         var live = Live.Snapshot();

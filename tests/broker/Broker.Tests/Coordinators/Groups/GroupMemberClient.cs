@@ -74,19 +74,32 @@ internal sealed class GroupMemberClient(GroupHarness harness, string group = "gr
         SyncVersion);
 
     public ErrorCode Heartbeat() => harness.Send(
-        new HeartbeatRequest { GroupId = group, GenerationId = Generation, MemberId = MemberId, GroupInstanceId = instanceId }, 4)
+        new HeartbeatRequest
+        {
+            GroupId = group,
+            GenerationId = Generation,
+            MemberId = MemberId,
+            GroupInstanceId = instanceId,
+        },
+        4)
         .Respond<HeartbeatResponse>().ErrorCode;
 
     public ErrorCode Leave()
     {
         var response = harness.Send(
-            new LeaveGroupRequest { GroupId = group, Members = [new() { MemberId = MemberId, GroupInstanceId = instanceId }] },
+            new LeaveGroupRequest
+            {
+                GroupId = group,
+                Members = [new() { MemberId = MemberId, GroupInstanceId = instanceId }],
+            },
             5).Respond<LeaveGroupResponse>();
         return response.Members.Single().ErrorCode;
     }
 
     public ErrorCode Commit(string topic, int partition, long offset, short version = 9, string? metadata = null) =>
-        Commits.Send(harness, group, topic, partition, offset, version, Generation, MemberId, version >= 7 ? instanceId : null, metadata);
+        Commits.Send(
+            harness, group, topic, partition, offset, version, Generation, MemberId, version >= 7 ? instanceId : null,
+            metadata);
 
     public static string AssignmentOf(Ticket sync)
     {
@@ -132,7 +145,15 @@ internal static class Commits
                     {
                         Name = topic,
                         TopicId = topicId,
-                        Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata }],
+                        Partitions =
+                        [
+                            new()
+                            {
+                                PartitionIndex = partition,
+                                CommittedOffset = offset,
+                                CommittedMetadata = metadata,
+                            },
+                        ],
                     },
                 ],
             },
@@ -144,7 +165,8 @@ internal static class Commits
     public static long Fetch(GroupHarness harness, string group, string topic, int partition) =>
         FetchTopic(harness, group, topic, partition).CommittedOffset;
 
-    public static OffsetFetchResponse.OffsetFetchResponsePartitions FetchTopic(GroupHarness harness, string group, string topic, int partition)
+    public static OffsetFetchResponse.OffsetFetchResponsePartitions FetchTopic(
+        GroupHarness harness, string group, string topic, int partition)
     {
         var response = harness.Send(
             new OffsetFetchRequest
@@ -160,10 +182,12 @@ internal static class Commits
 internal static class Scenes
 {
     /// <summary>A stable group of new members, the first of which leads; each is assigned its own member id.</summary>
-    public static GroupMemberClient[] Stable(GroupHarness harness, int members, Func<int, GroupMemberClient>? make = null)
+    public static GroupMemberClient[] Stable(
+        GroupHarness harness, int members, Func<int, GroupMemberClient>? make = null)
     {
         var clients = Enumerable.Range(0, members).Select(make ?? (_ => new GroupMemberClient(harness))).ToArray();
-        var joins = clients.Select(client => client.InstanceId is null ? client.JoinWithNewId() : client.Join()).ToArray();
+        var joins = clients.Select(client => client.InstanceId is null ? client.JoinWithNewId() : client.Join())
+            .ToArray();
         harness.AdvanceUntilResponse(joins);
         foreach (var (client, join) in clients.Zip(joins))
         {

@@ -30,7 +30,9 @@ internal sealed class GroupModel
 
     /// <summary>A static member keeps its identity when its member id changes.</summary>
     public static string IdentityOf(string memberId) =>
-        memberId.StartsWith("static", StringComparison.Ordinal) ? memberId[..memberId.IndexOf('-', StringComparison.Ordinal)] : memberId;
+        memberId.StartsWith("static", StringComparison.Ordinal)
+            ? memberId[..memberId.IndexOf('-', StringComparison.Ordinal)]
+            : memberId;
 
     public static string ShareOf(string memberId, int generation) => $"{IdentityOf(memberId)}@{generation}";
 
@@ -44,7 +46,9 @@ internal sealed class GroupModel
         {
             _generations.Remove(gone);
             _lives[gone] = GetIncarnation(gone) + 1;
-            Assert.True(_offsets.Keys.All(key => key.Group != gone), $"CommittedOffsetsAreKept: {gone} was removed with offsets in it.");
+            Assert.True(
+                _offsets.Keys.All(key => key.Group != gone),
+                $"CommittedOffsetsAreKept: {gone} was removed with offsets in it.");
         }
 
         if (_failovers != _harness.Failovers)
@@ -64,7 +68,9 @@ internal sealed class GroupModel
     {
         foreach (var ((group, partition), offset) in _offsets)
         {
-            Assert.True(Commits.Fetch(_harness, group, "orders", partition) == offset, $"CommittedOffsetsAreKept: {group} orders-{partition}");
+            Assert.True(
+                Commits.Fetch(_harness, group, "orders", partition) == offset,
+                $"CommittedOffsetsAreKept: {group} orders-{partition}");
         }
     }
 
@@ -77,7 +83,8 @@ internal sealed class GroupModel
         }
         else if (ticket is { Request: SyncGroupRequest sync, Response: SyncGroupResponse { ErrorCode: ErrorCode.None } synced })
         {
-            CheckSyncResponse(sync.GroupId, sync.GenerationId, sync.MemberId, Encoding.UTF8.GetString(synced.Assignment.Span));
+            CheckSyncResponse(
+                sync.GroupId, sync.GenerationId, sync.MemberId, Encoding.UTF8.GetString(synced.Assignment.Span));
         }
     }
 
@@ -85,23 +92,29 @@ internal sealed class GroupModel
     {
         var key = (group, GetIncarnation(group), _harness.Failovers, joined.GenerationId);
         var leader = IdentityOf(joined.Leader);
-        Assert.True(_leaders.TryAdd(key, leader) || _leaders[key] == leader, $"OneLeaderForEachGeneration: {key}: {leader}");
+        Assert.True(
+            _leaders.TryAdd(key, leader) || _leaders[key] == leader, $"OneLeaderForEachGeneration: {key}: {leader}");
         Assert.True(joined.Members.Count == 0 || joined.Leader == joined.MemberId, "OnlyTheLeaderSeesTheMembers");
     }
 
     private void CheckSyncResponse(string group, int generation, string memberId, string share)
     {
         // Empty if the leader did not know of the member.
-        Assert.True(share.Length == 0 || share == ShareOf(memberId, generation), $"NobodyHoldsAnothersShare: {memberId} {share}");
+        Assert.True(
+            share.Length == 0 || share == ShareOf(memberId, generation),
+            $"NobodyHoldsAnothersShare: {memberId} {share}");
         var key = (group, GetIncarnation(group), generation, IdentityOf(memberId));
-        Assert.True(_shares.TryAdd(key, share) || _shares[key] == share, $"OneShareForEachMemberAndGeneration: {key}: {share}");
+        Assert.True(
+            _shares.TryAdd(key, share) || _shares[key] == share, $"OneShareForEachMemberAndGeneration: {key}: {share}");
     }
 
     private void CheckGeneration(GroupSnapshot group)
     {
         if (_generations.TryGetValue(group.GroupId, out var former))
         {
-            Assert.True(group.Generation >= former, $"GenerationNeverGoesBack: {group.GroupId} from {former} to {group.Generation}");
+            Assert.True(
+                group.Generation >= former,
+                $"GenerationNeverGoesBack: {group.GroupId} from {former} to {group.Generation}");
             Generations += group.Generation - former;
         }
 

@@ -10,7 +10,9 @@ public sealed class GroupRecordsTests
     private static readonly DateTimeOffset RecordTime = DateTimeOffset.UnixEpoch;
 
     private static IReadOnlyList<(byte[] Key, byte[]? Value)> ReferenceRecords() =>
-        new RecordedLog(File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Coordinators", "Reference", "consumer-offsets.log"))).Records;
+        new RecordedLog(
+            File.ReadAllBytes(
+                Path.Combine(AppContext.BaseDirectory, "Coordinators", "Reference", "consumer-offsets.log"))).Records;
 
     private static GroupCoordinator NewCoordinator() => new(new GroupSettings(), Guid.NewGuid);
 
@@ -24,7 +26,8 @@ public sealed class GroupRecordsTests
         Assert.Equal(5, records.Count);
         var coordinator = NewCoordinator();
         Replay(coordinator, records[0]);
-        Assert.Equal((GroupState.Empty, 0), (coordinator.Snapshot().Single().State, coordinator.Snapshot().Single().Generation));
+        Assert.Equal(
+            (GroupState.Empty, 0), (coordinator.Snapshot().Single().State, coordinator.Snapshot().Single().Generation));
         Replay(coordinator, records[1]);
         var stable = coordinator.Snapshot().Single();
         Assert.Equal(("readers", GroupState.Stable, 1), (stable.GroupId, stable.State, stable.Generation));
@@ -48,7 +51,12 @@ public sealed class GroupRecordsTests
         var reference = ReferenceRecords();
         var harness = new GroupHarness();
         harness.TopicIds["orders"] = new Guid("29c44f96-f5e0-4514-8259-bc5e73175c2a");
-        var client = new GroupMemberClient(harness, "readers") { SessionTimeoutMs = 45_000, RebalanceTimeoutMs = 300_000, ClientId = "rdkafka" };
+        var client = new GroupMemberClient(harness, "readers")
+        {
+            SessionTimeoutMs = 45_000,
+            RebalanceTimeoutMs = 300_000,
+            ClientId = "rdkafka",
+        };
         var join = client.JoinWithNewId();
         harness.AdvanceUntilResponse(join);
         client.TakeGeneration(join);
@@ -64,12 +72,19 @@ public sealed class GroupRecordsTests
         }
 
         // All but the time of the commit.
-        Assert.Equal(Convert.ToHexString(reference[3].Value!.AsSpan(0, 15)), Convert.ToHexString(harness.Log[3].Value!.AsSpan(0, 15)));
-        Assert.Equal(Convert.ToHexString(reference[3].Value!.AsSpan(23)), Convert.ToHexString(harness.Log[3].Value!.AsSpan(23)));
+        Assert.Equal(
+            Convert.ToHexString(reference[3].Value!.AsSpan(0, 15)),
+            Convert.ToHexString(harness.Log[3].Value!.AsSpan(0, 15)));
+        Assert.Equal(
+            Convert.ToHexString(reference[3].Value!.AsSpan(23)), Convert.ToHexString(harness.Log[3].Value!.AsSpan(23)));
         // All but the time of the state.
         Assert.Equal(reference[4].Value!.Length, harness.Log[4].Value!.Length);
-        Assert.Equal(Convert.ToHexString(reference[4].Value!.AsSpan(0, 20)), Convert.ToHexString(harness.Log[4].Value!.AsSpan(0, 20)));
-        Assert.Equal(Convert.ToHexString(reference[0].Value!.AsSpan(0, 12)), Convert.ToHexString(harness.Log[0].Value!.AsSpan(0, 12)));
+        Assert.Equal(
+            Convert.ToHexString(reference[4].Value!.AsSpan(0, 20)),
+            Convert.ToHexString(harness.Log[4].Value!.AsSpan(0, 20)));
+        Assert.Equal(
+            Convert.ToHexString(reference[0].Value!.AsSpan(0, 12)),
+            Convert.ToHexString(harness.Log[0].Value!.AsSpan(0, 12)));
     }
 
     [Fact]
@@ -77,7 +92,8 @@ public sealed class GroupRecordsTests
     {
         var coordinator = NewCoordinator();
         var key = GroupHarness.Encode(new LegacyOffsetCommitKey { Group = "old", Topic = "orders", Partition = 2 }, 0);
-        var value = GroupHarness.Encode(new LegacyOffsetCommitValue { Offset = 17, Metadata = "m", CommitTimestamp = 5 }, 0);
+        var value = GroupHarness.Encode(
+            new LegacyOffsetCommitValue { Offset = 17, Metadata = "m", CommitTimestamp = 5 }, 0);
         coordinator.Replay([0, 0, .. key], [0, 0, .. value], RecordTime);
         Assert.Contains("orders-2 CommittedOffset { Offset = 17", coordinator.Snapshot().Single().Offsets);
     }

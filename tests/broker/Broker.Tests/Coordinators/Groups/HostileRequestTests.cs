@@ -3,7 +3,9 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>Nonsensical requests in every version are answered or parked. None throws, and the log matches the live state.</summary>
+/// <summary>
+/// Nonsensical requests in every version are answered or parked. None throws, and the log matches the live state.
+/// </summary>
 public sealed class HostileRequestTests
 {
     private const int Requests = 4_000;
@@ -11,8 +13,12 @@ public sealed class HostileRequestTests
     private static readonly int[] Numbers = [int.MinValue, -2, -1, 0, 1, 2, 3, 6_000, 60_000, int.MaxValue];
     private static readonly long[] LongNumbers = [long.MinValue, -2, -1, 0, 1, 1_000, long.MaxValue];
     private static readonly string[] Words =
-        ["", "g", "group", "consumer", "range", "sticky", "orders", "payments", "ü\0€", new('x', 5_000), new('ß', 16_001)];
-    private static readonly byte[][] Bytes = [[], [0], [0, 3, 0xFF, 0xFF, 0xFF, 0xFF], GroupMemberClient.Subscription("orders"), new byte[3_000]];
+        [
+            "", "g", "group", "consumer", "range", "sticky", "orders", "payments", "ü\0€", new('x', 5_000),
+            new('ß', 16_001),
+        ];
+    private static readonly byte[][] Bytes =
+        [[], [0], [0, 3, 0xFF, 0xFF, 0xFF, 0xFF], GroupMemberClient.Subscription("orders"), new byte[3_000]];
 
     [Theory]
     [InlineData(1)]
@@ -22,7 +28,12 @@ public sealed class HostileRequestTests
     public void Any_request_in_any_version_is_taken(int seed)
     {
         var random = new Random(seed);
-        var settings = new GroupSettings { MaxSize = 5, MaxBatchBytes = 20_000, OffsetsRetention = TimeSpan.FromMinutes(15) };
+        var settings = new GroupSettings
+        {
+            MaxSize = 5,
+            MaxBatchBytes = 20_000,
+            OffsetsRetention = TimeSpan.FromMinutes(15),
+        };
         var harness = new GroupHarness(settings, seed);
         var memberIds = new List<string> { "stranger" };
         harness.Responded += ticket =>
@@ -37,12 +48,16 @@ public sealed class HostileRequestTests
         {
             var (request, version) = generator.Next();
             var ticket = harness.Send(request, version, random.Next(50) == 0 ? new string('c', 32_001) : "client");
-            Assert.True(ticket.HasResponse || request is JoinGroupRequest or SyncGroupRequest, $"{request.GetType().Name} has no response.");
+            Assert.True(
+                ticket.HasResponse || request is JoinGroupRequest or SyncGroupRequest,
+                $"{request.GetType().Name} has no response.");
             harness.Advance(TimeSpan.FromMilliseconds(random.Next(3_000)));
         }
 
         harness.Advance(TimeSpan.FromDays(30));
-        Assert.All(harness.Tickets, ticket => Assert.True(ticket.HasResponse, $"{ticket.Request.GetType().Name} has no response."));
+        Assert.All(
+            harness.Tickets,
+            ticket => Assert.True(ticket.HasResponse, $"{ticket.Request.GetType().Name} has no response."));
         Assert.Equal(harness.Live.Snapshot(), harness.Replayed().Snapshot());
         Assert.True(harness.Log.Count > 100, "Hardly anything was recorded: the requests were too wild to matter.");
     }
@@ -70,7 +85,12 @@ public sealed class HostileRequestTests
             GroupInstanceId = PickInstanceId(version, firstVersion: 3),
             ProtocolType = PickWordOrNull(),
             ProtocolName = PickWordOrNull(),
-            Assignments = Many(() => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = PickMemberId(), Assignment = Pick(Bytes) }),
+            Assignments = Many(
+                () => new SyncGroupRequest.SyncGroupRequestAssignment
+                {
+                    MemberId = PickMemberId(),
+                    Assignment = Pick(Bytes),
+                }),
         };
 
         private HeartbeatRequest CreateHeartbeat(short version) => new()
@@ -92,7 +112,12 @@ public sealed class HostileRequestTests
             {
                 GroupId = PickGroupId(),
                 MemberId = "",
-                Members = Many(() => new LeaveGroupRequest.MemberIdentity { MemberId = PickMemberId(), GroupInstanceId = PickWordOrNull() }),
+                Members = Many(
+                    () => new LeaveGroupRequest.MemberIdentity
+                    {
+                        MemberId = PickMemberId(),
+                        GroupInstanceId = PickWordOrNull(),
+                    }),
             };
         }
 
@@ -102,7 +127,8 @@ public sealed class HostileRequestTests
             Topics = Many(() => new OffsetDeleteRequest.OffsetDeleteRequestTopic
             {
                 Name = PickWord(),
-                Partitions = Many(() => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = Pick(Numbers) }),
+                Partitions = Many(
+                    () => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = Pick(Numbers) }),
             }),
         };
 
@@ -170,11 +196,13 @@ public sealed class HostileRequestTests
             return new()
             {
                 GroupId = PickGroupId(),
-                Topics = version >= 2 && random.Next(2) == 0 ? null : Many(() => new OffsetFetchRequest.OffsetFetchRequestTopic
-                {
-                    Name = PickWord(),
-                    PartitionIndexes = Many(() => Pick(Numbers)),
-                }),
+                Topics = version >= 2 && random.Next(2) == 0
+                    ? null
+                    : Many(() => new OffsetFetchRequest.OffsetFetchRequestTopic
+                    {
+                        Name = PickWord(),
+                        PartitionIndexes = Many(() => Pick(Numbers)),
+                    }),
             };
         }
 
@@ -188,11 +216,13 @@ public sealed class HostileRequestTests
             }),
         };
 
-        private string? PickInstanceId(short version, short firstVersion) => version >= firstVersion ? PickWordOrNull() : null;
+        private string? PickInstanceId(short version, short firstVersion) =>
+            version >= firstVersion ? PickWordOrNull() : null;
 
         private string PickProtocolType() => random.Next(4) == 0 ? PickWord() : "consumer";
 
-        private (IRequestMessage Request, short Version) CreateInRandomVersion(short highest, Func<short, IRequestMessage> make, short lowest = 0)
+        private (IRequestMessage Request, short Version) CreateInRandomVersion(
+            short highest, Func<short, IRequestMessage> make, short lowest = 0)
         {
             var version = (short)random.Next(lowest, highest + 1);
             return (make(version), version);

@@ -29,7 +29,9 @@ public sealed class JoinGroupTests
         Assert.False(join.HasResponse);
         _harness.Advance(TimeSpan.FromSeconds(3));
         var joined = client.TakeGeneration(join);
-        Assert.Equal((1, "consumer", "range", rejected.MemberId), (joined.GenerationId, joined.ProtocolType, joined.ProtocolName, joined.Leader));
+        Assert.Equal(
+            (1, "consumer", "range", rejected.MemberId),
+            (joined.GenerationId, joined.ProtocolType, joined.ProtocolName, joined.Leader));
         Assert.Equal(rejected.MemberId, Assert.Single(joined.Members).MemberId);
         Assert.False(joined.SkipAssignment);
     }
@@ -169,7 +171,9 @@ public sealed class JoinGroupTests
 
     [Fact]
     public void An_empty_group_id_is_refused() =>
-        Assert.Equal(ErrorCode.InvalidGroupId, new GroupMemberClient(_harness, group: "").Join().Respond<JoinGroupResponse>().ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidGroupId,
+            new GroupMemberClient(_harness, group: "").Join().Respond<JoinGroupResponse>().ErrorCode);
 
     [Fact]
     public void A_name_that_could_not_be_stored_is_refused()
@@ -221,12 +225,17 @@ public sealed class JoinGroupTests
     {
         for (var index = 0; index < 10_000; index++)
         {
-            Assert.Equal(ErrorCode.MemberIdRequired, new GroupMemberClient(_harness).Join().Respond<JoinGroupResponse>().ErrorCode);
+            Assert.Equal(
+                ErrorCode.MemberIdRequired,
+                new GroupMemberClient(_harness).Join().Respond<JoinGroupResponse>().ErrorCode);
         }
 
-        Assert.Equal(ErrorCode.GroupMaxSizeReached, new GroupMemberClient(_harness).Join().Respond<JoinGroupResponse>().ErrorCode);
+        Assert.Equal(
+            ErrorCode.GroupMaxSizeReached,
+            new GroupMemberClient(_harness).Join().Respond<JoinGroupResponse>().ErrorCode);
         _harness.Advance(TimeSpan.FromSeconds(11));
-        Assert.Equal(ErrorCode.MemberIdRequired, new GroupMemberClient(_harness).Join().Respond<JoinGroupResponse>().ErrorCode);
+        Assert.Equal(
+            ErrorCode.MemberIdRequired, new GroupMemberClient(_harness).Join().Respond<JoinGroupResponse>().ErrorCode);
     }
 
     [Fact]
@@ -247,7 +256,9 @@ public sealed class JoinGroupTests
         _harness.FailOver();
         var joins = clients.Select(client => client.Join()).ToArray();
         _harness.AdvanceUntilResponse(joins);
-        Assert.Equal(clients.Select(client => client.MemberId), joins.Select(join => join.Respond<JoinGroupResponse>().MemberId));
+        Assert.Equal(
+            clients.Select(client => client.MemberId),
+            joins.Select(join => join.Respond<JoinGroupResponse>().MemberId));
         Assert.All(clients.Zip(joins), entry => Assert.Equal(1, entry.First.TakeGeneration(entry.Second).GenerationId));
     }
 
@@ -281,7 +292,10 @@ public sealed class JoinGroupTests
     [Fact]
     public void A_member_that_does_not_rejoin_within_the_rebalance_timeout_is_dropped()
     {
-        var clients = Scenes.Stable(_harness, 2, _ => new GroupMemberClient(_harness) { RebalanceTimeoutMs = 20_000, SessionTimeoutMs = 60_000 });
+        var clients = Scenes.Stable(
+            _harness,
+            2,
+            _ => new GroupMemberClient(_harness) { RebalanceTimeoutMs = 20_000, SessionTimeoutMs = 60_000 });
         var rejoin = clients[1].Join();
         if (rejoin.HasResponse)
         {
@@ -361,7 +375,8 @@ public sealed class JoinGroupTests
     [Fact]
     public void A_new_member_that_repeats_its_first_join_is_believed_as_long_as_before()
     {
-        GroupMemberClient LongLived(int index) => new(_harness) { RebalanceTimeoutMs = 600_000, SessionTimeoutMs = 600_000 };
+        GroupMemberClient LongLived(int index) =>
+            new(_harness) { RebalanceTimeoutMs = 600_000, SessionTimeoutMs = 600_000 };
         var longLived = Scenes.Stable(_harness, 1, LongLived)[0];
         var late = new GroupMemberClient(_harness);
         late.JoinWithNewId();

@@ -4,10 +4,13 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>A member of a consumer, share or streams group that reads one topic, and whose responses may be late or lost.</summary>
+/// <summary>
+/// A member of a consumer, share or streams group that reads one topic, and whose responses may be late or lost.
+/// </summary>
 /// <remarks>
-/// It does no more than the protocol requires: it reports its partitions only when they have changed, until that is acknowledged. After a timeout,
-/// some members send all fields, as Java's client does; the others send the same fields again, as librdkafka does.
+/// It does no more than the protocol requires: it reports its partitions only when they have changed, until that is
+/// acknowledged. After a timeout, some members send all fields, as Java's client does; the others send the same fields
+/// again, as librdkafka does.
 /// </remarks>
 internal sealed class LossyMember(GroupHarness harness, string protocol, string id, Random random)
 {
@@ -81,7 +84,8 @@ internal sealed class LossyMember(GroupHarness harness, string protocol, string 
         };
     }
 
-    public override string ToString() => $"{id} at {_epoch} owns [{string.Join(',', Owned)}] of [{string.Join(',', _target)}]";
+    public override string ToString() =>
+        $"{id} at {_epoch} owns [{string.Join(',', Owned)}] of [{string.Join(',', _target)}]";
 
     private void Send(double lossRate)
     {
@@ -96,7 +100,8 @@ internal sealed class LossyMember(GroupHarness harness, string protocol, string 
         }
 
         _losses = 0;
-        _inFlight = (response, harness.Now.AddMilliseconds(random.NextDouble() < lossRate ? random.Next(4_000) : 0), Owned);
+        _inFlight = (response, harness.Now.AddMilliseconds(random.NextDouble() < lossRate ? random.Next(4_000) : 0),
+            Owned);
     }
 
     private void Receive(Response response)

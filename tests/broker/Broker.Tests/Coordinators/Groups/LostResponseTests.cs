@@ -12,7 +12,9 @@ public sealed class LostResponseTests
 
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Several heartbeats of 5 s for each step, and much less than the rebalance timeout, which removes a stuck member.</summary>
+    /// <summary>
+    /// Several heartbeats of 5 s for each step, and much less than the rebalance timeout, which removes a stuck member.
+    /// </summary>
     private static readonly TimeSpan SettlesWithin = TimeSpan.FromSeconds(90);
 
     public static TheoryData<string, int> Cases()
@@ -51,7 +53,9 @@ public sealed class LostResponseTests
             var deadline = harness.Now + SettlesWithin;
             while (!IsSettled())
             {
-                Assert.True(harness.Now < deadline, $"GroupSettles: {string.Join("; ", members)} in {harness.Group(LossyMember.Group)}");
+                Assert.True(
+                    harness.Now < deadline,
+                    $"GroupSettles: {string.Join("; ", members)} in {harness.Group(LossyMember.Group)}");
                 Step(lossRate: 0);
             }
         }
@@ -88,7 +92,9 @@ public sealed class LostResponseTests
 
             members.ForEach(member => member.Run(lossRate));
             var owned = members.SelectMany(member => member.Owned).ToList();
-            Assert.True(protocol == "share" || owned.Count == owned.Distinct().Count(), $"OneOwnerPerPartition: {string.Join("; ", members)}");
+            Assert.True(
+                protocol == "share" || owned.Count == owned.Distinct().Count(),
+                $"OneOwnerPerPartition: {string.Join("; ", members)}");
         }
 
         bool IsSettled() => members.SelectMany(member => member.Owned).Distinct().Count() == partitions
@@ -106,7 +112,8 @@ public sealed class LostResponseTests
     {
         foreach (var protocol in (string[])["consumer", "share", "streams"])
         {
-            var cluster = TestCluster.With((LossyMember.Topic, 2)).WithGroupSetting(LossyMember.Group, "streams.initial.rebalance.delay.ms", "0");
+            var cluster = TestCluster.With((LossyMember.Topic, 2))
+                .WithGroupSetting(LossyMember.Group, "streams.initial.rebalance.delay.ms", "0");
             var harness = new GroupHarness { Cluster = cluster, ClientSoftwareName = software };
             var response = new LossyMember(harness, protocol, "m", new Random(1)).Heartbeat();
             Assert.Equal((protocol, ErrorCode.None, intervalMs), (protocol, response.Error, response.IntervalMs));

@@ -78,7 +78,8 @@ public sealed class MembershipTests
     {
         var client = Scenes.Stable(_harness, 1)[0];
         ErrorCode Send(string group, string memberId, int generation) => _harness.Send(
-            new HeartbeatRequest { GroupId = group, MemberId = memberId, GenerationId = generation }, version).Respond<HeartbeatResponse>().ErrorCode;
+            new HeartbeatRequest { GroupId = group, MemberId = memberId, GenerationId = generation },
+            version).Respond<HeartbeatResponse>().ErrorCode;
         Assert.Equal(ErrorCode.None, Send("group", client.MemberId, 1));
         Assert.Equal(ErrorCode.InvalidGroupId, Send("", client.MemberId, 1));
         Assert.Equal(ErrorCode.UnknownMemberId, Send("other", client.MemberId, 1));
@@ -104,7 +105,8 @@ public sealed class MembershipTests
     public void Members_that_leave_together_each_get_a_response(short version)
     {
         var clients = Scenes.Stable(_harness, 3);
-        var response = Leave(version, (clients[0].MemberId, null), ("stranger", null), (clients[2].MemberId, null), ("", "nobody"));
+        var response = Leave(
+            version, (clients[0].MemberId, null), ("stranger", null), (clients[2].MemberId, null), ("", "nobody"));
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         Assert.Equal(
             [ErrorCode.None, ErrorCode.UnknownMemberId, ErrorCode.None, ErrorCode.UnknownMemberId],
@@ -120,7 +122,8 @@ public sealed class MembershipTests
         Assert.Equal(ErrorCode.None, unknown.ErrorCode);
         Assert.All(unknown.Members, member => Assert.Equal(ErrorCode.UnknownMemberId, member.ErrorCode));
         Assert.Equal(ErrorCode.UnknownMemberId, Leave(1, ("a", null)).ErrorCode);
-        var empty = _harness.Send(new LeaveGroupRequest { GroupId = "", Members = [new() { MemberId = "a" }] }, 5).Respond<LeaveGroupResponse>();
+        var empty = _harness.Send(new LeaveGroupRequest { GroupId = "", Members = [new() { MemberId = "a" }] }, 5)
+            .Respond<LeaveGroupResponse>();
         Assert.Equal(ErrorCode.InvalidGroupId, empty.ErrorCode);
     }
 

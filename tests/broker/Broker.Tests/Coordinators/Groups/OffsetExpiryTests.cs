@@ -11,7 +11,8 @@ public sealed class OffsetExpiryTests
     private static readonly TimeSpan Retention = TimeSpan.FromHours(1);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(10);
 
-    private readonly GroupHarness _harness = new(new GroupSettings { OffsetsRetention = Retention, OffsetsRetentionCheckInterval = CheckInterval });
+    private readonly GroupHarness _harness =
+        new(new GroupSettings { OffsetsRetention = Retention, OffsetsRetentionCheckInterval = CheckInterval });
 
     private bool Exists(string group) => _harness.Live.Snapshot().Any(snapshot => snapshot.GroupId == group);
 
@@ -54,7 +55,8 @@ public sealed class OffsetExpiryTests
     [Fact]
     public void A_group_with_members_loses_the_offsets_of_topics_that_nobody_subscribes_to()
     {
-        var client = Scenes.Stable(_harness, 1, _ => new GroupMemberClient(_harness) { SessionTimeoutMs = 1_800_000 })[0];
+        var client =
+            Scenes.Stable(_harness, 1, _ => new GroupMemberClient(_harness) { SessionTimeoutMs = 1_800_000 })[0];
         client.Commit("orders", 0, 5);
         client.Commit("payments", 0, 6);
         for (var minutes = 0; minutes < 70; minutes += 10)
@@ -138,7 +140,8 @@ public sealed class OffsetExpiryTests
 
     private void CommitMany(int partitions)
     {
-        var all = Enumerable.Range(0, partitions).Select(index => new OffsetCommitRequest.OffsetCommitRequestPartition { PartitionIndex = index });
+        var all = Enumerable.Range(0, partitions)
+            .Select(index => new OffsetCommitRequest.OffsetCommitRequestPartition { PartitionIndex = index });
         var response = _harness.Send(
             new OffsetCommitRequest { GroupId = "simple", Topics = [new() { Name = "orders", Partitions = [.. all] }] },
             8).Respond<OffsetCommitResponse>();

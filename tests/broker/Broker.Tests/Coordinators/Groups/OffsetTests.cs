@@ -17,7 +17,9 @@ public sealed class OffsetTests
     {
         Assert.Equal(ErrorCode.None, Commits.Send(_harness, "simple", "orders", 3, 42, version, metadata: "note"));
         var found = Commits.FetchTopic(_harness, "simple", "orders", 3);
-        Assert.Equal((42, -1, "note", ErrorCode.None), (found.CommittedOffset, found.CommittedLeaderEpoch, found.Metadata, found.ErrorCode));
+        Assert.Equal(
+            (42, -1, "note", ErrorCode.None),
+            (found.CommittedOffset, found.CommittedLeaderEpoch, found.Metadata, found.ErrorCode));
         Assert.Equal(GroupState.Empty, _harness.Group("simple").State);
         Assert.Null(_harness.Group("simple").ProtocolType);
     }
@@ -29,12 +31,16 @@ public sealed class OffsetTests
         _harness.TopicIds["orders"] = id;
         Assert.Equal(ErrorCode.None, Commits.Send(_harness, "simple", "orders", 0, 7, 10, topicId: id));
         var response = _harness.Send(
-            new OffsetFetchRequest { Groups = [new() { GroupId = "simple", Topics = [new() { TopicId = id, PartitionIndexes = [0, 1] }] }] },
+            new OffsetFetchRequest
+            {
+                Groups = [new() { GroupId = "simple", Topics = [new() { TopicId = id, PartitionIndexes = [0, 1] }] }],
+            },
             10).Respond<OffsetFetchResponse>();
         var topic = response.Groups.Single().Topics.Single();
         Assert.Equal(id, topic.TopicId);
         Assert.Equal([7, -1], topic.Partitions.Select(partition => partition.CommittedOffset));
-        var all = _harness.Send(new OffsetFetchRequest { Groups = [new() { GroupId = "simple", Topics = null }] }, 10).Respond<OffsetFetchResponse>();
+        var all = _harness.Send(new OffsetFetchRequest { Groups = [new() { GroupId = "simple", Topics = null }] }, 10)
+            .Respond<OffsetFetchResponse>();
         Assert.Equal(id, all.Groups.Single().Topics.Single().TopicId);
     }
 
@@ -70,14 +76,23 @@ public sealed class OffsetTests
             new OffsetFetchRequest
             {
                 GroupId = "simple",
-                Topics = [new() { Name = "orders", PartitionIndexes = [0, 9] }, new() { Name = "unknown", PartitionIndexes = [1] }],
+                Topics =
+                [
+                    new() { Name = "orders", PartitionIndexes = [0, 9] },
+                    new() { Name = "unknown", PartitionIndexes = [1] },
+                ],
             },
             version).Respond<OffsetFetchResponse>();
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         Assert.Equal(["orders", "unknown"], response.Topics.Select(topic => topic.Name));
-        Assert.Equal([7, -1, -1], response.Topics.SelectMany(topic => topic.Partitions).Select(partition => partition.CommittedOffset));
-        Assert.All(response.Topics.SelectMany(topic => topic.Partitions), partition => Assert.Equal(-1, partition.CommittedLeaderEpoch));
-        Assert.All(response.Topics.SelectMany(topic => topic.Partitions), partition => Assert.Equal("", partition.Metadata));
+        Assert.Equal(
+            [7, -1, -1],
+            response.Topics.SelectMany(topic => topic.Partitions).Select(partition => partition.CommittedOffset));
+        Assert.All(
+            response.Topics.SelectMany(topic => topic.Partitions),
+            partition => Assert.Equal(-1, partition.CommittedLeaderEpoch));
+        Assert.All(
+            response.Topics.SelectMany(topic => topic.Partitions), partition => Assert.Equal("", partition.Metadata));
     }
 
     [Fact]
@@ -88,7 +103,11 @@ public sealed class OffsetTests
         OffsetFetchResponse Fetch(List<OffsetFetchRequest.OffsetFetchRequestTopics>? topics) => _harness.Send(
             new OffsetFetchRequest
             {
-                Groups = [new() { GroupId = "simple", Topics = topics }, new() { GroupId = "unknown", Topics = topics }],
+                Groups =
+                [
+                    new() { GroupId = "simple", Topics = topics },
+                    new() { GroupId = "unknown", Topics = topics },
+                ],
                 RequireStable = true,
             },
             9).Respond<OffsetFetchResponse>();
@@ -97,7 +116,8 @@ public sealed class OffsetTests
         Assert.Equal(["orders", "payments"], all.Groups[0].Topics.Select(topic => topic.Name));
         Assert.Empty(all.Groups[1].Topics);
         Assert.Empty(Fetch([]).Groups[0].Topics);
-        var single = _harness.Send(new OffsetFetchRequest { GroupId = "simple", Topics = null }, 7).Respond<OffsetFetchResponse>();
+        var single = _harness.Send(new OffsetFetchRequest { GroupId = "simple", Topics = null }, 7)
+            .Respond<OffsetFetchResponse>();
         Assert.Equal(2, single.Topics.Count);
     }
 
@@ -107,12 +127,19 @@ public sealed class OffsetTests
         var client = Scenes.Stable(_harness, 1)[0];
         Assert.Equal(ErrorCode.None, client.Commit("orders", 0, 5));
         Assert.Equal(5, Commits.Fetch(_harness, "group", "orders", 0));
-        Assert.Equal(ErrorCode.IllegalGeneration, Commits.Send(_harness, "group", "orders", 0, 6, generation: 2, memberId: client.MemberId));
-        Assert.Equal(ErrorCode.UnknownMemberId, Commits.Send(_harness, "group", "orders", 0, 6, generation: 1, memberId: "stranger"));
+        Assert.Equal(
+            ErrorCode.IllegalGeneration,
+            Commits.Send(_harness, "group", "orders", 0, 6, generation: 2, memberId: client.MemberId));
+        Assert.Equal(
+            ErrorCode.UnknownMemberId,
+            Commits.Send(_harness, "group", "orders", 0, 6, generation: 1, memberId: "stranger"));
         Assert.Equal(ErrorCode.UnknownMemberId, Commits.Send(_harness, "group", "orders", 0, 6));
         Assert.Equal(
-            ErrorCode.UnknownMemberId, Commits.Send(_harness, "group", "orders", 0, 6, generation: 1, memberId: client.MemberId, instanceId: "x"));
-        Assert.Equal(ErrorCode.IllegalGeneration, Commits.Send(_harness, "group", "orders", 0, 6, generation: -1, memberId: client.MemberId));
+            ErrorCode.UnknownMemberId,
+            Commits.Send(_harness, "group", "orders", 0, 6, generation: 1, memberId: client.MemberId, instanceId: "x"));
+        Assert.Equal(
+            ErrorCode.IllegalGeneration,
+            Commits.Send(_harness, "group", "orders", 0, 6, generation: -1, memberId: client.MemberId));
         Assert.Equal(5, Commits.Fetch(_harness, "group", "orders", 0));
     }
 
@@ -132,7 +159,8 @@ public sealed class OffsetTests
     [InlineData(9, ErrorCode.GroupIdNotFound)]
     public void A_generation_of_an_unknown_group_is_refused(short version, ErrorCode expected)
     {
-        Assert.Equal(expected, Commits.Send(_harness, "unknown", "orders", 0, 6, version, generation: 1, memberId: "m"));
+        Assert.Equal(
+            expected, Commits.Send(_harness, "unknown", "orders", 0, 6, version, generation: 1, memberId: "m"));
         Assert.Equal(0, _harness.Live.GroupCount);
     }
 
@@ -148,7 +176,9 @@ public sealed class OffsetTests
     [Fact]
     public void Metadata_that_is_too_long_is_refused_for_its_partition_only()
     {
-        Assert.Equal(ErrorCode.OffsetMetadataTooLarge, Commits.Send(_harness, "simple", "orders", 0, 1, metadata: new string('x', 4_097)));
+        Assert.Equal(
+            ErrorCode.OffsetMetadataTooLarge,
+            Commits.Send(_harness, "simple", "orders", 0, 1, metadata: new string('x', 4_097)));
         Assert.Equal(0, _harness.Live.GroupCount);
         var response = _harness.Send(
             new OffsetCommitRequest
@@ -161,15 +191,26 @@ public sealed class OffsetTests
                         Name = "orders",
                         Partitions =
                         [
-                            new() { PartitionIndex = 0, CommittedOffset = 1, CommittedMetadata = new string('x', 4_097) },
-                            new() { PartitionIndex = 1, CommittedOffset = 2, CommittedMetadata = new string('x', 4_096) },
+                            new()
+                            {
+                                PartitionIndex = 0,
+                                CommittedOffset = 1,
+                                CommittedMetadata = new string('x', 4_097),
+                            },
+                            new()
+                            {
+                                PartitionIndex = 1,
+                                CommittedOffset = 2,
+                                CommittedMetadata = new string('x', 4_096),
+                            },
                         ],
                     },
                 ],
             },
             8).Respond<OffsetCommitResponse>();
         Assert.Equal(
-            [ErrorCode.OffsetMetadataTooLarge, ErrorCode.None], response.Topics.Single().Partitions.Select(partition => partition.ErrorCode));
+            [ErrorCode.OffsetMetadataTooLarge, ErrorCode.None],
+            response.Topics.Single().Partitions.Select(partition => partition.ErrorCode));
         Assert.Equal(2, Commits.Fetch(_harness, "simple", "orders", 1));
     }
 
@@ -177,11 +218,18 @@ public sealed class OffsetTests
     public void A_commit_too_large_for_a_batch_is_refused_as_a_whole()
     {
         var harness = new GroupHarness(new GroupSettings { MaxBatchBytes = 10_000 });
-        var partitions = Enumerable.Range(0, 200).Select(index => new OffsetCommitRequest.OffsetCommitRequestPartition { PartitionIndex = index });
+        var partitions = Enumerable.Range(0, 200)
+            .Select(index => new OffsetCommitRequest.OffsetCommitRequestPartition { PartitionIndex = index });
         var response = harness.Send(
-            new OffsetCommitRequest { GroupId = "simple", Topics = [new() { Name = "orders", Partitions = [.. partitions] }] },
+            new OffsetCommitRequest
+            {
+                GroupId = "simple",
+                Topics = [new() { Name = "orders", Partitions = [.. partitions] }],
+            },
             8).Respond<OffsetCommitResponse>();
-        Assert.All(response.Topics.Single().Partitions, partition => Assert.Equal(ErrorCode.InvalidCommitOffsetSize, partition.ErrorCode));
+        Assert.All(
+            response.Topics.Single().Partitions,
+            partition => Assert.Equal(ErrorCode.InvalidCommitOffsetSize, partition.ErrorCode));
         Assert.Equal(0, harness.Live.GroupCount);
     }
 
@@ -221,16 +269,17 @@ public sealed class OffsetTests
         Assert.Equal(-1, Commits.FetchTopic(_harness, "simple", "orders", 1).CommittedLeaderEpoch);
     }
 
-    private OffsetDeleteResponse DeleteOffsets(string group, params (string Topic, int Partition)[] partitions) => _harness.Send(
-        new OffsetDeleteRequest
-        {
-            GroupId = group,
-            Topics = [.. partitions.Select(partition => new OffsetDeleteRequest.OffsetDeleteRequestTopic
+    private OffsetDeleteResponse DeleteOffsets(string group, params (string Topic, int Partition)[] partitions) =>
+        _harness.Send(
+            new OffsetDeleteRequest
             {
-                Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Partition }],
-            })],
-        },
-        0).Respond<OffsetDeleteResponse>();
+                GroupId = group,
+                Topics = [.. partitions.Select(partition => new OffsetDeleteRequest.OffsetDeleteRequestTopic
+                {
+                    Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Partition }],
+                })],
+            },
+            0).Respond<OffsetDeleteResponse>();
 
     [Fact]
     public void Offsets_of_topics_that_members_subscribe_to_are_kept()
@@ -246,7 +295,8 @@ public sealed class OffsetTests
         Assert.Equal(5, Commits.Fetch(_harness, "group", "orders", 0));
         Assert.Equal(-1, Commits.Fetch(_harness, "group", "payments", 0));
         client.Leave();
-        Assert.Equal(ErrorCode.None, DeleteOffsets("group", ("orders", 0)).Topics.Single().Partitions.Single().ErrorCode);
+        Assert.Equal(
+            ErrorCode.None, DeleteOffsets("group", ("orders", 0)).Topics.Single().Partitions.Single().ErrorCode);
         Assert.Equal(-1, Commits.Fetch(_harness, "group", "orders", 0));
     }
 
@@ -254,7 +304,9 @@ public sealed class OffsetTests
     public void A_consumer_group_whose_subscriptions_cannot_be_read_may_be_subscribed_to_anything()
     {
         Scenes.Stable(_harness, 1, _ => new GroupMemberClient(_harness) { Metadata = [0, 3, 0x7F, 0xFF, 0xFF, 0xFF] });
-        Assert.Equal(ErrorCode.GroupSubscribedToTopic, DeleteOffsets("group", ("payments", 0)).Topics.Single().Partitions.Single().ErrorCode);
+        Assert.Equal(
+            ErrorCode.GroupSubscribedToTopic,
+            DeleteOffsets("group", ("payments", 0)).Topics.Single().Partitions.Single().ErrorCode);
     }
 
     [Fact]

@@ -3,20 +3,25 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>Clients that come, go and crash by chance, on a seed that a failure names; coordinators that fail over.</summary>
+/// <summary>
+/// Clients that come, go and crash by chance, on a seed that a failure names; coordinators that fail over.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class RandomizedGroupTests
 {
     private const int Steps = 4_000;
 
     /// <summary>
-    /// How soon a group is stable once its clients behave: the session of one that crashed is at most 20 s, and two rebalances that wait for it
-    /// 30 s each.
+    /// How soon a group is stable once its clients behave: the session of one that crashed is at most 20 s, and two
+    /// rebalances that wait for it 30 s each.
     /// </summary>
     private static readonly TimeSpan SettlesWithin = TimeSpan.FromSeconds(80);
 
     private static readonly (int ClientCount, int MaxSize)[] Crowds =
-        [(8, int.MaxValue), (8, int.MaxValue), (3, int.MaxValue), (20, int.MaxValue), (8, 4), (12, 2), (1, int.MaxValue), (30, 16)];
+        [
+            (8, int.MaxValue), (8, int.MaxValue), (3, int.MaxValue), (20, int.MaxValue), (8, 4), (12, 2),
+            (1, int.MaxValue), (30, 16),
+        ];
 
     /// <summary>A seed, and the crowd that goes with it.</summary>
     public static TheoryData<int, int, int> Runs()
@@ -39,7 +44,10 @@ public sealed class RandomizedGroupTests
         var harness = new GroupHarness(new GroupSettings { MaxSize = maxSize }, seed);
         var model = new GroupModel(harness);
         var clients = Enumerable.Range(0, clientCount)
-            .Select(index => new SimulatedClient(harness, random, model, $"group-{index % 2}", index % 3 == 0 ? $"static{index}" : null)).ToArray();
+            .Select(
+                index => new SimulatedClient(
+                    harness, random, model, $"group-{index % 2}", index % 3 == 0 ? $"static{index}" : null))
+            .ToArray();
         for (var step = 0; step < Steps; step++)
         {
             switch (random.Next(400))
@@ -59,7 +67,8 @@ public sealed class RandomizedGroupTests
             model.Check();
         }
 
-        // How many shares the turmoil itself hands out says nothing: thirty clients act so seldom that time leaps over most of their generations.
+        // How many shares the turmoil itself hands out says nothing: thirty clients act so seldom that time leaps over
+        // most of their generations.
         Settle(harness, model, clients, maxSize);
         model.CheckOffsets();
         harness.Advance(TimeSpan.FromHours(2));
@@ -71,11 +80,14 @@ public sealed class RandomizedGroupTests
         Assert.True(model.Offsets > 0, "Nothing was committed.");
     }
 
-    /// <summary>Whatever went before: clients that behave have their shares before long, all for whom the group has space.</summary>
+    /// <summary>
+    /// Whatever went before: clients that behave have their shares before long, all for whom the group has space.
+    /// </summary>
     private static void Settle(GroupHarness harness, GroupModel model, SimulatedClient[] clients, int maxSize)
     {
         var groups = clients.GroupBy(client => client.Group).ToList();
-        bool AreSettled() => groups.TrueForAll(group => group.Count(client => client.HoldsShare) == Math.Min(group.Count(), maxSize));
+        bool AreSettled() =>
+            groups.TrueForAll(group => group.Count(client => client.HoldsShare) == Math.Min(group.Count(), maxSize));
         var until = harness.Now + SettlesWithin;
         while (!AreSettled())
         {

@@ -23,7 +23,10 @@ internal sealed class RecordedLog : IDiskErrorSink
         }
 
         _log = Log.Open(
-            Folder, new LogSettings(), new LogEnvironment(disk, TestClock.Create(), new Random(1), this), new LogRecovery(CleanShutdown: false));
+            Folder,
+            new LogSettings(),
+            new LogEnvironment(disk, TestClock.Create(), new Random(1), this),
+            new LogRecovery(CleanShutdown: false));
     }
 
     /// <summary>Its records, as a coordinator receives them.</summary>
@@ -40,7 +43,8 @@ internal sealed class RecordedLog : IDiskErrorSink
     /// <returns>The offset of the first record.</returns>
     public long Append(IReadOnlyList<CoordinatorRecord> records, DateTimeOffset now)
     {
-        var result = _log.Append(CoordinatorRecords.ToBatch(records, now.ToUnixTimeMilliseconds(), CompressionCodec.None), leaderEpoch: 0);
+        var result = _log.Append(
+            CoordinatorRecords.ToBatch(records, now.ToUnixTimeMilliseconds(), CompressionCodec.None), leaderEpoch: 0);
         Assert.Equal(ErrorCode.None, result.Error);
         return result.BaseOffset;
     }
@@ -50,14 +54,18 @@ internal sealed class RecordedLog : IDiskErrorSink
     public long Append(CoordinatorEffects effects, DateTimeOffset now)
     {
         var result = _log.Append(
-            CoordinatorRecords.ToBatch(effects, now.ToUnixTimeMilliseconds(), CompressionCodec.None), leaderEpoch: 0, AppendOrigin.Coordinator);
+            CoordinatorRecords.ToBatch(effects, now.ToUnixTimeMilliseconds(), CompressionCodec.None),
+            leaderEpoch: 0,
+            AppendOrigin.Coordinator);
         Assert.Equal((ErrorCode.None, null), (result.Error, result.Message));
         return result.BaseOffset;
     }
 
-    public void ReplayInto(ICoordinator coordinator, long from = 0) => CoordinatorRecords.Replay(_log, from, _log.LogEndOffset, coordinator);
+    public void ReplayInto(ICoordinator coordinator, long from = 0) =>
+        CoordinatorRecords.Replay(_log, from, _log.LogEndOffset, coordinator);
 
-    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => throw new InvalidOperationException("The disk in memory failed.", error);
+    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) =>
+        throw new InvalidOperationException("The disk in memory failed.", error);
 
     private sealed class Listener : ICoordinator
     {
@@ -67,9 +75,11 @@ internal sealed class RecordedLog : IDiskErrorSink
 
         public void Loaded(DateTimeOffset now, CoordinatorEffects effects) => throw new NotSupportedException();
 
-        public void Handle(in CoordinatorRequest request, DateTimeOffset now, CoordinatorEffects effects) => throw new NotSupportedException();
+        public void Handle(in CoordinatorRequest request, DateTimeOffset now, CoordinatorEffects effects) =>
+            throw new NotSupportedException();
 
-        public void TimerFired(TimerName timer, DateTimeOffset now, CoordinatorEffects effects) => throw new NotSupportedException();
+        public void TimerFired(TimerName timer, DateTimeOffset now, CoordinatorEffects effects) =>
+            throw new NotSupportedException();
 
         public void Unload(DateTimeOffset now, CoordinatorEffects effects) => throw new NotSupportedException();
     }

@@ -14,7 +14,8 @@ public sealed class ShareGroupMembershipTests
     private readonly CoordinatorEffects _effects = new();
     private readonly GroupCoordinator _coordinator;
 
-    public ShareGroupMembershipTests() => _coordinator = new GroupCoordinator(new GroupSettings(), Guid.NewGuid, () => _cluster);
+    public ShareGroupMembershipTests() =>
+        _coordinator = new GroupCoordinator(new GroupSettings(), Guid.NewGuid, () => _cluster);
 
     [Fact]
     public void A_member_that_missed_a_response_is_notified_of_its_partitions_when_it_says_all_again()
@@ -45,22 +46,25 @@ public sealed class ShareGroupMembershipTests
         Assert.Equal(ErrorCode.GroupIdNotFound, Delete());
     }
 
-    private ErrorCode Delete() => Assert.Single(Ask<DeleteGroupsResponse>(new DeleteGroupsRequest { GroupsNames = ["g"] }, 2).Results).ErrorCode;
+    private ErrorCode Delete() =>
+        Assert.Single(Ask<DeleteGroupsResponse>(new DeleteGroupsRequest { GroupsNames = ["g"] }, 2).Results).ErrorCode;
 
-    private ShareGroupHeartbeatResponse Heartbeat(int epoch, params string[] topics) => Ask<ShareGroupHeartbeatResponse>(
-        new ShareGroupHeartbeatRequest
-        {
-            GroupId = "g",
-            MemberId = "m",
-            MemberEpoch = epoch,
-            SubscribedTopicNames = topics.Length == 0 ? null : [.. topics]
-        },
-        1);
+    private ShareGroupHeartbeatResponse Heartbeat(int epoch, params string[] topics) =>
+        Ask<ShareGroupHeartbeatResponse>(
+            new ShareGroupHeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = "m",
+                MemberEpoch = epoch,
+                SubscribedTopicNames = topics.Length == 0 ? null : [.. topics]
+            },
+            1);
 
     private T Ask<T>(IRequestMessage request, short version)
     {
         _effects.Clear();
-        _coordinator.Handle(new CoordinatorRequest(request, version, "client", "/10.0.0.1", ReplyTo: this), _now, _effects);
+        _coordinator.Handle(
+            new CoordinatorRequest(request, version, "client", "/10.0.0.1", ReplyTo: this), _now, _effects);
         return Assert.IsType<T>(Assert.Single(_effects.Replies).Response);
     }
 

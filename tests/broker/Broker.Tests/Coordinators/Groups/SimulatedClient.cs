@@ -3,8 +3,11 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>A client that joins, works, changes its mind, leaves and crashes by chance, and otherwise does what clients do.</summary>
-internal sealed class SimulatedClient(GroupHarness harness, Random random, GroupModel model, string group, string? instanceId)
+/// <summary>
+/// A client that joins, works, changes its mind, leaves and crashes by chance, and otherwise does what clients do.
+/// </summary>
+internal sealed class SimulatedClient(
+    GroupHarness harness, Random random, GroupModel model, string group, string? instanceId)
 {
     /// <summary>Lower draws make the client leave or change its subscription.</summary>
     private const int FirstRoutineDraw = 2;
@@ -57,13 +60,14 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
         _isStable = false;
     }
 
-    private static GroupMemberClient CreateMember(GroupHarness harness, Random random, string group, string? instanceId) => new(harness, group, instanceId)
-    {
-        SessionTimeoutMs = random.Next(6_000, 20_000),
-        RebalanceTimeoutMs = random.Next(1_000, 30_000),
-        Topics = PickTopics(random),
-        Version = instanceId is null && random.Next(5) == 0 ? (short)3 : GroupMemberClient.JoinVersion,
-    };
+    private static GroupMemberClient CreateMember(
+        GroupHarness harness, Random random, string group, string? instanceId) => new(harness, group, instanceId)
+        {
+            SessionTimeoutMs = random.Next(6_000, 20_000),
+            RebalanceTimeoutMs = random.Next(1_000, 30_000),
+            Topics = PickTopics(random),
+            Version = instanceId is null && random.Next(5) == 0 ? (short)3 : GroupMemberClient.JoinVersion,
+        };
 
     private static string[] PickTopics(Random random) => random.Next(4) == 0 ? ["orders", "payments"] : ["orders"];
 
@@ -77,7 +81,8 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
 
         if (!_isStable)
         {
-            _pending = _member.Sync([.. (_toAssign ?? []).Select(id => (id, GroupModel.ShareOf(id, _member.Generation)))]);
+            _pending = _member.Sync(
+                [.. (_toAssign ?? []).Select(id => (id, GroupModel.ShareOf(id, _member.Generation)))]);
             return;
         }
 
@@ -114,7 +119,9 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
             if (joined.ErrorCode == ErrorCode.None)
             {
                 _member.TakeGeneration(responded);
-                _toAssign = joined.SkipAssignment || joined.Leader != joined.MemberId ? null : [.. joined.Members.Select(member => member.MemberId)];
+                _toAssign = joined.SkipAssignment || joined.Leader != joined.MemberId
+                    ? null
+                    : [.. joined.Members.Select(member => member.MemberId)];
                 _isStable = false;
             }
             else if (joined.ErrorCode == ErrorCode.MemberIdRequired)
@@ -156,7 +163,9 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
         }
     }
 
-    /// <summary>Asks for the next generation; a client keeps its member id for that unless it was notified that it is unknown.</summary>
+    /// <summary>
+    /// Asks for the next generation; a client keeps its member id for that unless it was notified that it is unknown.
+    /// </summary>
     private void Rejoin()
     {
         _member.Generation = -1;

@@ -10,7 +10,10 @@ public sealed class StaticMemberTests
     private readonly GroupHarness _harness = new();
 
     private GroupMemberClient[] CreateStableGroup() =>
-        Scenes.Stable(_harness, 2, index => new GroupMemberClient(_harness, instanceId: $"instance-{index}") { SessionTimeoutMs = 30_000 });
+        Scenes.Stable(
+            _harness,
+            2,
+            index => new GroupMemberClient(_harness, instanceId: $"instance-{index}") { SessionTimeoutMs = 30_000 });
 
     [Fact]
     public void A_static_member_needs_no_second_request_and_its_id_begins_with_its_instance()
@@ -58,7 +61,9 @@ public sealed class StaticMemberTests
     public void A_restart_that_changes_the_chosen_protocol_rebalances()
     {
         var clients = Scenes.Stable(
-            _harness, 1, _ => new GroupMemberClient(_harness, instanceId: "instance") { Protocols = ["range", "sticky"] });
+            _harness,
+            1,
+            _ => new GroupMemberClient(_harness, instanceId: "instance") { Protocols = ["range", "sticky"] });
         var restarted = new GroupMemberClient(_harness, instanceId: "instance") { Protocols = ["sticky"] };
         var joined = restarted.TakeGeneration(restarted.Join());
         Assert.Equal((2, "sticky"), (joined.GenerationId, joined.ProtocolName));
@@ -109,7 +114,11 @@ public sealed class StaticMemberTests
     public void An_instance_that_is_not_there_is_unknown()
     {
         var clients = CreateStableGroup();
-        var stranger = new GroupMemberClient(_harness, instanceId: "instance-9") { MemberId = clients[0].MemberId, Generation = 1 };
+        var stranger = new GroupMemberClient(_harness, instanceId: "instance-9")
+        {
+            MemberId = clients[0].MemberId,
+            Generation = 1,
+        };
         Assert.Equal(ErrorCode.UnknownMemberId, stranger.Heartbeat());
         Assert.Equal(ErrorCode.UnknownMemberId, stranger.Join().Respond<JoinGroupResponse>().ErrorCode);
     }
@@ -127,11 +136,12 @@ public sealed class StaticMemberTests
     [Fact]
     public void A_static_member_that_is_away_keeps_its_place_until_its_session_ends()
     {
-        var clients = Scenes.Stable(_harness, 2, index => new GroupMemberClient(_harness, instanceId: $"instance-{index}")
-        {
-            SessionTimeoutMs = 60_000,
-            RebalanceTimeoutMs = 10_000,
-        });
+        var clients = Scenes.Stable(
+            _harness, 2, index => new GroupMemberClient(_harness, instanceId: $"instance-{index}")
+            {
+                SessionTimeoutMs = 60_000,
+                RebalanceTimeoutMs = 10_000,
+            });
         var rejoin = clients[0].Join();
         _harness.Advance(TimeSpan.FromSeconds(10));
         Assert.Equal(2, clients[0].TakeGeneration(rejoin).Members.Count);
@@ -144,11 +154,12 @@ public sealed class StaticMemberTests
     [Fact]
     public void A_leader_that_is_away_gives_way_to_a_member_that_joined()
     {
-        var clients = Scenes.Stable(_harness, 2, index => new GroupMemberClient(_harness, instanceId: $"instance-{index}")
-        {
-            SessionTimeoutMs = 60_000,
-            RebalanceTimeoutMs = 10_000,
-        });
+        var clients = Scenes.Stable(
+            _harness, 2, index => new GroupMemberClient(_harness, instanceId: $"instance-{index}")
+            {
+                SessionTimeoutMs = 60_000,
+                RebalanceTimeoutMs = 10_000,
+            });
         clients[1].Topics = ["orders", "payments"];
         var rejoin = clients[1].Join();
         _harness.Advance(TimeSpan.FromSeconds(10));

@@ -97,16 +97,21 @@ public sealed class SyncGroupTests
     public void Another_generation_is_refused(int generation)
     {
         var client = JoinWithoutSync(1)[0];
-        Assert.Equal(ErrorCode.IllegalGeneration, Sync(client, 5, request => request.GenerationId = generation).ErrorCode);
+        Assert.Equal(
+            ErrorCode.IllegalGeneration, Sync(client, 5, request => request.GenerationId = generation).ErrorCode);
     }
 
     [Fact]
     public void Another_protocol_is_refused_and_version_5_must_name_it()
     {
         var client = JoinWithoutSync(1)[0];
-        Assert.Equal(ErrorCode.InconsistentGroupProtocol, Sync(client, 5, request => request.ProtocolName = "sticky").ErrorCode);
-        Assert.Equal(ErrorCode.InconsistentGroupProtocol, Sync(client, 5, request => request.ProtocolType = "connect").ErrorCode);
-        Assert.Equal(ErrorCode.InconsistentGroupProtocol, Sync(client, 5, request => request.ProtocolName = null).ErrorCode);
+        Assert.Equal(
+            ErrorCode.InconsistentGroupProtocol, Sync(client, 5, request => request.ProtocolName = "sticky").ErrorCode);
+        Assert.Equal(
+            ErrorCode.InconsistentGroupProtocol,
+            Sync(client, 5, request => request.ProtocolType = "connect").ErrorCode);
+        Assert.Equal(
+            ErrorCode.InconsistentGroupProtocol, Sync(client, 5, request => request.ProtocolName = null).ErrorCode);
     }
 
     [Fact]
@@ -130,7 +135,8 @@ public sealed class SyncGroupTests
     public void A_member_that_never_syncs_is_dropped_after_the_rebalance_timeout()
     {
         var clients = Enumerable.Range(0, 2)
-            .Select(_ => new GroupMemberClient(_harness) { RebalanceTimeoutMs = 20_000, SessionTimeoutMs = 60_000 }).ToArray();
+            .Select(_ => new GroupMemberClient(_harness) { RebalanceTimeoutMs = 20_000, SessionTimeoutMs = 60_000 })
+            .ToArray();
         var joins = clients.Select(client => client.JoinWithNewId()).ToArray();
         _harness.AdvanceUntilResponse(joins);
         foreach (var (client, join) in clients.Zip(joins))

@@ -95,7 +95,8 @@ public sealed class TransactionalOffsetTests
         _harness.FailOver();
         Assert.Equal(ErrorCode.InvalidProducerEpoch, Commit(6, First));
         Assert.Equal(ErrorCode.None, Commit(6, First with { Epoch = 1 }));
-        Assert.Equal(ErrorCode.TransactionCoordinatorFenced, End(First with { Epoch = 1 }, commit: true, coordinatorEpoch: 3));
+        Assert.Equal(
+            ErrorCode.TransactionCoordinatorFenced, End(First with { Epoch = 1 }, commit: true, coordinatorEpoch: 3));
         Assert.Equal((-1, ErrorCode.None), Fetch());
     }
 
@@ -127,7 +128,10 @@ public sealed class TransactionalOffsetTests
         Commit(3);
         Commit(5, First);
         Assert.Equal(
-            ErrorCode.None, _harness.Send(new DeleteGroupsRequest { GroupsNames = [Group] }, 2).Respond<DeleteGroupsResponse>().Results[0].ErrorCode);
+            ErrorCode.None,
+            _harness.Send(new DeleteGroupsRequest { GroupsNames = [Group] }, 2)
+                .Respond<DeleteGroupsResponse>()
+                .Results[0].ErrorCode);
         End(First, commit: true);
         Assert.Equal((-1, ErrorCode.None), Fetch(stable: true));
         _harness.FailOver();
@@ -145,22 +149,23 @@ public sealed class TransactionalOffsetTests
         version: 8,
         producer: producer).Respond<OffsetCommitResponse>().Topics[0].Partitions[0].ErrorCode;
 
-    private ErrorCode End(TransactionalProducer producer, bool commit, int coordinatorEpoch = 0, sbyte version = 0) => _harness.Send(
-        new WriteTxnMarkersRequest
-        {
-            Markers =
-            [
-                new()
-                {
-                    ProducerId = producer.Id,
-                    ProducerEpoch = producer.Epoch,
-                    TransactionResult = commit,
-                    CoordinatorEpoch = coordinatorEpoch,
-                    TransactionVersion = version
-                }
-            ],
-        },
-        version: 2).Respond<WriteTxnMarkersResponse>().Markers[0].Topics[0].Partitions[0].ErrorCode;
+    private ErrorCode End(TransactionalProducer producer, bool commit, int coordinatorEpoch = 0, sbyte version = 0) =>
+        _harness.Send(
+            new WriteTxnMarkersRequest
+            {
+                Markers =
+                [
+                    new()
+                    {
+                        ProducerId = producer.Id,
+                        ProducerEpoch = producer.Epoch,
+                        TransactionResult = commit,
+                        CoordinatorEpoch = coordinatorEpoch,
+                        TransactionVersion = version
+                    }
+                ],
+            },
+            version: 2).Respond<WriteTxnMarkersResponse>().Markers[0].Topics[0].Partitions[0].ErrorCode;
 
     private (long Offset, ErrorCode Error) Fetch(bool stable = false)
     {

@@ -37,7 +37,9 @@ public sealed class ShareCoordinatorTests
         for (var round = 0; round < 10; round++)
         {
             Assert.Equal(
-                ErrorCode.None, Write(leaderEpoch: 2, 5 + round, new StateBatch(7 + round, 9 + round, DeliveryStates.Acknowledged, 1)).ErrorCode);
+                ErrorCode.None,
+                Write(leaderEpoch: 2, 5 + round, new StateBatch(7 + round, 9 + round, DeliveryStates.Acknowledged, 1))
+                    .ErrorCode);
         }
 
         var read = Read(leaderEpoch: 3);
@@ -52,7 +54,11 @@ public sealed class ShareCoordinatorTests
         Assert.Equal(ErrorCode.FencedLeaderEpoch, Read(leaderEpoch: 2).ErrorCode);
         Assert.Equal(ErrorCode.FencedStateEpoch, Initialize(stateEpoch: 0, startOffset: 0));
         Ask<DeleteShareGroupStateResponse>(
-            new DeleteShareGroupStateRequest { GroupId = "g", Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0 }] }] });
+            new DeleteShareGroupStateRequest
+            {
+                GroupId = "g",
+                Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0 }] }],
+            });
         Assert.Equal((0, -1), Summary());
     }
 
@@ -93,7 +99,8 @@ public sealed class ShareCoordinatorTests
         {
             var newer = new List<StateBatch>();
             start += random.Next(4);
-            for (var offset = start + random.Next(10); newer.Count < random.Next(6); offset = newer[^1].Last + 1 + random.Next(5))
+            for (var offset = start + random.Next(10); newer.Count < random.Next(6); offset = newer[^1].Last + 1
+                + random.Next(5))
             {
                 newer.Add(
                     new(
@@ -117,7 +124,11 @@ public sealed class ShareCoordinatorTests
                 batch =>
                     Enumerable.Range(0, (int)(batch.Last - batch.First) + 1)
                         .Select(index => (batch.First + index, (batch.State, batch.DeliveryCount))));
-            Assert.Equal(expected.Where(pair => pair.Key >= start).OrderBy(pair => pair.Key).Select(pair => (pair.Key, pair.Value)), actual);
+            Assert.Equal(
+                expected.Where(pair => pair.Key >= start)
+                    .OrderBy(pair => pair.Key)
+                    .Select(pair => (pair.Key, pair.Value)),
+                actual);
         }
     }
 
@@ -130,50 +141,61 @@ public sealed class ShareCoordinatorTests
         Assert.False(SharePartitionId.TryParse("group:1", out _));
     }
 
-    private ErrorCode Initialize(int stateEpoch, long startOffset) => Ask<InitializeShareGroupStateResponse>(new InitializeShareGroupStateRequest
-    {
-        GroupId = "g",
-        Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0, StateEpoch = stateEpoch, StartOffset = startOffset }] }],
-    }).Results[0].Partitions[0].ErrorCode;
+    private ErrorCode Initialize(int stateEpoch, long startOffset) =>
+        Ask<InitializeShareGroupStateResponse>(new InitializeShareGroupStateRequest
+        {
+            GroupId = "g",
+            Topics =
+            [
+                new()
+                {
+                    TopicId = Topic,
+                    Partitions = [new() { Partition = 0, StateEpoch = stateEpoch, StartOffset = startOffset }],
+                },
+            ],
+        }).Results[0].Partitions[0].ErrorCode;
 
-    private WriteShareGroupStateResponse.PartitionResult Write(int leaderEpoch, long startOffset, params StateBatch[] batches) => Ask<WriteShareGroupStateResponse>(new WriteShareGroupStateRequest
-    {
-        GroupId = "g",
-        Topics =
-        [
-            new()
+    private WriteShareGroupStateResponse.PartitionResult Write(
+        int leaderEpoch, long startOffset, params StateBatch[] batches) =>
+            Ask<WriteShareGroupStateResponse>(new WriteShareGroupStateRequest
             {
-                TopicId = Topic,
-                Partitions =
-                [
-                    new()
-                    {
-                        Partition = 0,
-                        StateEpoch = 1,
-                        LeaderEpoch = leaderEpoch,
-                        StartOffset = startOffset,
-                        StateBatches =
-                        [
-                            .. batches.Select(
-                                batch => new WriteShareGroupStateRequest.StateBatch
-                                {
-                                    FirstOffset = batch.First,
-                                    LastOffset = batch.Last,
-                                    DeliveryState = batch.State,
-                                    DeliveryCount = batch.DeliveryCount
-                                })
-                        ],
-                    },
-                ],
-            },
-        ],
-    }).Results[0].Partitions[0];
+                GroupId = "g",
+                Topics =
+            [
+                new()
+                {
+                    TopicId = Topic,
+                    Partitions =
+                    [
+                        new()
+                        {
+                            Partition = 0,
+                            StateEpoch = 1,
+                            LeaderEpoch = leaderEpoch,
+                            StartOffset = startOffset,
+                            StateBatches =
+                            [
+                                .. batches.Select(
+                                    batch => new WriteShareGroupStateRequest.StateBatch
+                                    {
+                                        FirstOffset = batch.First,
+                                        LastOffset = batch.Last,
+                                        DeliveryState = batch.State,
+                                        DeliveryCount = batch.DeliveryCount
+                                    })
+                            ],
+                        },
+                    ],
+                },
+            ],
+            }).Results[0].Partitions[0];
 
-    private ReadShareGroupStateResponse.PartitionResult Read(int leaderEpoch) => Ask<ReadShareGroupStateResponse>(new ReadShareGroupStateRequest
-    {
-        GroupId = "g",
-        Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0, LeaderEpoch = leaderEpoch }] }],
-    }).Results[0].Partitions[0];
+    private ReadShareGroupStateResponse.PartitionResult Read(int leaderEpoch) =>
+        Ask<ReadShareGroupStateResponse>(new ReadShareGroupStateRequest
+        {
+            GroupId = "g",
+            Topics = [new() { TopicId = Topic, Partitions = [new() { Partition = 0, LeaderEpoch = leaderEpoch }] }],
+        }).Results[0].Partitions[0];
 
     private (int StateEpoch, long StartOffset) Summary()
     {

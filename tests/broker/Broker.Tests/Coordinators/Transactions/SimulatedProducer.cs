@@ -3,8 +3,12 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Transactions;
 
-/// <summary>A transactional producer as clients are: it repeats what got no response, and gives up when it is fenced.</summary>
-/// <param name="bumps">Whether it speaks the second version of the protocol, with an epoch for each transaction.</param>
+/// <summary>
+/// A transactional producer as clients are: it repeats what got no response, and gives up when it is fenced.
+/// </summary>
+/// <param name="bumps">
+/// Whether it speaks the second version of the protocol, with an epoch for each transaction.
+/// </param>
 internal sealed class SimulatedProducer(TransactionHarness coordinator, string transactionalId, bool bumps)
 {
     private const int TimeoutMs = 60_000;
@@ -22,7 +26,8 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
     public void Initiate()
     {
         var request = new InitProducerIdRequest { TransactionalId = transactionalId, TransactionTimeoutMs = TimeoutMs };
-        var result = RetryUntilResponse(() => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
+        var result = RetryUntilResponse(
+            () => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
         Assert.Equal(ErrorCode.None, result.ErrorCode);
         _producerId = result.ProducerId;
         _epoch = result.ProducerEpoch;
@@ -44,7 +49,8 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
             ProducerId = _producerId,
             ProducerEpoch = _epoch
         };
-        var result = RetryUntilResponse(() => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
+        var result = RetryUntilResponse(
+            () => coordinator.Ask<InitProducerIdResponse>(request, 4), response => response.ErrorCode);
         IsFenced = result.ErrorCode == ErrorCode.ProducerFenced;
         if (!IsFenced)
         {
@@ -95,14 +101,23 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
             return ErrorCode.ProducerFenced;
         }
 
-        var request = new EndTxnRequest { TransactionalId = transactionalId, ProducerId = _producerId, ProducerEpoch = _epoch, Committed = commit };
-        var result = RetryUntilResponse(() => coordinator.Ask<EndTxnResponse>(request, (short)(bumps ? 5 : 4)), response => response.ErrorCode);
+        var request = new EndTxnRequest
+        {
+            TransactionalId = transactionalId,
+            ProducerId = _producerId,
+            ProducerEpoch = _epoch,
+            Committed = commit,
+        };
+        var result = RetryUntilResponse(
+            () => coordinator.Ask<EndTxnResponse>(request, (short)(bumps ? 5 : 4)), response => response.ErrorCode);
         IsFenced = result.ErrorCode is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerIdMapping;
         if (result.ErrorCode == ErrorCode.None)
         {
             if (bumps)
             {
-                Assert.True(result.ProducerId != _producerId || result.ProducerEpoch == _epoch + 1, "Each transaction has an epoch of its own.");
+                Assert.True(
+                    result.ProducerId != _producerId || result.ProducerEpoch == _epoch + 1,
+                    "Each transaction has an epoch of its own.");
                 _producerId = result.ProducerId;
                 _epoch = result.ProducerEpoch;
             }

@@ -25,8 +25,8 @@ public sealed class TransactionCoordinatorCrashTests
     }
 
     /// <summary>
-    /// A producer commits, aborts and commits; another takes over while the first has a transaction open, and a third one leaves its own to the
-    /// time-out.
+    /// A producer commits, aborts and commits; another takes over while the first has a transaction open, and a third
+    /// one leaves its own to the time-out.
     /// </summary>
     /// <returns>How many writes there were.</returns>
     private static int Run(bool bumps, Crash crash, int at)
@@ -88,7 +88,8 @@ public sealed class TransactionCoordinatorCrashTests
             switch (random.Next(100))
             {
                 case < 3 or _ when producers.Count < 3:
-                    var added = new SimulatedProducer(coordinator, $"payer-{random.Next(2)}", bumps: random.Next(2) == 0);
+                    var added =
+                        new SimulatedProducer(coordinator, $"payer-{random.Next(2)}", bumps: random.Next(2) == 0);
                     added.Initiate();
                     producers.Add(added);
                     break;
@@ -114,7 +115,8 @@ public sealed class TransactionCoordinatorCrashTests
                     var producer = producers[random.Next(producers.Count)];
                     var transaction = producer.Transaction;
                     var commit = random.Next(3) > 0;
-                    if (coordinator.Partitions.Records.Exists(record => record.Transaction == transaction) && producer.End(commit) == ErrorCode.None)
+                    if (coordinator.Partitions.Records.Exists(record => record.Transaction == transaction)
+                        && producer.End(commit) == ErrorCode.None)
                     {
                         heard.Add(transaction, commit);
                     }
@@ -128,7 +130,8 @@ public sealed class TransactionCoordinatorCrashTests
         foreach (var transaction in coordinator.Partitions.Records.GroupBy(record => record.Transaction))
         {
             var results = transaction.Select(record => record.IsCommitted).Distinct().ToList();
-            Assert.True(results is [not null], "A transaction hangs, or is committed in one partition and aborted in another.");
+            Assert.True(
+                results is [not null], "A transaction hangs, or is committed in one partition and aborted in another.");
             Assert.Equal(heard.GetValueOrDefault(transaction.Key, false), results[0]);
         }
     }

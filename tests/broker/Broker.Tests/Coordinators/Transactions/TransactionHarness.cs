@@ -18,8 +18,9 @@ public enum Crash
 }
 
 /// <summary>
-/// Drives a transaction coordinator in virtual time, with partitions that take its markers. Every record is written to a log and read from there into
-/// a second coordinator, which must then agree with the first. After a crash another coordinator has the log and nothing else.
+/// Drives a transaction coordinator in virtual time, with partitions that take its markers. Every record is written to
+/// a log and read from there into a second coordinator, which must then agree with the first. After a crash another
+/// coordinator has the log and nothing else.
 /// </summary>
 internal sealed class TransactionHarness
 {
@@ -52,7 +53,9 @@ internal sealed class TransactionHarness
     /// <summary>Asked at each write.</summary>
     public Func<Crash> NextCrash { get; set; } = () => Crash.None;
 
-    /// <summary>Whether partitions hear of the end of their transaction at once, and not only with <see cref="DeliverMarkers"/>.</summary>
+    /// <summary>
+    /// Whether partitions hear of the end of their transaction at once, and not only with <see cref="DeliverMarkers"/>.
+    /// </summary>
     public bool DeliversAtOnce { get; set; } = true;
 
     public int Writes { get; private set; }
@@ -64,7 +67,10 @@ internal sealed class TransactionHarness
         where TResponse : class, IResponseMessage
     {
         var response = _pendingReply = new ReplySlot();
-        Live.Handle(new CoordinatorRequest(request, version, "", "", response) { SpareProducerId = _nextProducerId++ }, Now, _effects);
+        Live.Handle(
+            new CoordinatorRequest(request, version, "", "", response) { SpareProducerId = _nextProducerId++ },
+            Now,
+            _effects);
         ApplyEffects();
         while (!response.IsGiven && !response.IsLost)
         {

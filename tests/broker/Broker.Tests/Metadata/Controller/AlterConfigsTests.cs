@@ -23,7 +23,11 @@ public sealed class AlterConfigsTests
     [Fact]
     public void Incremental_changes_touch_what_they_name()
     {
-        var (error, image) = Alter(Topic, ("retention.bytes", Set, "7"), ("retention.ms", Delete, null), ("cleanup.policy", Append, "compact"));
+        var (error, image) = Alter(
+            Topic,
+            ("retention.bytes", Set, "7"),
+            ("retention.ms", Delete, null),
+            ("cleanup.policy", Append, "compact"));
         Assert.Equal(ErrorCode.None, error);
         Assert.Equal([new("cleanup.policy", "delete,compact"), new("retention.bytes", "7")], image.ConfigOf(Topic));
     }
@@ -31,11 +35,14 @@ public sealed class AlterConfigsTests
     [Fact]
     public void Members_of_a_list_come_once_and_go()
     {
-        Assert.Equal("delete", Alter(Topic, ("cleanup.policy", Append, "delete")).Image.ConfigOf(Topic)["cleanup.policy"]);
+        Assert.Equal(
+            "delete", Alter(Topic, ("cleanup.policy", Append, "delete")).Image.ConfigOf(Topic)["cleanup.policy"]);
         Assert.Equal("", Alter(Topic, ("cleanup.policy", Subtract, "delete")).Image.ConfigOf(Topic)["cleanup.policy"]);
         // What is not set begins with the default.
         var (error, image) = Alter(ConfigResource.AllBrokers, ("log.cleanup.policy", Append, "compact"));
-        Assert.Equal((ErrorCode.None, "delete,compact"), (error, image.ConfigOf(ConfigResource.AllBrokers)["log.cleanup.policy"]));
+        Assert.Equal(
+            (ErrorCode.None, "delete,compact"),
+            (error, image.ConfigOf(ConfigResource.AllBrokers)["log.cleanup.policy"]));
     }
 
     [Fact]
@@ -78,7 +85,8 @@ public sealed class AlterConfigsTests
 
     [Theory]
     [MemberData(nameof(Rejected))]
-    public void What_cannot_hold_is_refused(ConfigResourceType type, string resource, string name, sbyte operation, string? value, ErrorCode error)
+    public void What_cannot_hold_is_refused(
+        ConfigResourceType type, string resource, string name, sbyte operation, string? value, ErrorCode error)
     {
         var (actual, image) = Alter(new ConfigResource(type, resource), (name, operation, value));
         Assert.Equal(error, actual);
@@ -100,7 +108,8 @@ public sealed class AlterConfigsTests
     [Fact]
     public void A_key_or_a_resource_twice_is_refused()
     {
-        Assert.Equal(ErrorCode.InvalidRequest, Alter(Topic, ("retention.ms", Set, "1"), ("retention.ms", Set, "2")).Error);
+        Assert.Equal(
+            ErrorCode.InvalidRequest, Alter(Topic, ("retention.ms", Set, "1"), ("retention.ms", Set, "2")).Error);
         var request = Request(Topic, ("retention.ms", Set, "1"));
         request.Resources.Add(Request(Topic, ("retention.bytes", Set, "1")).Resources[0]);
         var decision = AlterConfigsDecision.Decide(Image, request, Decisions.Context());
@@ -121,8 +130,10 @@ public sealed class AlterConfigsTests
     public void Two_settings_are_checked_against_what_is_already_set()
     {
         var image = Image.Apply(Images.Config(Topic, "min.compaction.lag.ms", "100"));
-        var decision = AlterConfigsDecision.Decide(image, Request(Topic, ("max.compaction.lag.ms", Set, "50")), Decisions.Context());
-        Assert.Equal(ErrorCode.InvalidConfig, ((IncrementalAlterConfigsResponse)decision.Response).Responses[0].ErrorCode);
+        var decision = AlterConfigsDecision.Decide(
+            image, Request(Topic, ("max.compaction.lag.ms", Set, "50")), Decisions.Context());
+        Assert.Equal(
+            ErrorCode.InvalidConfig, ((IncrementalAlterConfigsResponse)decision.Response).Responses[0].ErrorCode);
     }
 
     [Theory]
@@ -133,7 +144,8 @@ public sealed class AlterConfigsTests
     public void With_eligible_leaders_all_brokers_go_by_one_number_that_has_to_be_in_sync(
         string broker, sbyte operation, string? value, ErrorCode expected)
     {
-        var request = Request(new ConfigResource(ConfigResourceType.Broker, broker), ("min.insync.replicas", operation, value));
+        var request = Request(
+            new ConfigResource(ConfigResourceType.Broker, broker), ("min.insync.replicas", operation, value));
         Assert.Equal(ErrorCode.None, Error(AlterConfigsDecision.Decide(Image, request, Decisions.Context())));
         var image = Image.Apply(
             new FeatureLevelRecord { Name = Features.EligibleLeadersName, FeatureLevel = 1 },
@@ -146,7 +158,8 @@ public sealed class AlterConfigsTests
         };
         Assert.Equal(
             ErrorCode.InvalidConfig,
-            ((AlterConfigsResponse)AlterConfigsDecision.Decide(image, replacing, Decisions.Context()).Response).Responses[0].ErrorCode);
+            ((AlterConfigsResponse)AlterConfigsDecision.Decide(image, replacing, Decisions.Context()).Response)
+                .Responses[0].ErrorCode);
     }
 
     [Theory]
@@ -158,12 +171,16 @@ public sealed class AlterConfigsTests
         Assert.NotNull(StaticSettings.Check(name, "1000"));
         Assert.Equal(ErrorCode.InvalidRequest, Alter(ConfigResource.Broker(1), (name, Set, "-1")).Error);
         var (error, image) = Alter(ConfigResource.Broker(1), (name, Set, "1000"));
-        Assert.Equal((ErrorCode.None, "1000"), (error, new ConfigResolver(StaticSettings.Defaults, 1).BrokerValue(image, name)));
+        Assert.Equal(
+            (ErrorCode.None, "1000"), (error, new ConfigResolver(StaticSettings.Defaults, 1).BrokerValue(image, name)));
         Assert.Equal(
             long.MaxValue.ToString(System.Globalization.CultureInfo.InvariantCulture),
             new ConfigResolver(StaticSettings.Defaults, 2).BrokerValue(image, name));
         Assert.Equal(
-            ErrorCode.None, Error(AlterConfigsDecision.Decide(image, Request(ConfigResource.Broker(1), (name, Delete, null)), Decisions.Context())));
+            ErrorCode.None,
+            Error(
+                AlterConfigsDecision.Decide(
+                    image, Request(ConfigResource.Broker(1), (name, Delete, null)), Decisions.Context())));
     }
 
     [Fact]
@@ -173,7 +190,12 @@ public sealed class AlterConfigsTests
         {
             Resources =
             [
-                new() { ResourceType = (sbyte)Topic.Type, ResourceName = Topic.Name, Configs = [new() { Name = "retention.bytes", Value = "7" }] }
+                new()
+                {
+                    ResourceType = (sbyte)Topic.Type,
+                    ResourceName = Topic.Name,
+                    Configs = [new() { Name = "retention.bytes", Value = "7" }],
+                }
             ],
         };
         var decision = AlterConfigsDecision.Decide(Image, request, Decisions.Context());
@@ -190,14 +212,22 @@ public sealed class AlterConfigsTests
     public void The_older_form_refuses_a_resource_that_comes_twice()
     {
         AlterConfigsRequest.AlterConfigsResource Resource(string value) =>
-            new() { ResourceType = (sbyte)Topic.Type, ResourceName = Topic.Name, Configs = [new() { Name = "retention.bytes", Value = value }] };
+            new()
+            {
+                ResourceType = (sbyte)Topic.Type,
+                ResourceName = Topic.Name,
+                Configs = [new() { Name = "retention.bytes", Value = value }],
+            };
         var decision = AlterConfigsDecision.Decide(
             Image, new AlterConfigsRequest { Resources = [Resource("1"), Resource("2")] }, Decisions.Context());
-        Assert.All(((AlterConfigsResponse)decision.Response).Responses, response => Assert.Equal(ErrorCode.InvalidRequest, response.ErrorCode));
+        Assert.All(
+            ((AlterConfigsResponse)decision.Response).Responses,
+            response => Assert.Equal(ErrorCode.InvalidRequest, response.ErrorCode));
         Assert.Empty(decision.Records);
     }
 
-    private static IncrementalAlterConfigsRequest Request(ConfigResource resource, params (string Name, sbyte Operation, string? Value)[] changes) =>
+    private static IncrementalAlterConfigsRequest Request(
+        ConfigResource resource, params (string Name, sbyte Operation, string? Value)[] changes) =>
         new()
         {
             Resources =
@@ -216,12 +246,14 @@ public sealed class AlterConfigsTests
         ],
         };
 
-    private static ErrorCode Error(Decision decision) => Assert.Single(((IncrementalAlterConfigsResponse)decision.Response).Responses).ErrorCode;
+    private static ErrorCode Error(Decision decision) =>
+        Assert.Single(((IncrementalAlterConfigsResponse)decision.Response).Responses).ErrorCode;
 
     private static (ErrorCode Error, MetadataImage Image) Alter(
         ConfigResource resource, params (string Name, sbyte Operation, string? Value)[] changes)
     {
         var decision = AlterConfigsDecision.Decide(Image, Request(resource, changes), Decisions.Context());
-        return (Assert.Single(((IncrementalAlterConfigsResponse)decision.Response).Responses).ErrorCode, Image.Apply([.. decision.Records]));
+        return (Assert.Single(((IncrementalAlterConfigsResponse)decision.Response).Responses).ErrorCode,
+            Image.Apply([.. decision.Records]));
     }
 }

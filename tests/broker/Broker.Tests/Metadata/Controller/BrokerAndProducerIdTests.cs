@@ -24,7 +24,8 @@ public sealed class BrokerAndProducerIdTests
     public void A_new_cluster_keeps_eligible_leaders_and_one_number_that_has_to_be_in_sync()
     {
         var context = Decisions.Context(new StaticSettings([new("min.insync.replicas", "2")]));
-        var image = Images.Of([.. RegisterBrokerDecision.Decide(MetadataImage.Empty, Request(), context, 42, "cluster").Records]);
+        var image = Images.Of(
+            [.. RegisterBrokerDecision.Decide(MetadataImage.Empty, Request(), context, 42, "cluster").Records]);
         Assert.Equal(1, image.Features[Features.EligibleLeadersName]);
         Assert.Equal([new("min.insync.replicas", "2")], image.ConfigOf(ConfigResource.AllBrokers));
     }
@@ -32,7 +33,8 @@ public sealed class BrokerAndProducerIdTests
     [Fact]
     public void A_broker_of_another_cluster_is_refused()
     {
-        var decision = RegisterBrokerDecision.Decide(MetadataImage.Empty, Request(), Decisions.Context(), 42, "another");
+        var decision = RegisterBrokerDecision.Decide(
+            MetadataImage.Empty, Request(), Decisions.Context(), 42, "another");
         Assert.Equal(ErrorCode.InconsistentClusterId, Response(decision).ErrorCode);
         Assert.Empty(decision.Records);
     }
@@ -52,25 +54,33 @@ public sealed class BrokerAndProducerIdTests
     [InlineData("node1", 4053, true, ErrorCode.None)]
     [InlineData("node9", 4053, false, ErrorCode.None)]
     [InlineData("node9", 4053, true, ErrorCode.DuplicateBrokerRegistration)]
-    public void A_second_process_with_the_id_of_a_living_one_is_refused(string host, ushort port, bool livesStill, ErrorCode expected)
+    public void A_second_process_with_the_id_of_a_living_one_is_refused(
+        string host, ushort port, bool livesStill, ErrorCode expected)
     {
         var first = Request("node1", 4053);
         var image = Images.Of([.. Register(MetadataImage.Empty, first).Records]);
         var second = Request(host, port);
         second.IncarnationId = Images.Payments;
         var context = Decisions.Context() with { IsReachable = _ => livesStill };
-        Assert.Equal(expected, Response(RegisterBrokerDecision.Decide(image, second, context, 43, "cluster")).ErrorCode);
+        Assert.Equal(
+            expected, Response(RegisterBrokerDecision.Decide(image, second, context, 43, "cluster")).ErrorCode);
     }
 
     [Theory]
     [InlineData(true, true, ErrorCode.InvalidRegistration)]
     [InlineData(true, false, ErrorCode.None)]
     [InlineData(false, true, ErrorCode.None)]
-    public void A_broker_with_an_emptied_disk_is_not_taken_for_the_last_complete_copy(bool hasNewDirectories, bool isLastInSync, ErrorCode expected)
+    public void A_broker_with_an_emptied_disk_is_not_taken_for_the_last_complete_copy(
+        bool hasNewDirectories, bool isLastInSync, ErrorCode expected)
     {
         var image = Images.Of([.. Register(MetadataImage.Empty, Request()).Records])
             .Apply(Images.Broker(2), Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2))
-            .Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Isr = isLastInSync ? [1] : [1, 2] });
+            .Apply(new PartitionChangeRecord
+            {
+                TopicId = Images.Orders,
+                PartitionId = 0,
+                Isr = isLastInSync ? [1] : [1, 2],
+            });
         var request = Request();
         request.LogDirs = hasNewDirectories ? [Images.Orders] : [Images.Orders, Images.Payments];
         Assert.Equal(expected, Response(Register(image, request)).ErrorCode);
@@ -80,7 +90,9 @@ public sealed class BrokerAndProducerIdTests
     public void A_new_incarnation_leads_again_only_once_it_has_caught_up()
     {
         var image = Images.WithBrokers((1, null), (2, null)).Apply(
-            Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2), Images.Partition(Images.Orders, 1, 2, 1),
+            Images.Topic("orders", Images.Orders),
+            Images.Partition(Images.Orders, 0, 1, 2),
+            Images.Partition(Images.Orders, 1, 2, 1),
             Images.Partition(Images.Orders, 2, 1));
         image = image.Apply([.. Register(image, Request()).Records]);
         Assert.Equal([(2, 1, "2"), (2, 0, "2"), (-1, 1, "1")], DescribeLeaders(image));
@@ -109,7 +121,9 @@ public sealed class BrokerAndProducerIdTests
         var image = ThreeBrokers();
         Assert.Equal((true, true), SendHeartbeat(ref image, new() { BrokerId = 1, WantFence = true }));
         Assert.Equal([(2, 1, "2,3"), (2, 0, "2,3"), (-1, 1, "1")], DescribeLeaders(image));
-        Assert.Empty(BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 1, BrokerEpoch = 0, WantFence = true }, Decisions.Context()).Records);
+        Assert.Empty(
+            BrokerHeartbeatDecision.Decide(
+                image, new() { BrokerId = 1, BrokerEpoch = 0, WantFence = true }, Decisions.Context()).Records);
     }
 
     [Theory]
@@ -125,14 +139,16 @@ public sealed class BrokerAndProducerIdTests
         image = image.Apply(Images.Config(ConfigResource.Topic("orders"), "unclean.leader.election.enable", yes));
         SendHeartbeat(ref image, new() { BrokerId = 3 });
         Assert.Equal([(3, 2, "3"), (3, 4, "3"), (-1, 1, "1")], DescribeLeaders(image));
-        Assert.Equal([1, 1, 0], image.FindTopic("orders")!.Partitions.Select(partition => (int)partition.LeaderRecoveryState));
+        Assert.Equal(
+            [1, 1, 0], image.FindTopic("orders")!.Partitions.Select(partition => (int)partition.LeaderRecoveryState));
     }
 
     [Fact]
     public void A_broker_that_shuts_down_gives_its_leaders_away_first_and_is_not_chosen_again()
     {
         var image = ThreeBrokers();
-        var decision = BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 2, BrokerEpoch = 0, WantShutDown = true }, Decisions.Context());
+        var decision = BrokerHeartbeatDecision.Decide(
+            image, new() { BrokerId = 2, BrokerEpoch = 0, WantShutDown = true }, Decisions.Context());
         Assert.True(((BrokerHeartbeatResponse)decision.Response).ShouldShutDown);
         image = image.Apply([.. decision.Records]);
         Assert.Equal([(1, 0, "1,3"), (3, 1, "3,1"), (1, 0, "1")], DescribeLeaders(image));
@@ -159,7 +175,8 @@ public sealed class BrokerAndProducerIdTests
         image = image.Apply([.. decision.Records]);
         Assert.Equal([2, 3], image.Brokers.Keys);
         Assert.Equal([(2, 1, "2,3"), (2, 0, "2,3"), (-1, 1, "1")], DescribeLeaders(image));
-        var unknown = (UnregisterBrokerResponse)UnregisterBrokerDecision.Decide(image, new() { BrokerId = 1 }, Decisions.Context()).Response;
+        var unknown = (UnregisterBrokerResponse)UnregisterBrokerDecision.Decide(
+            image, new() { BrokerId = 1 }, Decisions.Context()).Response;
         Assert.Equal(ErrorCode.BrokerIdNotRegistered, unknown.ErrorCode);
     }
 
@@ -169,9 +186,12 @@ public sealed class BrokerAndProducerIdTests
         var image = Images.Of(Images.Broker(1, epoch: 7));
         for (var block = 0; block < 3; block++)
         {
-            var decision = AllocateProducerIdsDecision.Decide(image, new AllocateProducerIdsRequest { BrokerId = 1, BrokerEpoch = 7 });
+            var decision = AllocateProducerIdsDecision.Decide(
+                image, new AllocateProducerIdsRequest { BrokerId = 1, BrokerEpoch = 7 });
             var response = (AllocateProducerIdsResponse)decision.Response;
-            Assert.Equal((ErrorCode.None, block * 1000L, 1000), (response.ErrorCode, response.ProducerIdStart, response.ProducerIdLen));
+            Assert.Equal(
+                (ErrorCode.None, block * 1000L, 1000),
+                (response.ErrorCode, response.ProducerIdStart, response.ProducerIdLen));
             image = image.Apply([.. decision.Records]);
         }
     }
@@ -182,7 +202,8 @@ public sealed class BrokerAndProducerIdTests
     public void A_broker_that_is_not_registered_or_was_replaced_gets_no_producer_ids(int broker, long epoch)
     {
         var decision = AllocateProducerIdsDecision.Decide(
-            Images.Of(Images.Broker(1, epoch: 7)), new AllocateProducerIdsRequest { BrokerId = broker, BrokerEpoch = epoch });
+            Images.Of(Images.Broker(1, epoch: 7)),
+            new AllocateProducerIdsRequest { BrokerId = broker, BrokerEpoch = epoch });
         Assert.Equal(ErrorCode.StaleBrokerEpoch, ((AllocateProducerIdsResponse)decision.Response).ErrorCode);
         Assert.Empty(decision.Records);
     }
@@ -196,7 +217,8 @@ public sealed class BrokerAndProducerIdTests
         LogDirs = [Images.Payments],
         Listeners =
         [
-            new() { Name = "PLAINTEXT", Host = "node1", Port = 9092 }, new() { Name = BrokerEndPoint.ClusterListener, Host = host, Port = port }
+            new() { Name = "PLAINTEXT", Host = "node1", Port = 9092 },
+            new() { Name = BrokerEndPoint.ClusterListener, Host = host, Port = port }
         ],
         Features =
         [
@@ -214,9 +236,12 @@ public sealed class BrokerAndProducerIdTests
     /// <summary>Brokers 1 to 3, and three partitions: two with all of them, one that broker 1 holds alone.</summary>
     private static MetadataImage ThreeBrokers() => Images.WithBrokers((1, null), (2, null), (3, null)).Apply(
         Images.Topic("orders", Images.Orders),
-        Images.Partition(Images.Orders, 0, 1, 2, 3), Images.Partition(Images.Orders, 1, 2, 3, 1), Images.Partition(Images.Orders, 2, 1));
+        Images.Partition(Images.Orders, 0, 1, 2, 3),
+        Images.Partition(Images.Orders, 1, 2, 3, 1),
+        Images.Partition(Images.Orders, 2, 1));
 
-    private static (bool IsCaughtUp, bool IsFenced) SendHeartbeat(ref MetadataImage image, BrokerHeartbeatRequest request)
+    private static (bool IsCaughtUp, bool IsFenced) SendHeartbeat(
+        ref MetadataImage image, BrokerHeartbeatRequest request)
     {
         request.BrokerEpoch = image.Brokers[request.BrokerId].Epoch;
         var decision = BrokerHeartbeatDecision.Decide(image, request, Decisions.Context());
@@ -227,7 +252,9 @@ public sealed class BrokerAndProducerIdTests
     }
 
     private static IEnumerable<(int Leader, int Epoch, string Isr)> DescribeLeaders(MetadataImage image) =>
-        image.FindTopic("orders")!.Partitions.Select(partition => (partition.Leader, partition.LeaderEpoch, string.Join(',', partition.Isr)));
+        image.FindTopic("orders")!.Partitions.Select(
+            partition => (partition.Leader, partition.LeaderEpoch, string.Join(',', partition.Isr)));
 
-    private static BrokerRegistrationResponse Response(Decision decision) => (BrokerRegistrationResponse)decision.Response;
+    private static BrokerRegistrationResponse Response(Decision decision) =>
+        (BrokerRegistrationResponse)decision.Response;
 }

@@ -24,10 +24,20 @@ public sealed class ClusterBootstrapTests
     {
         var context = Decisions.Context() with { InitialFeatures = InitialFeatures.Choose(release, features) };
         var request = new BrokerRegistrationRequest { BrokerId = 1, ClusterId = "cluster" };
-        var image = Images.Of([.. RegisterBrokerDecision.Decide(MetadataImage.Empty, request, context, 42, "cluster").Records]);
-        string[] names = [Features.MetadataVersionName, Features.TransactionVersionName, Features.EligibleLeadersName, Features.ShareVersionName];
-        Assert.Equal([metadata, transactions, eligibleLeaders, shares], names.Select(name => (int)image.Features.GetValueOrDefault(name)));
-        Assert.Equal(eligibleLeaders == 1, image.ConfigOf(ConfigResource.AllBrokers).ContainsKey("min.insync.replicas"));
+        var image = Images.Of(
+            [.. RegisterBrokerDecision.Decide(MetadataImage.Empty, request, context, 42, "cluster").Records]);
+        string[] names =
+        [
+            Features.MetadataVersionName,
+            Features.TransactionVersionName,
+            Features.EligibleLeadersName,
+            Features.ShareVersionName,
+        ];
+        Assert.Equal(
+            [metadata, transactions, eligibleLeaders, shares],
+            names.Select(name => (int)image.Features.GetValueOrDefault(name)));
+        Assert.Equal(
+            eligibleLeaders == 1, image.ConfigOf(ConfigResource.AllBrokers).ContainsKey("min.insync.replicas"));
     }
 
     [Theory]
@@ -41,12 +51,14 @@ public sealed class ClusterBootstrapTests
     [InlineData(null, "metadata.version=20", "The release chooses")]
     [InlineData("3.9", "eligible.leader.replicas.version=1", "4.0-IV1")]
     public void Levels_that_cannot_be_are_refused(string? release, string features, string reason) =>
-        Assert.Contains(reason, Assert.Throws<FormatException>(() => InitialFeatures.Choose(release, features)).Message);
+        Assert.Contains(
+            reason, Assert.Throws<FormatException>(() => InitialFeatures.Choose(release, features)).Message);
 
     [Fact]
     public void A_directory_keeps_its_node_id_and_no_other_gets_an_id_that_is_or_was_in_use()
     {
-        var image = Images.Of(Images.Broker(1001), Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1001, 1002));
+        var image = Images.Of(
+            Images.Broker(1001), Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1001, 1002));
         var context = Decisions.Context() with { IsVoter = id => id == 1003 };
         Assert.Equal(1004, RequestNodeId(Images.Orders));
         Assert.Equal(1004, RequestNodeId(Images.Orders));
@@ -67,7 +79,8 @@ public sealed class ClusterBootstrapTests
     [Fact]
     public void A_controller_that_takes_the_request_for_a_node_id_as_a_registration_refuses_it()
     {
-        var decision = RegisterBrokerDecision.Decide(MetadataImage.Empty, NodeIdDecision.Request(Images.Orders), Decisions.Context(), 42, "cluster");
+        var decision = RegisterBrokerDecision.Decide(
+            MetadataImage.Empty, NodeIdDecision.Request(Images.Orders), Decisions.Context(), 42, "cluster");
         Assert.Equal(ErrorCode.InconsistentClusterId, ((BrokerRegistrationResponse)decision.Response).ErrorCode);
         Assert.Empty(decision.Records);
     }

@@ -18,12 +18,14 @@ public sealed class ConfigEffectTests
     [InlineData(true, "true", 2)]
     [InlineData(false, "true", 2)]
     [InlineData(true, "false", PartitionRegistration.NoLeader)]
-    public void Allowing_unclean_elections_elects_a_leader_for_a_partition_without_one(bool isOfTopic, string value, int leader)
+    public void Allowing_unclean_elections_elects_a_leader_for_a_partition_without_one(
+        bool isOfTopic, string value, int leader)
     {
         var partition = Images.Partition(Images.Orders, 0, 1, 2);
         partition.Leader = PartitionRegistration.NoLeader;
         partition.Isr = [1];
-        var image = Images.Of(Images.Broker(1, fenced: true), Images.Broker(2), Images.Topic("orders", Images.Orders), partition);
+        var image = Images.Of(
+            Images.Broker(1, fenced: true), Images.Broker(2), Images.Topic("orders", Images.Orders), partition);
         var after = SetConfig(image, isOfTopic ? Orders : ConfigResource.AllBrokers, Unclean, value).Image;
         Assert.Equal(leader, after.FindTopic("orders")!.Partitions[0].Leader);
     }
@@ -46,7 +48,8 @@ public sealed class ConfigEffectTests
         var mixed = Images.Of(upgraded, Images.Broker(2));
         Assert.Equal(ErrorCode.InvalidConfig, SetConfig(mixed, ConfigResource.AllBrokers, ListenerLimit, "5").Error);
         Assert.Equal(ErrorCode.None, SetConfig(mixed, ConfigResource.Broker(2), ListenerLimit, "5").Error);
-        Assert.Equal(ErrorCode.None, SetConfig(Images.Of(upgraded), ConfigResource.AllBrokers, ListenerLimit, "5").Error);
+        Assert.Equal(
+            ErrorCode.None, SetConfig(Images.Of(upgraded), ConfigResource.AllBrokers, ListenerLimit, "5").Error);
     }
 
     [Theory]
@@ -58,14 +61,20 @@ public sealed class ConfigEffectTests
         var second = Images.Broker(2, fenced: true);
         first.Features = [new() { Name = KeyIndexFeature.Name, MaxSupportedVersion = 1 }];
         second.Features = isUpgraded ? first.Features : [];
-        var image = Images.Of(first, second, Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));
-        var request = new CreateTopicsRequest { Topics = [new() { Name = "events", NumPartitions = 2, ReplicationFactor = 1 }] };
+        var image = Images.Of(
+            first, second, Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));
+        var request = new CreateTopicsRequest
+        {
+            Topics = [new() { Name = "events", NumPartitions = 2, ReplicationFactor = 1 }],
+        };
         request.Topics[0].Configs = [new() { Name = KeyIndexes.Setting, Value = "true" }];
         var decision = CreateTopicsDecision.Decide(image, request, Decisions.Context() with { NewId = Guid.NewGuid });
 
         var created = ((CreateTopicsResponse)decision.Response).Topics[0];
         Assert.Equal(expected, created.ErrorCode);
-        Assert.Equal(!isUpgraded, created.ErrorMessage?.Contains("broker 2 runs an earlier version", StringComparison.Ordinal) == true);
+        Assert.Equal(
+            !isUpgraded,
+            created.ErrorMessage?.Contains("broker 2 runs an earlier version", StringComparison.Ordinal) == true);
         Assert.Equal(expected, SetConfig(image, Orders, KeyIndexes.Setting, "true").Error);
         Assert.Equal(ErrorCode.None, SetConfig(image, Orders, KeyIndexes.Setting, "false").Error);
     }
@@ -75,7 +84,8 @@ public sealed class ConfigEffectTests
     [InlineData(TopicNames.ConsumerOffsets, "min.insync.replicas", "3", "3")]
     [InlineData(TopicNames.TransactionState, "transaction.state.log.min.isr", "3", "3")]
     [InlineData(TopicNames.ShareGroupState, "share.coordinator.state.topic.min.isr", "3", "3")]
-    public void An_internal_topic_that_has_grown_gets_the_configured_minimum_of_replicas(string topic, string setting, string value, string expected)
+    public void An_internal_topic_that_has_grown_gets_the_configured_minimum_of_replicas(
+        string topic, string setting, string value, string expected)
     {
         var image = Images.WithBrokers((1, null), (2, null), (3, null))
             .Apply(Images.Topic(topic, Images.Orders), Images.Partition(Images.Orders, 0, 1, 2, 3));
@@ -83,13 +93,23 @@ public sealed class ConfigEffectTests
         Assert.Equal(expected, Assert.IsType<ConfigRecord>(Assert.Single(records)).Value);
     }
 
-    private static (ErrorCode Error, MetadataImage Image) SetConfig(MetadataImage image, ConfigResource target, string name, string value)
+    private static (ErrorCode Error, MetadataImage Image) SetConfig(
+        MetadataImage image, ConfigResource target, string name, string value)
     {
         var request = new IncrementalAlterConfigsRequest
         {
-            Resources = [new() { ResourceType = (sbyte)target.Type, ResourceName = target.Name, Configs = [new() { Name = name, Value = value }] }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = (sbyte)target.Type,
+                    ResourceName = target.Name,
+                    Configs = [new() { Name = name, Value = value }],
+                },
+            ],
         };
         var decision = AlterConfigsDecision.Decide(image, request, Decisions.Context());
-        return (((IncrementalAlterConfigsResponse)decision.Response).Responses[0].ErrorCode, image.Apply([.. decision.Records]));
+        return (((IncrementalAlterConfigsResponse)decision.Response).Responses[0].ErrorCode,
+            image.Apply([.. decision.Records]));
     }
 }

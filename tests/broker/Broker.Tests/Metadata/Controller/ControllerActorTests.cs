@@ -19,7 +19,8 @@ public sealed class ControllerActorTests : TestKit
     private readonly ScriptedLog _log = new(OneBroker.Offset + 1);
     private readonly IActorRef _controller;
 
-    public ControllerActorTests() : base("akka { loglevel = off, test { startup-timeout = 3m, default-timeout = 3m } }") =>
+    public ControllerActorTests()
+        : base("akka { loglevel = off, test { startup-timeout = 3m, default-timeout = 3m } }") =>
         _controller = Controller(OneBroker, epoch: 3);
 
     [Fact]
@@ -136,13 +137,15 @@ public sealed class ControllerActorTests : TestKit
     public async Task Without_a_controller_the_client_says_so_and_with_one_it_gives_its_response()
     {
         var client = new ControllerClient();
-        await Assert.ThrowsAsync<NotControllerException>(() => client.RequestAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout));
+        await Assert.ThrowsAsync<NotControllerException>(
+            () => client.RequestAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout));
         client.Controller = _controller;
         var response = client.RequestAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout);
         await _log.AppendedAsync();
         _controller.Tell(new ControllerActor.Applied(Commit()));
         Assert.Equal("a", Assert.Single((await response).Topics).Name);
-        await Assert.ThrowsAsync<TimeoutException>(() => client.RequestAsync<CreateTopicsResponse>(Create("b"), TimeSpan.FromMilliseconds(1)));
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => client.RequestAsync<CreateTopicsResponse>(Create("b"), TimeSpan.FromMilliseconds(1)));
     }
 
     [Fact]
@@ -150,17 +153,20 @@ public sealed class ControllerActorTests : TestKit
     {
         var client = new ControllerClient { Controller = _controller };
         _controller.Tell(PoisonPill.Instance);
-        await Assert.ThrowsAsync<NotControllerException>(() => client.RequestAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout));
+        await Assert.ThrowsAsync<NotControllerException>(
+            () => client.RequestAsync<CreateTopicsResponse>(Create("a"), Wait.Timeout));
     }
 
     [Fact]
     public async Task It_empties_a_broker_of_its_own_accord_on_its_latest_image()
     {
         var image = Images.WithBrokers((1, null), (2, null))
-            .Apply(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2), Clusters.Leaving(1));
+            .Apply(
+                Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2), Clusters.Leaving(1));
         var reported = new RecordingLog();
         var log = new ScriptedLog(image.Offset + 1);
-        var controller = Sys.ActorOf(ControllerActor.Props(log, image, Decisions.Context() with { Logger = reported }, "cluster", epoch: 3));
+        var controller = Sys.ActorOf(
+            ControllerActor.Props(log, image, Decisions.Context() with { Logger = reported }, "cluster", epoch: 3));
         controller.Tell(ControllerActor.BalanceReplicas.Instance);
         await log.AppendedAsync();
         var change = Assert.IsType<PartitionChangeRecord>(Assert.Single(Assert.Single(log.Batches)));
@@ -172,7 +178,8 @@ public sealed class ControllerActorTests : TestKit
         Assert.EndsWith("(controller epoch 3)", reported.Lines.Single());
     }
 
-    private static CreateTopicsRequest Create(string name) => new() { Topics = [new() { Name = name, NumPartitions = 1, ReplicationFactor = 1 }] };
+    private static CreateTopicsRequest Create(string name) =>
+        new() { Topics = [new() { Name = name, NumPartitions = 1, ReplicationFactor = 1 }] };
 
     private static AllocateProducerIdsRequest Allocate() => new() { BrokerId = 1, BrokerEpoch = 0 };
 
@@ -205,7 +212,12 @@ public sealed class ControllerActorTests : TestKit
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter) =>
             Lines.Enqueue(formatter(state, exception));
     }
 
@@ -252,7 +264,8 @@ public sealed class ControllerActorTests : TestKit
             return EndOffset - 1;
         }
 
-        public async Task AppendedAsync() => Assert.True(await _appended.WaitAsync(Wait.Timeout), "Waited for an append.");
+        public async Task AppendedAsync() =>
+            Assert.True(await _appended.WaitAsync(Wait.Timeout), "Waited for an append.");
 
         public void Truncate()
         {

@@ -123,13 +123,14 @@ public sealed class ControllerInvariantTests
         }
 
         var violations = new List<string>();
-        ControllerInvariants.CheckDecision(delta, delta.Apply(image.Offset + records.Count, epoch: 1), (holds, condition) =>
-        {
-            if (!holds)
+        ControllerInvariants.CheckDecision(
+            delta, delta.Apply(image.Offset + records.Count, epoch: 1), (holds, condition) =>
             {
-                violations.Add(condition);
-            }
-        });
+                if (!holds)
+                {
+                    violations.Add(condition);
+                }
+            });
         return violations;
     }
 }

@@ -10,7 +10,10 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Metadata.Controller;
 
-/// <summary>A node's requests to the controller on another one: the link that asks, the gateway that responds, and the bytes between them.</summary>
+/// <summary>
+/// A node's requests to the controller on another one: the link that asks, the gateway that responds, and the bytes
+/// between them.
+/// </summary>
 public sealed class ControllerLinkTests : TestKit
 {
     private static readonly AllocateProducerIdsRequest Request = new() { BrokerId = 1, BrokerEpoch = 7 };
@@ -37,22 +40,29 @@ public sealed class ControllerLinkTests : TestKit
         _link.Tell(new ControllerLink.ControllerAt(There));
         var response = _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
         var decide = await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout);
-        Assert.Equal((1, 7L), (((AllocateProducerIdsRequest)decide.Request).BrokerId, ((AllocateProducerIdsRequest)decide.Request).BrokerEpoch));
-        _remoteStore.Apply([new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
+        Assert.Equal(
+            (1, 7L),
+            (((AllocateProducerIdsRequest)decide.Request).BrokerId,
+                ((AllocateProducerIdsRequest)decide.Request).BrokerEpoch));
+        _remoteStore.Apply(
+            [new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
         decide.Reply.SetResult(new AllocateProducerIdsResponse { ProducerIdStart = 0, ProducerIdLen = 1000 });
         // The link has the response when it serves this, which it was sent later.
         await _link.Ask<ActorIdentity>(new Identify(1), Wait.Timeout);
         Assert.False(response.IsCompleted);
-        _localStore.Apply([new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
+        _localStore.Apply(
+            [new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
         Assert.Equal(1000, (await response).ProducerIdLen);
     }
 
     [Fact]
     public async Task Without_a_controller_it_is_said_so_at_once()
     {
-        await Assert.ThrowsAsync<NotControllerException>(() => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
+        await Assert.ThrowsAsync<NotControllerException>(
+            () => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
         _link.Tell(new ControllerLink.ControllerAt(There));
-        await Assert.ThrowsAsync<NotControllerException>(() => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
+        await Assert.ThrowsAsync<NotControllerException>(
+            () => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
     }
 
     [Fact]
@@ -84,7 +94,8 @@ public sealed class ControllerLinkTests : TestKit
         _remoteClient.Controller = ending;
         _link.Tell(new ControllerLink.ControllerAt(There));
         ending.Tell(PoisonPill.Instance);
-        await Assert.ThrowsAsync<NotControllerException>(() => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
+        await Assert.ThrowsAsync<NotControllerException>(
+            () => _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout));
     }
 
     [Fact]
@@ -94,9 +105,11 @@ public sealed class ControllerLinkTests : TestKit
         _link.Tell(new ControllerLink.ControllerAt(There));
         var other = _localClient.RequestAsync<AllocateProducerIdsResponse>(Request, Wait.Timeout);
         var broken = new CreateTopicsRequest { Topics = [null!] };
-        await Assert.ThrowsAsync<InvalidOperationException>(() => _localClient.RequestAsync<CreateTopicsResponse>(broken, Wait.Timeout));
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => _localClient.RequestAsync<CreateTopicsResponse>(broken, Wait.Timeout));
         _localStore.Apply([], lastOffset: 0, epoch: 1, isSnapshot: false);
-        (await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout)).Reply.SetResult(new AllocateProducerIdsResponse { ProducerIdLen = 1000 });
+        (await ExpectMsgAsync<ControllerActor.Decide>(Wait.Timeout)).Reply.SetResult(
+            new AllocateProducerIdsResponse { ProducerIdLen = 1000 });
         Assert.Equal(1000, (await other).ProducerIdLen);
     }
 
@@ -107,7 +120,8 @@ public sealed class ControllerLinkTests : TestKit
     {
         _remoteClient.Controller = TestActor;
         var gateway = Sys.ActorSelection(new RootActorPath(There) / "user" / ControllerGateway.Name);
-        var response = await gateway.Ask<ControllerResponse>(new ControllerRequest(3, apiKey, version, new byte[] { 1 }), Wait.Timeout);
+        var response = await gateway.Ask<ControllerResponse>(
+            new ControllerRequest(3, apiKey, version, new byte[] { 1 }), Wait.Timeout);
         Assert.Equal((3, ControllerOutcome.Failed), (response.Id, response.Outcome));
         Assert.Contains("cannot read", response.Reason);
     }
@@ -116,7 +130,10 @@ public sealed class ControllerLinkTests : TestKit
     public void The_bytes_between_nodes_stay_as_they_are()
     {
         var serializer = new ControllerMessageSerializer((ExtendedActorSystem)Sys);
-        AssertBytes("cq", "0000000000000002004300000000000401020304", new ControllerRequest(2, 67, 0, new byte[] { 1, 2, 3, 4 }));
+        AssertBytes(
+            "cq",
+            "0000000000000002004300000000000401020304",
+            new ControllerRequest(2, 67, 0, new byte[] { 1, 2, 3, 4 }));
         AssertBytes(
             "ca",
             "000000000000000201000000000000002A000000010900026E6F",
@@ -127,8 +144,10 @@ public sealed class ControllerLinkTests : TestKit
             var bytes = serializer.ToBinary(message);
             Assert.Equal((manifest, hex), (serializer.Manifest(message), Convert.ToHexString(bytes)));
             // What a later version adds at the end is passed over.
-            Assert.Equal(hex, Convert.ToHexString(serializer.ToBinary(serializer.FromBinary([.. bytes, 1, 2], manifest))));
-            Assert.Throws<System.Runtime.Serialization.SerializationException>(() => serializer.FromBinary(bytes[..^3], manifest));
+            Assert.Equal(
+                hex, Convert.ToHexString(serializer.ToBinary(serializer.FromBinary([.. bytes, 1, 2], manifest))));
+            Assert.Throws<System.Runtime.Serialization.SerializationException>(
+                () => serializer.FromBinary(bytes[..^3], manifest));
         }
     }
 }

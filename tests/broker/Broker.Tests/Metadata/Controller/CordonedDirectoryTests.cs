@@ -6,7 +6,9 @@ using Milena.Settings;
 
 namespace Milena.Broker.Tests.Metadata.Controller;
 
-/// <summary>What brokers tell of log directories that take no new replica, and where new replicas go then (KIP-1066).</summary>
+/// <summary>
+/// What brokers tell of log directories that take no new replica, and where new replicas go then (KIP-1066).
+/// </summary>
 public sealed class CordonedDirectoryTests
 {
     private static readonly Guid OnlyOf1 = new(1, 1, 0, new byte[8]);
@@ -33,7 +35,12 @@ public sealed class CordonedDirectoryTests
     public void A_broker_is_let_in_and_what_it_has_cordoned_is_known_in_one_decision()
     {
         var image = Brokers().Apply(Images.Broker(3, fenced: true));
-        var request = new BrokerHeartbeatRequest { BrokerId = 3, BrokerEpoch = image.Brokers[3].Epoch, CordonedLogDirs = [OnlyOf3] };
+        var request = new BrokerHeartbeatRequest
+        {
+            BrokerId = 3,
+            BrokerEpoch = image.Brokers[3].Epoch,
+            CordonedLogDirs = [OnlyOf3],
+        };
         image = image.Apply([.. BrokerHeartbeatDecision.Decide(image, request, Decisions.Context()).Records]);
         Assert.Equal((false, true), (image.Brokers[3].Fenced, image.Brokers[3].IsCordoned));
     }
@@ -42,7 +49,9 @@ public sealed class CordonedDirectoryTests
     public void What_is_cordoned_is_in_snapshots_and_a_new_incarnation_says_it_again()
     {
         var image = SendHeartbeat(Brokers(), 2, SecondOf2);
-        Assert.Equal([SecondOf2], Images.Of([.. Milena.Metadata.Snapshots.ImageRecords.Of(image)]).Brokers[2].CordonedDirectories.AsEnumerable());
+        Assert.Equal(
+            [SecondOf2],
+            Images.Of([.. Milena.Metadata.Snapshots.ImageRecords.Of(image)]).Brokers[2].CordonedDirectories.AsEnumerable());
         Assert.Empty(image.Apply(Images.Broker(2)).Brokers[2].CordonedDirectories);
     }
 
@@ -50,7 +59,11 @@ public sealed class CordonedDirectoryTests
     public void Below_the_level_that_knows_of_it_nothing_is_cordoned()
     {
         var image = Brokers()
-            .Apply(new FeatureLevelRecord { Name = Features.MetadataVersionName, FeatureLevel = Features.CordonedDirectoriesVersion - 1 });
+            .Apply(new FeatureLevelRecord
+            {
+                Name = Features.MetadataVersionName,
+                FeatureLevel = Features.CordonedDirectoriesVersion - 1,
+            });
         Assert.Equal(image.Offset, SendHeartbeat(image, 1, OnlyOf1).Offset);
         Assert.Equal(ErrorCode.InvalidConfig, SetCordonedDirectories(image, ConfigResource.Broker(1), "*"));
         Assert.Equal(ErrorCode.None, SetCordonedDirectories(Brokers(), ConfigResource.Broker(1), "*"));
@@ -68,14 +81,20 @@ public sealed class CordonedDirectoryTests
         Assert.Equal(ErrorCode.None, created);
         Assert.Equal([1, 2], BrokersOf(image, "orders"));
         image = SendHeartbeat(image, 2, FirstOf2, SecondOf2);
-        Assert.Equal(ErrorCode.None, CreateTopic(ref image, new() { Name = "single", NumPartitions = 3, ReplicationFactor = 1 }).Error);
+        Assert.Equal(
+            ErrorCode.None,
+            CreateTopic(ref image, new() { Name = "single", NumPartitions = 3, ReplicationFactor = 1 }).Error);
         Assert.Equal([1], BrokersOf(image, "single"));
-        var (message, rejected) = CreateTopic(ref image, new() { Name = "payments", NumPartitions = 1, ReplicationFactor = 2 });
+        var (message, rejected) = CreateTopic(
+            ref image, new() { Name = "payments", NumPartitions = 1, ReplicationFactor = 2 });
         Assert.Equal(ErrorCode.InvalidReplicationFactor, rejected);
         Assert.Contains("only 1 broker(s) are registered with a log directory that takes new replicas", message);
-        Assert.Equal(ErrorCode.InvalidReplicationFactor, AddPartitions(ref image, new() { Name = "orders", Count = 31, Assignments = null }));
+        Assert.Equal(
+            ErrorCode.InvalidReplicationFactor,
+            AddPartitions(ref image, new() { Name = "orders", Count = 31, Assignments = null }));
         image = SendHeartbeat(image, 2);
-        Assert.Equal(ErrorCode.None, AddPartitions(ref image, new() { Name = "orders", Count = 31, Assignments = null }));
+        Assert.Equal(
+            ErrorCode.None, AddPartitions(ref image, new() { Name = "orders", Count = 31, Assignments = null }));
         Assert.Equal([1, 2], BrokersOf(image, "orders"));
     }
 
@@ -99,14 +118,26 @@ public sealed class CordonedDirectoryTests
     {
         var image = SendHeartbeat(Brokers(), 3, OnlyOf3);
         var (message, created) = CreateTopic(
-            ref image, new() { Name = "orders", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [1, 3] }] });
+            ref image,
+            new()
+            {
+                Name = "orders",
+                NumPartitions = -1,
+                ReplicationFactor = -1,
+                Assignments = [new() { BrokerIds = [1, 3] }],
+            });
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, created);
         Assert.Equal("The assignment names broker 3, and none of its log directories takes new replicas.", message);
         image = image.Apply(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2));
         Assert.Equal(
-            ErrorCode.InvalidReplicaAssignment, AddPartitions(ref image, new() { Name = "orders", Count = 2, Assignments = [new() { BrokerIds = [3, 1] }] }));
+            ErrorCode.InvalidReplicaAssignment,
+            AddPartitions(
+                ref image, new() { Name = "orders", Count = 2, Assignments = [new() { BrokerIds = [3, 1] }] }));
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, Reassign(ref image, 1, 3));
-        Assert.Equal(ErrorCode.None, AddPartitions(ref image, new() { Name = "orders", Count = 2, Assignments = [new() { BrokerIds = [2, 1] }] }));
+        Assert.Equal(
+            ErrorCode.None,
+            AddPartitions(
+                ref image, new() { Name = "orders", Count = 2, Assignments = [new() { BrokerIds = [2, 1] }] }));
     }
 
     [Fact]
@@ -124,11 +155,14 @@ public sealed class CordonedDirectoryTests
     public void Internal_topics_grow_onto_brokers_that_take_replicas()
     {
         var image = SendHeartbeat(Brokers(), 1, OnlyOf1).Apply(
-            Images.Topic(TopicNames.ConsumerOffsets, Images.Orders), Images.Partition(Images.Orders, 0, 2), Images.Partition(Images.Orders, 1, 1));
+            Images.Topic(TopicNames.ConsumerOffsets, Images.Orders),
+            Images.Partition(Images.Orders, 0, 2),
+            Images.Partition(Images.Orders, 1, 1));
         image = image.Apply([.. InternalTopics.Reconcile(image, Decisions.Context())]);
         Assert.Equal(
             ["2,3", "1,2,3"],
-            image.FindTopic(TopicNames.ConsumerOffsets)!.Partitions.Select(partition => string.Join(',', partition.Replicas.Order())));
+            image.FindTopic(TopicNames.ConsumerOffsets)!.Partitions.Select(
+                partition => string.Join(',', partition.Replicas.Order())));
     }
 
     /// <summary>Brokers 1 to 3 at the highest level; the second has two directories.</summary>
@@ -138,11 +172,17 @@ public sealed class CordonedDirectoryTests
 
     private static MetadataImage SendHeartbeat(MetadataImage image, int broker, params Guid[] cordoned)
     {
-        var request = new BrokerHeartbeatRequest { BrokerId = broker, BrokerEpoch = image.Brokers[broker].Epoch, CordonedLogDirs = [.. cordoned] };
+        var request = new BrokerHeartbeatRequest
+        {
+            BrokerId = broker,
+            BrokerEpoch = image.Brokers[broker].Epoch,
+            CordonedLogDirs = [.. cordoned],
+        };
         return image.Apply([.. BrokerHeartbeatDecision.Decide(image, request, Decisions.Context()).Records]);
     }
 
-    private static (string? Message, ErrorCode Error) CreateTopic(ref MetadataImage image, CreateTopicsRequest.CreatableTopic topic)
+    private static (string? Message, ErrorCode Error) CreateTopic(
+        ref MetadataImage image, CreateTopicsRequest.CreatableTopic topic)
     {
         var decision = CreateTopicsDecision.Decide(
             image, new CreateTopicsRequest { Topics = [topic] }, Decisions.Context() with { NewId = Guid.NewGuid });
@@ -153,7 +193,8 @@ public sealed class CordonedDirectoryTests
 
     private static ErrorCode AddPartitions(ref MetadataImage image, CreatePartitionsRequest.CreatePartitionsTopic topic)
     {
-        var decision = CreatePartitionsDecision.Decide(image, new CreatePartitionsRequest { Topics = [topic] }, Decisions.Context());
+        var decision = CreatePartitionsDecision.Decide(
+            image, new CreatePartitionsRequest { Topics = [topic] }, Decisions.Context());
         image = image.Apply([.. decision.Records]);
         return ((CreatePartitionsResponse)decision.Response).Results[0].ErrorCode;
     }

@@ -37,7 +37,9 @@ public sealed class CreateTopicsTests
         var topic = image.FindTopic("orders")!;
         Assert.Equal(result.TopicId, topic.Id);
         Assert.Equal(4, topic.Partitions.Length);
-        Assert.All(topic.Partitions, partition => Assert.Equal((partition.Replicas[0], 2), (partition.Leader, partition.Isr.Length)));
+        Assert.All(
+            topic.Partitions,
+            partition => Assert.Equal((partition.Replicas[0], 2), (partition.Leader, partition.Isr.Length)));
         Assert.Equal("5", image.ConfigOf(ConfigResource.Topic("orders"))["retention.ms"]);
     }
 
@@ -45,8 +47,11 @@ public sealed class CreateTopicsTests
     public void Defaults_come_from_the_settings()
     {
         var settings = new StaticSettings([new("num.partitions", "6"), new("default.replication.factor", "3")]);
-        var decision = CreateTopicsDecision.Decide(Three, Request(Topic("orders", -1, -1)), Decisions.Context(settings));
-        Assert.Equal((6, (short)3), (Response(decision).Topics[0].NumPartitions, Response(decision).Topics[0].ReplicationFactor));
+        var decision = CreateTopicsDecision.Decide(
+            Three, Request(Topic("orders", -1, -1)), Decisions.Context(settings));
+        Assert.Equal(
+            (6, (short)3),
+            (Response(decision).Topics[0].NumPartitions, Response(decision).Topics[0].ReplicationFactor));
     }
 
     public static TheoryData<string, int, int, ErrorCode> Rejected => new()
@@ -83,7 +88,8 @@ public sealed class CreateTopicsTests
         var image = Three.Apply(
             new BrokerRegistrationChangeRecord { BrokerId = 1, Fenced = 1 },
             new BrokerRegistrationChangeRecord { BrokerId = 2, InControlledShutdown = 1 });
-        Assert.Equal(ErrorCode.InvalidReplicationFactor, Response(Decide(image, Topic("orders", 1, 2))).Topics[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidReplicationFactor, Response(Decide(image, Topic("orders", 1, 2))).Topics[0].ErrorCode);
         var topic = image.Apply([.. Decide(image, Topic("orders", 5, 1)).Records]).FindTopic("orders")!;
         Assert.All(topic.Partitions, partition => Assert.Equal([3], partition.Replicas.AsEnumerable()));
     }
@@ -92,10 +98,16 @@ public sealed class CreateTopicsTests
     public void One_request_may_hold_good_and_bad_topics_and_only_the_bad_are_refused()
     {
         var request = Request(
-            Topic("good", 1, 1), Topic("twice", 1, 1), Topic("bad name", 1, 1), Topic("twice", 1, 1), Topic("a.b", 1, 1), Topic("a_b", 1, 1));
+            Topic("good", 1, 1),
+            Topic("twice", 1, 1),
+            Topic("bad name", 1, 1),
+            Topic("twice", 1, 1),
+            Topic("a.b", 1, 1),
+            Topic("a_b", 1, 1));
         var decision = CreateTopicsDecision.Decide(Three, request, Decisions.Context());
         Assert.Equal(
-            [("good", ErrorCode.None), ("twice", ErrorCode.InvalidRequest), ("bad name", ErrorCode.InvalidTopicException), ("a.b", ErrorCode.None),
+            [("good", ErrorCode.None), ("twice", ErrorCode.InvalidRequest), ("bad name",
+                ErrorCode.InvalidTopicException), ("a.b", ErrorCode.None),
                 ("a_b", ErrorCode.InvalidTopicException)],
             Response(decision).Topics.Select(topic => (topic.Name, topic.ErrorCode)));
         Assert.Equal(["a.b", "good"], Three.Apply([.. decision.Records]).TopicsByName.Keys.Order());
@@ -106,7 +118,9 @@ public sealed class CreateTopicsTests
     {
         var decision = CreateTopicsDecision.Decide(
             Three, Request(Topic("a", 6000, 1), Topic("b", 6000, 1), Topic("c", 4000, 1)), Decisions.Context());
-        Assert.Equal([ErrorCode.None, ErrorCode.PolicyViolation, ErrorCode.None], Response(decision).Topics.Select(topic => topic.ErrorCode));
+        Assert.Equal(
+            [ErrorCode.None, ErrorCode.PolicyViolation, ErrorCode.None],
+            Response(decision).Topics.Select(topic => topic.ErrorCode));
     }
 
     [Fact]
@@ -115,7 +129,8 @@ public sealed class CreateTopicsTests
         var request = Request(Topic("orders", 3, 1));
         request.ValidateOnly = true;
         var decision = CreateTopicsDecision.Decide(Three, request, Decisions.Context());
-        Assert.Equal((ErrorCode.None, 3), (Response(decision).Topics[0].ErrorCode, Response(decision).Topics[0].NumPartitions));
+        Assert.Equal(
+            (ErrorCode.None, 3), (Response(decision).Topics[0].ErrorCode, Response(decision).Topics[0].NumPartitions));
         Assert.Empty(decision.Records);
     }
 
@@ -139,7 +154,11 @@ public sealed class CreateTopicsTests
         twice.Configs = [new() { Name = "retention.ms", Value = "1" }, new() { Name = "retention.ms", Value = "2" }];
         Assert.Equal(ErrorCode.InvalidConfig, Response(Decide(Three, twice)).Topics[0].ErrorCode);
         var conflict = Topic("orders", 1, 1);
-        conflict.Configs = [new() { Name = "min.compaction.lag.ms", Value = "10" }, new() { Name = "max.compaction.lag.ms", Value = "5" }];
+        conflict.Configs =
+        [
+            new() { Name = "min.compaction.lag.ms", Value = "10" },
+            new() { Name = "max.compaction.lag.ms", Value = "5" },
+        ];
         Assert.Equal(ErrorCode.InvalidConfig, Response(Decide(Three, conflict)).Topics[0].ErrorCode);
     }
 
@@ -147,7 +166,11 @@ public sealed class CreateTopicsTests
     public void A_manual_assignment_is_taken_as_it_is()
     {
         var topic = Topic("orders", -1, -1);
-        topic.Assignments = [new() { PartitionIndex = 1, BrokerIds = [3, 1] }, new() { PartitionIndex = 0, BrokerIds = [2, 3] }];
+        topic.Assignments =
+        [
+            new() { PartitionIndex = 1, BrokerIds = [3, 1] },
+            new() { PartitionIndex = 0, BrokerIds = [2, 3] },
+        ];
         var image = Three.Apply(new BrokerRegistrationChangeRecord { BrokerId = 3, Fenced = 1 });
         var partitions = image.Apply([.. Decide(image, topic).Records]).FindTopic("orders")!.Partitions;
         Assert.Equal(["2 3", "3 1"], partitions.Select(partition => string.Join(' ', partition.Replicas)));
@@ -174,7 +197,9 @@ public sealed class CreateTopicsTests
         var topic = Topic("orders", partitions, (short)replicationFactor);
         topic.Assignments =
         [
-            .. brokers.Select((ids, index) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = index, BrokerIds = [.. ids] })
+            .. brokers.Select(
+                (ids, index) =>
+                    new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = index, BrokerIds = [.. ids] })
         ];
         Assert.Equal(error, Response(Decide(Three, topic)).Topics[0].ErrorCode);
         foreach (var assignment in topic.Assignments)
@@ -191,7 +216,8 @@ public sealed class CreateTopicsTests
     private static CreateTopicsRequest.CreatableTopic Topic(string name, int partitions, short replicationFactor) =>
         new() { Name = name, NumPartitions = partitions, ReplicationFactor = replicationFactor };
 
-    private static CreateTopicsRequest Request(params CreateTopicsRequest.CreatableTopic[] topics) => new() { Topics = [.. topics] };
+    private static CreateTopicsRequest Request(params CreateTopicsRequest.CreatableTopic[] topics) =>
+        new() { Topics = [.. topics] };
 
     private static Decision Decide(MetadataImage image, CreateTopicsRequest.CreatableTopic topic) =>
         CreateTopicsDecision.Decide(image, Request(topic), Decisions.Context());

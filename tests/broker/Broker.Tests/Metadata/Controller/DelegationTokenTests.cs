@@ -16,7 +16,11 @@ public sealed class DelegationTokenTests
     {
         OwnerPrincipalType = "User",
         OwnerPrincipalName = "alice",
-        Renewers = [new() { PrincipalType = "User", PrincipalName = "admin" }, new() { PrincipalType = "User", PrincipalName = "bob" }],
+        Renewers =
+        [
+            new() { PrincipalType = "User", PrincipalName = "admin" },
+            new() { PrincipalType = "User", PrincipalName = "bob" },
+        ],
         MaxLifetimeMs = 2 * Day,
     };
 
@@ -25,20 +29,24 @@ public sealed class DelegationTokenTests
     [Fact]
     public void No_token_is_made_while_a_broker_lacks_the_key_or_cannot_read_it()
     {
-        var rejected = TokenDecisions.Create(Images.Of(CreateBrokerWithKey(1), Images.Broker(2)), Request, CreateContextAt(0));
-        Assert.Equal(ErrorCode.DelegationTokenAuthDisabled, ((CreateDelegationTokenResponse)rejected.Response).ErrorCode);
+        var rejected = TokenDecisions.Create(
+            Images.Of(CreateBrokerWithKey(1), Images.Broker(2)), Request, CreateContextAt(0));
+        Assert.Equal(
+            ErrorCode.DelegationTokenAuthDisabled, ((CreateDelegationTokenResponse)rejected.Response).ErrorCode);
         Assert.Empty(rejected.Records);
     }
 
     [Fact]
     public void A_token_is_renewed_up_to_its_lifetime_is_found_in_a_snapshot_and_is_removed_when_it_has_expired()
     {
-        var made = ApplyDecision<CreateDelegationTokenResponse>(TokenDecisions.Create(_image, Request, CreateContextAt(0)));
+        var made = ApplyDecision<CreateDelegationTokenResponse>(
+            TokenDecisions.Create(_image, Request, CreateContextAt(0)));
         var id = Encoding.UTF8.GetBytes(made.TokenId);
         Assert.Equal((Day, 2 * Day), (made.ExpiryTimestampMs, made.MaxTimestampMs));
         Assert.Equal((ErrorCode.None, Day + 5), Renew(at: 5, long.MaxValue));
         Assert.Equal((ErrorCode.None, 2 * Day), Renew(at: Day + 4, -1));
-        var shortened = TokenDecisions.Expire(_image, new() { Hmac = id, ExpiryTimePeriodMs = 10 }, CreateContextAt(Day + 10));
+        var shortened = TokenDecisions.Expire(
+            _image, new() { Hmac = id, ExpiryTimePeriodMs = 10 }, CreateContextAt(Day + 10));
         Assert.Equal(Day + 20, ApplyDecision<ExpireDelegationTokenResponse>(shortened).ExpiryTimestampMs);
 
         var restored = Images.Of([.. ImageRecords.Of(_image)]).Access.Tokens[made.TokenId];
@@ -53,12 +61,14 @@ public sealed class DelegationTokenTests
 
         (ErrorCode Error, long ExpiryMs) Renew(long at, long periodMs)
         {
-            var response = ApplyDecision<RenewDelegationTokenResponse>(TokenDecisions.Renew(_image, new() { Hmac = id, RenewPeriodMs = periodMs }, CreateContextAt(at)));
+            var response = ApplyDecision<RenewDelegationTokenResponse>(
+                TokenDecisions.Renew(_image, new() { Hmac = id, RenewPeriodMs = periodMs }, CreateContextAt(at)));
             return (response.ErrorCode, response.ExpiryTimestampMs);
         }
     }
 
-    private static ControllerContext CreateContextAt(long nowMs) => new(StaticSettings.Defaults, new Random(1), Guid.NewGuid) { Time = TestClock.Create(nowMs) };
+    private static ControllerContext CreateContextAt(long nowMs) =>
+        new(StaticSettings.Defaults, new Random(1), Guid.NewGuid) { Time = TestClock.Create(nowMs) };
 
     private static RegisterBrokerRecord CreateBrokerWithKey(int id)
     {

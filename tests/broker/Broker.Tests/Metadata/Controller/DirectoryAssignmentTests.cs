@@ -28,14 +28,22 @@ public sealed class DirectoryAssignmentTests
         {
             Topics = [new() { Name = "orders", Partitions = [new() { PartitionIndex = 0, Replicas = [3, 2] }] }]
         };
-        image = image.Apply([.. AlterPartitionReassignmentsDecision.Decide(image, request, Decisions.Context()).Records]);
+        image = image.Apply(
+            [.. AlterPartitionReassignmentsDecision.Decide(image, request, Decisions.Context()).Records]);
         var partition = image.FindTopic("orders")!.Partitions[0];
         Assert.Equal([3, 2, 1], partition.Replicas.AsEnumerable());
         Assert.Equal([OnlyOf3, FirstOf2, OnlyOf1], partition.Directories.AsEnumerable());
         var joined = new AlterPartitionRequest
         {
             BrokerId = 1,
-            Topics = [new() { TopicId = Images.Orders, Partitions = [new() { PartitionEpoch = partition.PartitionEpoch, NewIsr = [1, 2, 3] }] }],
+            Topics =
+            [
+                new()
+                {
+                    TopicId = Images.Orders,
+                    Partitions = [new() { PartitionEpoch = partition.PartitionEpoch, NewIsr = [1, 2, 3] }],
+                },
+            ],
         };
         joined.BrokerEpoch = image.Brokers[1].Epoch;
         image = image.Apply([.. AlterPartitionDecision.Decide(image, joined, Decisions.Context()).Records]);
@@ -48,7 +56,8 @@ public sealed class DirectoryAssignmentTests
         var image = Topics();
         Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.None)], Assign(ref image, 2, (SecondOf2, 0), (FirstOf2, 1)));
         Assert.Equal(
-            [SecondOf2, FirstOf2, DirectoryIds.Unassigned], image.FindTopic("orders")!.Partitions.Select(partition => partition.DirectoryOf(2)));
+            [SecondOf2, FirstOf2, DirectoryIds.Unassigned],
+            image.FindTopic("orders")!.Partitions.Select(partition => partition.DirectoryOf(2)));
         Assert.Equal([(1, 0, "1,2"), (2, 0, "2,1"), (1, 0, "1")], DescribeLeaders(image));
         var again = image.FindTopic("orders")!.Partitions[0].PartitionEpoch;
         Assign(ref image, 2, (SecondOf2, 0));
@@ -64,11 +73,16 @@ public sealed class DirectoryAssignmentTests
             Lost(0, 1, 3),
             Lost(1, 1, 4),
             Images.Broker(4, fenced: true));
-        var request = new ElectLeadersRequest { ElectionType = 1, TopicPartitions = [new() { Topic = "orders", Partitions = [0, 1] }] };
+        var request = new ElectLeadersRequest
+        {
+            ElectionType = 1,
+            TopicPartitions = [new() { Topic = "orders", Partitions = [0, 1] }],
+        };
         var decision = ElectLeadersDecision.Decide(image, request, Decisions.Context());
         Assert.Equal(
             [ErrorCode.None, ErrorCode.EligibleLeadersNotAvailable],
-            ((ElectLeadersResponse)decision.Response).ReplicaElectionResults[0].PartitionResult.Select(result => result.ErrorCode));
+            ((ElectLeadersResponse)decision.Response).ReplicaElectionResults[0].PartitionResult.Select(
+                result => result.ErrorCode));
         var partition = image.Apply([.. decision.Records]).FindTopic("orders")!.Partitions[0];
         Assert.Equal((1, OnlyOf1, gone), (partition.Leader, partition.DirectoryOf(1), partition.DirectoryOf(3)));
         Assert.Equal([1], partition.Isr.AsEnumerable());
@@ -87,11 +101,18 @@ public sealed class DirectoryAssignmentTests
     {
         var image = Topics();
         Assert.Equal(
-            [(0, ErrorCode.None), (2, ErrorCode.NotLeaderOrFollower), (7, ErrorCode.UnknownTopicOrPartition), (0, ErrorCode.InvalidRequest)],
+            [
+                (0, ErrorCode.None),
+                (2, ErrorCode.NotLeaderOrFollower),
+                (7, ErrorCode.UnknownTopicOrPartition),
+                (0, ErrorCode.InvalidRequest),
+            ],
             Assign(ref image, 2, (FirstOf2, 0), (FirstOf2, 2), (FirstOf2, 7), (SecondOf2, 0)));
         var request = Request(image, 2, (FirstOf2, 0));
         request.Directories[0].Topics[0].TopicId = Images.Payments;
-        Assert.Equal(ErrorCode.UnknownTopicId, Responses(AssignReplicasToDirsDecision.Decide(image, request, Decisions.Context())).Single().Error);
+        Assert.Equal(
+            ErrorCode.UnknownTopicId,
+            Responses(AssignReplicasToDirsDecision.Decide(image, request, Decisions.Context())).Single().Error);
         request.BrokerEpoch++;
         var stale = AssignReplicasToDirsDecision.Decide(image, request, Decisions.Context());
         Assert.Equal(ErrorCode.StaleBrokerEpoch, ((AssignReplicasToDirsResponse)stale.Response).ErrorCode);
@@ -105,7 +126,9 @@ public sealed class DirectoryAssignmentTests
         Assert.False(SendHeartbeat(ref image, 2, SecondOf2).IsFenced);
         Assert.Equal([FirstOf2], image.Brokers[2].LogDirectories.AsEnumerable());
         Assert.Equal([(1, 0, "1,2"), (1, 1, "1"), (1, 0, "1")], DescribeLeaders(image));
-        Assert.Empty(BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 2, OfflineLogDirs = [SecondOf2] }, Decisions.Context()).Records);
+        Assert.Empty(
+            BrokerHeartbeatDecision.Decide(
+                image, new() { BrokerId = 2, OfflineLogDirs = [SecondOf2] }, Decisions.Context()).Records);
         var back = new AlterPartitionRequest
         {
             BrokerId = 1,
@@ -115,7 +138,16 @@ public sealed class DirectoryAssignmentTests
                 new()
                 {
                     TopicId = Images.Orders,
-                    Partitions = [new() { PartitionIndex = 1, LeaderEpoch = 1, PartitionEpoch = PartitionEpoch(image, 1), NewIsr = [1, 2] }]
+                    Partitions =
+                    [
+                        new()
+                        {
+                            PartitionIndex = 1,
+                            LeaderEpoch = 1,
+                            PartitionEpoch = PartitionEpoch(image, 1),
+                            NewIsr = [1, 2],
+                        },
+                    ]
                 }
             ],
         };
@@ -126,14 +158,18 @@ public sealed class DirectoryAssignmentTests
     [Fact]
     public void The_only_complete_copy_stays_in_sync_in_a_directory_that_is_offline_and_leads_again_when_it_comes_back()
     {
-        var image = CreateAssignedImage().Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Isr = [2] });
+        var image = CreateAssignedImage()
+            .Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Isr = [2] });
         SendHeartbeat(ref image, 2, SecondOf2);
         Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], DescribeLeaders(image));
         // Another broker's coming is no reason to elect it, nor is its own without the directory.
-        image = image.Apply(Images.Broker(2, fenced: true), new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2] });
+        image = image.Apply(
+            Images.Broker(2, fenced: true), new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2] });
         SendHeartbeat(ref image, 2);
         Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], DescribeLeaders(image));
-        image = image.Apply(Images.Broker(2, fenced: true), new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2, SecondOf2] });
+        image = image.Apply(
+            Images.Broker(2, fenced: true),
+            new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2, SecondOf2] });
         SendHeartbeat(ref image, 2);
         Assert.Equal([(1, 0, "1,2"), (2, 2, "2"), (1, 0, "1")], DescribeLeaders(image));
     }
@@ -157,14 +193,18 @@ public sealed class DirectoryAssignmentTests
         Assert.Equal([(1, 0, "1,2"), (2, 0, "2,1"), (1, 0, "1")], DescribeLeaders(image));
         Assert.Equal([(1, ErrorCode.None)], Assign(ref image, 2, (SecondOf2, 1)));
         Assert.Equal([(1, 0, "1,2"), (1, 1, "1"), (1, 0, "1")], DescribeLeaders(image));
-        image = image.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Isr = [2], Leader = 2 });
+        image = image.Apply(
+            new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Isr = [2], Leader = 2 });
         Assign(ref image, 2, (DirectoryIds.Lost, 0));
         Assert.Equal((-1, 2, "2"), DescribeLeaders(image).First());
         Assign(ref image, 2, (FirstOf2, 0));
         Assert.Equal((2, 3, "2"), DescribeLeaders(image).First());
     }
 
-    /// <summary>Broker 2 is started again without the directory that failed, having closed the other one, and copies from broker 1.</summary>
+    /// <summary>
+    /// Broker 2 is started again without the directory that failed, having closed the other one, and copies from broker
+    /// 1.
+    /// </summary>
     [Fact]
     public void A_replica_that_restarts_is_not_eligible()
     {
@@ -177,7 +217,11 @@ public sealed class DirectoryAssignmentTests
         SendHeartbeat(ref image, 2, SecondOf2);
         Assert.Equal([2], image.FindTopic("orders")!.Partitions[0].EligibleLeaderReplicas.AsEnumerable());
         Assign(ref image, 2, (FirstOf2, 0));
-        image = image.Apply([.. BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 1, WantFence = true }, Decisions.Context()).Records]);
+        image = image.Apply(
+        [
+            .. BrokerHeartbeatDecision.Decide(image, new() { BrokerId = 1, WantFence = true }, Decisions.Context())
+                .Records,
+        ]);
         Assert.NotEqual(2, image.FindTopic("orders")!.Partitions[0].Leader);
     }
 
@@ -185,9 +229,13 @@ public sealed class DirectoryAssignmentTests
     private static MetadataImage Brokers() => Images.WithBrokers((1, null), (2, null), (3, null))
         .Apply(new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2, SecondOf2] });
 
-    /// <summary>Three partitions: two with brokers 1 and 2, led by one each, and one that broker 1 holds alone.</summary>
+    /// <summary>
+    /// Three partitions: two with brokers 1 and 2, led by one each, and one that broker 1 holds alone.
+    /// </summary>
     private static MetadataImage Topics() => Brokers().Apply(
-        Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2), Images.Partition(Images.Orders, 1, 2, 1),
+        Images.Topic("orders", Images.Orders),
+        Images.Partition(Images.Orders, 0, 1, 2),
+        Images.Partition(Images.Orders, 1, 2, 1),
         Images.Partition(Images.Orders, 2, 1));
 
     /// <summary>The first partition lies in the second broker's first directory, and so on.</summary>
@@ -202,22 +250,24 @@ public sealed class DirectoryAssignmentTests
     private static List<(int Partition, ErrorCode Error)> Assign(
         ref MetadataImage image, int broker, params (Guid Directory, int Partition)[] assigned)
     {
-        var decision = AssignReplicasToDirsDecision.Decide(image, Request(image, broker, assigned), Decisions.Context());
+        var decision = AssignReplicasToDirsDecision.Decide(
+            image, Request(image, broker, assigned), Decisions.Context());
         Assert.Equal(ErrorCode.None, ((AssignReplicasToDirsResponse)decision.Response).ErrorCode);
         image = image.Apply([.. decision.Records]);
         return [.. Responses(decision)];
     }
 
-    private static AssignReplicasToDirsRequest Request(MetadataImage image, int broker, params (Guid Directory, int Partition)[] assigned) => new()
-    {
-        BrokerId = broker,
-        BrokerEpoch = image.Brokers[broker].Epoch,
-        Directories = [.. assigned.Select(entry => new AssignReplicasToDirsRequest.DirectoryData
+    private static AssignReplicasToDirsRequest Request(
+        MetadataImage image, int broker, params (Guid Directory, int Partition)[] assigned) => new()
+        {
+            BrokerId = broker,
+            BrokerEpoch = image.Brokers[broker].Epoch,
+            Directories = [.. assigned.Select(entry => new AssignReplicasToDirsRequest.DirectoryData
         {
             Id = entry.Directory,
             Topics = [new() { TopicId = Images.Orders, Partitions = [new() { PartitionIndex = entry.Partition }] }],
         })],
-    };
+        };
 
     private static IEnumerable<(int Partition, ErrorCode Error)> Responses(Decision decision) =>
         ((AssignReplicasToDirsResponse)decision.Response).Directories
@@ -226,14 +276,21 @@ public sealed class DirectoryAssignmentTests
 
     private static BrokerHeartbeatResponse SendHeartbeat(ref MetadataImage image, int broker, params Guid[] offline)
     {
-        var request = new BrokerHeartbeatRequest { BrokerId = broker, BrokerEpoch = image.Brokers[broker].Epoch, OfflineLogDirs = [.. offline] };
+        var request = new BrokerHeartbeatRequest
+        {
+            BrokerId = broker,
+            BrokerEpoch = image.Brokers[broker].Epoch,
+            OfflineLogDirs = [.. offline],
+        };
         var decision = BrokerHeartbeatDecision.Decide(image, request, Decisions.Context());
         image = image.Apply([.. decision.Records]);
         return (BrokerHeartbeatResponse)decision.Response;
     }
 
     private static IEnumerable<(int Leader, int Epoch, string Isr)> DescribeLeaders(MetadataImage image) =>
-        image.FindTopic("orders")!.Partitions.Select(partition => (partition.Leader, partition.LeaderEpoch, string.Join(',', partition.Isr)));
+        image.FindTopic("orders")!.Partitions.Select(
+            partition => (partition.Leader, partition.LeaderEpoch, string.Join(',', partition.Isr)));
 
-    private static int PartitionEpoch(MetadataImage image, int index) => image.FindTopic("orders")!.Partitions[index].PartitionEpoch;
+    private static int PartitionEpoch(MetadataImage image, int index) =>
+        image.FindTopic("orders")!.Partitions[index].PartitionEpoch;
 }

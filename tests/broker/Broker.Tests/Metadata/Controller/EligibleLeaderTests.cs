@@ -5,10 +5,13 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Metadata.Controller;
 
-/// <summary>Replicas that hold everything committed though they are not in sync (KIP-966). Two of three have to be in sync.</summary>
+/// <summary>
+/// Replicas that hold everything committed though they are not in sync (KIP-966). Two of three have to be in sync.
+/// </summary>
 public sealed class EligibleLeaderTests
 {
-    private MetadataImage _image = Images.Of(Images.Broker(1, epoch: 31), Images.Broker(2, epoch: 32), Images.Broker(3, epoch: 33))
+    private MetadataImage _image = Images.Of(
+        Images.Broker(1, epoch: 31), Images.Broker(2, epoch: 32), Images.Broker(3, epoch: 33))
         .Apply(
             new FeatureLevelRecord { Name = Features.EligibleLeadersName, FeatureLevel = 1 },
             Images.Config(ConfigResource.AllBrokers, "min.insync.replicas", "2"))
@@ -75,7 +78,8 @@ public sealed class EligibleLeaderTests
     [InlineData(32, "isr - elr 2,1 last 1 leader -1/1")]
     [InlineData(31, "isr - elr 1 last 1 leader -1/1")]
     [InlineData(-1, "isr - elr 1 last 1 leader -1/1")]
-    public void A_broker_is_eligible_on_only_if_its_last_incarnation_closed_its_logs(long previousEpoch, string expected)
+    public void A_broker_is_eligible_on_only_if_its_last_incarnation_closed_its_logs(
+        long previousEpoch, string expected)
     {
         FenceAll();
         Register(2, previousEpoch);
@@ -111,7 +115,8 @@ public sealed class EligibleLeaderTests
     [Theory]
     [InlineData(1, 2, 3)]
     [InlineData(3, 2, 1)]
-    public void When_all_come_back_without_having_closed_their_logs_the_last_to_lead_leads(int first, int second, int third)
+    public void When_all_come_back_without_having_closed_their_logs_the_last_to_lead_leads(
+        int first, int second, int third)
     {
         foreach (var broker in new[] { first, second, third })
         {
@@ -147,7 +152,8 @@ public sealed class EligibleLeaderTests
     [InlineData("1", "isr 1 elr - last - leader 1/0")]
     [InlineData("2", "isr 1 elr 2,3 last - leader 1/0")]
     [InlineData("3", "isr 1 elr 2,3 last - leader 1/0")]
-    public void Where_fewer_have_to_be_in_sync_those_that_are_may_commit_what_the_eligible_lack(string minInSync, string expected)
+    public void Where_fewer_have_to_be_in_sync_those_that_are_may_commit_what_the_eligible_lack(
+        string minInSync, string expected)
     {
         AlterIsr(1);
         Configure("min.insync.replicas", minInSync);
@@ -172,7 +178,10 @@ public sealed class EligibleLeaderTests
     public void A_replica_that_is_assigned_elsewhere_is_not_eligible()
     {
         AlterIsr(1);
-        var request = new AlterPartitionReassignmentsRequest { Topics = [new() { Name = "orders", Partitions = [new() { Replicas = [1, 2] }] }] };
+        var request = new AlterPartitionReassignmentsRequest
+        {
+            Topics = [new() { Name = "orders", Partitions = [new() { Replicas = [1, 2] }] }],
+        };
         Apply(AlterPartitionReassignmentsDecision.Decide(_image, request, Decisions.Context()));
         Assert.Equal("isr 1 elr 2 last - leader 1/1", State);
     }
@@ -231,9 +240,11 @@ public sealed class EligibleLeaderTests
         Assert.Equal("isr 1 elr - last - leader -1/1", State);
     }
 
-    private string State => $"isr {FormatReplicas(Partition.Isr)} elr {FormatReplicas(Partition.EligibleLeaderReplicas)} last {FormatReplicas(Partition.LastKnownElr)} leader {Partition.Leader}/{Partition.LeaderEpoch}";
+    private string State =>
+        $"isr {FormatReplicas(Partition.Isr)} elr {FormatReplicas(Partition.EligibleLeaderReplicas)} last {FormatReplicas(Partition.LastKnownElr)} leader {Partition.Leader}/{Partition.LeaderEpoch}";
 
-    private static string FormatReplicas(IReadOnlyCollection<int> replicas) => replicas.Count == 0 ? "-" : string.Join(',', replicas);
+    private static string FormatReplicas(IReadOnlyCollection<int> replicas) =>
+        replicas.Count == 0 ? "-" : string.Join(',', replicas);
 
     private void Apply(Decision decision) => _image = _image.Apply([.. decision.Records]);
 
@@ -246,7 +257,8 @@ public sealed class EligibleLeaderTests
 
     private void Fence(int broker) => SendHeartbeat(new() { BrokerId = broker, WantFence = true });
 
-    private void Unfence(int broker) => SendHeartbeat(new() { BrokerId = broker, CurrentMetadataOffset = long.MaxValue });
+    private void Unfence(int broker) =>
+        SendHeartbeat(new() { BrokerId = broker, CurrentMetadataOffset = long.MaxValue });
 
     private void SendHeartbeat(BrokerHeartbeatRequest request)
     {
@@ -265,7 +277,8 @@ public sealed class EligibleLeaderTests
             LogDirs = isEmptied ? [Images.Payments] : [.. _image.Brokers[broker].LogDirectories],
             Features = [new() { Name = Features.EligibleLeadersName, MaxSupportedVersion = 1 }],
         };
-        var decision = RegisterBrokerDecision.Decide(_image, request, Decisions.Context(), nextOffset: 100 + broker, "cluster");
+        var decision = RegisterBrokerDecision.Decide(
+            _image, request, Decisions.Context(), nextOffset: 100 + broker, "cluster");
         Apply(decision);
         return ((BrokerRegistrationResponse)decision.Response).ErrorCode;
     }
@@ -331,7 +344,10 @@ public sealed class EligibleLeaderTests
     {
         var request = new UpdateFeaturesRequest
         {
-            FeatureUpdates = [new() { Feature = Features.EligibleLeadersName, MaxVersionLevel = level, UpgradeType = 2 }]
+            FeatureUpdates =
+            [
+                new() { Feature = Features.EligibleLeadersName, MaxVersionLevel = level, UpgradeType = 2 },
+            ]
         };
         var decision = UpdateFeaturesDecision.Decide(_image, request, Decisions.Context());
         Assert.Equal(ErrorCode.None, ((UpdateFeaturesResponse)decision.Response).ErrorCode);

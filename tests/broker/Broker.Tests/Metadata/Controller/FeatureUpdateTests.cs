@@ -28,7 +28,8 @@ public sealed class FeatureUpdateTests
     [InlineData("", 1, Up)]
     public void A_level_that_cannot_be_is_refused(string feature, short level, sbyte type)
     {
-        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, level, type)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(
+            ImageAtLevel(30), Request((feature, level, type)), Decisions.Context());
         Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(decision));
         Assert.Empty(decision.Records);
     }
@@ -39,7 +40,8 @@ public sealed class FeatureUpdateTests
     [InlineData("kraft.version", 1, Up)]
     public void The_level_that_is_in_force_already_changes_nothing(string feature, short level, sbyte type)
     {
-        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, level, type)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(
+            ImageAtLevel(30), Request((feature, level, type)), Decisions.Context());
         Assert.Equal(ErrorCode.None, Error(decision));
         Assert.Empty(decision.Records);
     }
@@ -47,7 +49,8 @@ public sealed class FeatureUpdateTests
     [Fact]
     public void A_level_that_every_broker_knows_is_taken()
     {
-        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(20), Request(("metadata.version", 30, Up)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(
+            ImageAtLevel(20), Request(("metadata.version", 30, Up)), Decisions.Context());
         Assert.Equal(ErrorCode.None, Error(decision));
         Assert.Equal(30, ImageAtLevel(20).Apply([.. decision.Records]).Features["metadata.version"]);
     }
@@ -61,18 +64,22 @@ public sealed class FeatureUpdateTests
         Assert.Equal(ErrorCode.None, Error(decision));
         Assert.Empty(decision.Records);
         request.FeatureUpdates[0].MaxVersionLevel = 31;
-        Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(UpdateFeaturesDecision.Decide(ImageAtLevel(20), request, Decisions.Context())));
+        Assert.Equal(
+            ErrorCode.InvalidUpdateVersion,
+            Error(UpdateFeaturesDecision.Decide(ImageAtLevel(20), request, Decisions.Context())));
     }
 
     [Theory]
     [InlineData(29, false, ErrorCode.InvalidUpdateVersion)]
     [InlineData(29, true, ErrorCode.InvalidUpdateVersion)]
     [InlineData(30, true, ErrorCode.None)]
-    public void A_level_that_a_broker_does_not_know_is_refused_also_while_it_is_away(short highest, bool isAway, ErrorCode expected)
+    public void A_level_that_a_broker_does_not_know_is_refused_also_while_it_is_away(
+        short highest, bool isAway, ErrorCode expected)
     {
         var second = Images.Broker(2, fenced: isAway);
         second.Features[0].MaxSupportedVersion = highest;
-        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(20).Apply(second), Request(("metadata.version", 30, Up)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(
+            ImageAtLevel(20).Apply(second), Request(("metadata.version", 30, Up)), Decisions.Context());
         Assert.Equal(expected, Error(decision));
         Assert.Equal(expected == ErrorCode.None ? 1 : 0, decision.Records.Count);
     }
@@ -80,7 +87,8 @@ public sealed class FeatureUpdateTests
     [Fact]
     public void One_that_is_wrong_stops_all()
     {
-        var decision = UpdateFeaturesDecision.Decide(ImageAtLevel(20), Request(("metadata.version", 30, Up), ("no.such.version", 1, Up)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(
+            ImageAtLevel(20), Request(("metadata.version", 30, Up), ("no.such.version", 1, Up)), Decisions.Context());
         Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(decision));
         Assert.Empty(decision.Records);
     }
@@ -116,7 +124,8 @@ public sealed class FeatureUpdateTests
     [Theory]
     [InlineData(null, "1")]
     [InlineData("3", "3")]
-    public void With_eligible_leaders_one_number_that_has_to_be_in_sync_takes_the_place_of_each_brokers_own(string? before, string after)
+    public void With_eligible_leaders_one_number_that_has_to_be_in_sync_takes_the_place_of_each_brokers_own(
+        string? before, string after)
     {
         var broker = Images.Broker(1);
         broker.Features.Add(new() { Name = Features.EligibleLeadersName, MaxSupportedVersion = 1 });
@@ -124,25 +133,33 @@ public sealed class FeatureUpdateTests
             broker, Images.Config(ConfigResource.Broker(1), "min.insync.replicas", "2"),
             Images.Config(ConfigResource.Broker(9), "min.insync.replicas", "2"),
             Images.Config(ConfigResource.AllBrokers, "min.insync.replicas", before));
-        var decision = UpdateFeaturesDecision.Decide(image, Request((Features.EligibleLeadersName, 1, Up)), Decisions.Context());
+        var decision = UpdateFeaturesDecision.Decide(
+            image, Request((Features.EligibleLeadersName, 1, Up)), Decisions.Context());
         image = image.Apply([.. decision.Records]);
         Assert.Equal(1, image.Features[Features.EligibleLeadersName]);
         Assert.Equal([new("min.insync.replicas", after)], Assert.Single(image.Configs).Value);
-        Assert.Empty(UpdateFeaturesDecision.Decide(image, Request((Features.EligibleLeadersName, 1, Up)), Decisions.Context()).Records);
+        Assert.Empty(
+            UpdateFeaturesDecision.Decide(image, Request((Features.EligibleLeadersName, 1, Up)), Decisions.Context())
+                .Records);
     }
 
     [Theory]
     [InlineData(Features.StreamsVersionName, ErrorCode.None)]
     [InlineData(Features.GroupVersionName, ErrorCode.InvalidUpdateVersion)]
-    public void A_level_of_groups_rises_when_all_brokers_know_it_and_falls_only_where_that_has_an_effect(string feature, ErrorCode lowering)
+    public void A_level_of_groups_rises_when_all_brokers_know_it_and_falls_only_where_that_has_an_effect(
+        string feature, ErrorCode lowering)
     {
-        Assert.Equal(ErrorCode.InvalidUpdateVersion, Error(UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, 1, Up)), Decisions.Context())));
+        Assert.Equal(
+            ErrorCode.InvalidUpdateVersion,
+            Error(UpdateFeaturesDecision.Decide(ImageAtLevel(30), Request((feature, 1, Up)), Decisions.Context())));
         var upgraded = Images.Broker(1);
         upgraded.Features.Add(new() { Name = feature, MaxSupportedVersion = 1 });
         var image = ImageAtLevel(30).Apply(upgraded);
-        image = image.Apply([.. UpdateFeaturesDecision.Decide(image, Request((feature, 1, Up)), Decisions.Context()).Records]);
+        image = image.Apply(
+            [.. UpdateFeaturesDecision.Decide(image, Request((feature, 1, Up)), Decisions.Context()).Records]);
         Assert.Equal(1, image.Features[feature]);
-        Assert.Equal(lowering, Error(UpdateFeaturesDecision.Decide(image, Request((feature, 0, Down)), Decisions.Context())));
+        Assert.Equal(
+            lowering, Error(UpdateFeaturesDecision.Decide(image, Request((feature, 0, Down)), Decisions.Context())));
     }
 
     private static MetadataImage ImageAtLevel(short level) =>
@@ -153,7 +170,12 @@ public sealed class FeatureUpdateTests
         FeatureUpdates =
         [
             .. updates.Select(
-                update => new UpdateFeaturesRequest.FeatureUpdateKey { Feature = update.Feature, MaxVersionLevel = update.Level, UpgradeType = update.Type })
+                update => new UpdateFeaturesRequest.FeatureUpdateKey
+                {
+                    Feature = update.Feature,
+                    MaxVersionLevel = update.Level,
+                    UpgradeType = update.Type,
+                })
         ],
     };
 

@@ -12,10 +12,12 @@ public sealed class InternalTopicPartitionTests
     [InlineData(TopicNames.ShareGroupState)]
     public void Their_number_stays_because_states_are_found_by_it(string name)
     {
-        var image = Images.WithBrokers((1, null)).Apply(Images.Topic(name, Images.Orders), Images.Partition(Images.Orders, 0, 1));
+        var image = Images.WithBrokers((1, null))
+            .Apply(Images.Topic(name, Images.Orders), Images.Partition(Images.Orders, 0, 1));
         var decision = CreatePartitionsDecision.Decide(
             image, new CreatePartitionsRequest { Topics = [new() { Name = name, Count = 2 }] }, Decisions.Context());
-        Assert.Equal(ErrorCode.InvalidTopicException, ((CreatePartitionsResponse)decision.Response).Results.Single().ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidTopicException, ((CreatePartitionsResponse)decision.Response).Results.Single().ErrorCode);
         Assert.Empty(decision.Records);
     }
 }

@@ -10,8 +10,14 @@ public sealed class LeaderAndIsrTests
     private const long EpochOf3 = 33;
 
     private readonly MetadataImage _image = Images.Of(
-        Images.Broker(1, epoch: 31), Images.Broker(2, epoch: 32), Images.Broker(3, epoch: EpochOf3), Images.Broker(4, fenced: true, epoch: 34))
-        .Apply(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2, 3, 4), Images.Partition(Images.Orders, 1, 2, 1));
+        Images.Broker(1, epoch: 31),
+        Images.Broker(2, epoch: 32),
+        Images.Broker(3, epoch: EpochOf3),
+        Images.Broker(4, fenced: true, epoch: 34))
+        .Apply(
+            Images.Topic("orders", Images.Orders),
+            Images.Partition(Images.Orders, 0, 1, 2, 3, 4),
+            Images.Partition(Images.Orders, 1, 2, 1));
 
     [Fact]
     public void A_leader_shrinks_and_expands_its_isr_without_a_new_leader_epoch()
@@ -42,7 +48,8 @@ public sealed class LeaderAndIsrTests
     [InlineData(1, 0, "1,2", ErrorCode.NotController)]
     [InlineData(-1, 0, "1,2", ErrorCode.FencedLeaderEpoch)]
     [InlineData(0, -1, "1,2", ErrorCode.InvalidUpdateVersion)]
-    public void A_proposal_that_does_not_fit_what_is_changes_nothing(int leaderEpoch, int partitionEpoch, string isr, ErrorCode expected)
+    public void A_proposal_that_does_not_fit_what_is_changes_nothing(
+        int leaderEpoch, int partitionEpoch, string isr, ErrorCode expected)
     {
         var decision = AlterPartitionDecision.Decide(
             _image, Request(leaderEpoch, partitionEpoch, [.. isr.Split(',').Select(int.Parse)]), Decisions.Context());
@@ -56,7 +63,8 @@ public sealed class LeaderAndIsrTests
         var request = Request(0, 0, [1, 2]);
         request.Topics[0].Partitions[0].NewIsrWithEpochs.Add(new() { BrokerId = 3, BrokerEpoch = EpochOf3 - 1 });
         var decision = AlterPartitionDecision.Decide(_image, request, Decisions.Context());
-        Assert.Equal(ErrorCode.IneligibleReplica, ((AlterPartitionResponse)decision.Response).Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.IneligibleReplica, ((AlterPartitionResponse)decision.Response).Topics[0].Partitions[0].ErrorCode);
     }
 
     [Fact]
@@ -66,12 +74,14 @@ public sealed class LeaderAndIsrTests
         stale.BrokerEpoch = 30;
         Assert.Equal(
             ErrorCode.StaleBrokerEpoch,
-            ((AlterPartitionResponse)AlterPartitionDecision.Decide(_image, stale, Decisions.Context()).Response).ErrorCode);
+            ((AlterPartitionResponse)AlterPartitionDecision.Decide(_image, stale, Decisions.Context()).Response)
+                .ErrorCode);
         var follower = Request(0, 0, [2]);
         follower.BrokerId = 2;
         follower.BrokerEpoch = 32;
         var decision = AlterPartitionDecision.Decide(_image, follower, Decisions.Context());
-        Assert.Equal(ErrorCode.InvalidRequest, ((AlterPartitionResponse)decision.Response).Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidRequest, ((AlterPartitionResponse)decision.Response).Topics[0].Partitions[0].ErrorCode);
     }
 
     [Fact]
@@ -81,16 +91,22 @@ public sealed class LeaderAndIsrTests
         request.Topics.Add(Request(0, 0, [1, 3]).Topics[0]);
         var decision = AlterPartitionDecision.Decide(_image, request, Decisions.Context());
         Assert.Single(decision.Records);
-        Assert.Equal(ErrorCode.InvalidRequest, ((AlterPartitionResponse)decision.Response).Topics[1].Partitions[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidRequest, ((AlterPartitionResponse)decision.Response).Topics[1].Partitions[0].ErrorCode);
     }
 
     [Fact]
     public void A_preferred_leader_gets_the_lead_back_when_it_is_in_sync()
     {
         var image = _image.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2 });
-        Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.ElectionNotNeeded), (7, ErrorCode.UnknownTopicOrPartition)], Elect(ref image, 0, 0, 1, 7));
-        Assert.Equal((1, 2), (image.FindTopic("orders")!.Partitions[0].Leader, image.FindTopic("orders")!.Partitions[0].LeaderEpoch));
-        image = image.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2, Isr = [2, 3] });
+        Assert.Equal(
+            [(0, ErrorCode.None), (1, ErrorCode.ElectionNotNeeded), (7, ErrorCode.UnknownTopicOrPartition)],
+            Elect(ref image, 0, 0, 1, 7));
+        Assert.Equal(
+            (1, 2),
+            (image.FindTopic("orders")!.Partitions[0].Leader, image.FindTopic("orders")!.Partitions[0].LeaderEpoch));
+        image = image.Apply(
+            new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2, Isr = [2, 3] });
         Assert.Equal([(0, ErrorCode.PreferredLeaderNotAvailable)], Elect(ref image, 0, 0));
     }
 
@@ -98,8 +114,20 @@ public sealed class LeaderAndIsrTests
     public void An_unclean_election_is_for_partitions_without_a_leader()
     {
         var image = _image.Apply(
-            new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = PartitionRegistration.NoLeader, Isr = [4] },
-            new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Leader = PartitionRegistration.NoLeader, Isr = [1] });
+            new PartitionChangeRecord
+            {
+                TopicId = Images.Orders,
+                PartitionId = 0,
+                Leader = PartitionRegistration.NoLeader,
+                Isr = [4],
+            },
+            new PartitionChangeRecord
+            {
+                TopicId = Images.Orders,
+                PartitionId = 1,
+                Leader = PartitionRegistration.NoLeader,
+                Isr = [1],
+            });
         Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.None)], Elect(ref image, 1, 0, 1));
         var first = image.FindTopic("orders")!.Partitions[0];
         var second = image.FindTopic("orders")!.Partitions[1];
@@ -112,7 +140,8 @@ public sealed class LeaderAndIsrTests
     public void Asked_for_all_partitions_an_election_tells_of_those_that_it_changed()
     {
         var image = _image.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Leader = 1 });
-        var decision = ElectLeadersDecision.Decide(image, new ElectLeadersRequest { TopicPartitions = null }, Decisions.Context());
+        var decision = ElectLeadersDecision.Decide(
+            image, new ElectLeadersRequest { TopicPartitions = null }, Decisions.Context());
         var topic = Assert.Single(((ElectLeadersResponse)decision.Response).ReplicaElectionResults);
         Assert.Equal(1, Assert.Single(topic.PartitionResult).PartitionId);
         Assert.Single(decision.Records);
@@ -122,9 +151,11 @@ public sealed class LeaderAndIsrTests
     [Fact]
     public void An_election_of_an_unknown_kind_is_refused() => Assert.Equal(
         ErrorCode.InvalidRequest,
-        ((ElectLeadersResponse)ElectLeadersDecision.Decide(_image, new ElectLeadersRequest { ElectionType = 2 }, Decisions.Context()).Response).ErrorCode);
+        ((ElectLeadersResponse)ElectLeadersDecision.Decide(
+            _image, new ElectLeadersRequest { ElectionType = 2 }, Decisions.Context()).Response).ErrorCode);
 
-    private static (ErrorCode Error, int PartitionEpoch) AlterIsr(ref MetadataImage image, int partitionEpoch, params int[] isr)
+    private static (ErrorCode Error, int PartitionEpoch) AlterIsr(
+        ref MetadataImage image, int partitionEpoch, params int[] isr)
     {
         var decision = AlterPartitionDecision.Decide(image, Request(0, partitionEpoch, isr), Decisions.Context());
         image = image.Apply([.. decision.Records]);
@@ -147,16 +178,25 @@ public sealed class LeaderAndIsrTests
                     {
                         LeaderEpoch = leaderEpoch,
                         PartitionEpoch = partitionEpoch,
-                        NewIsrWithEpochs = [.. isr.Select(id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = 30 + id })],
+                        NewIsrWithEpochs =
+                        [
+                            .. isr.Select(
+                                id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = 30 + id }),
+                        ],
                     },
                 ],
             },
         ],
     };
 
-    private static IEnumerable<(int Partition, ErrorCode Error)> Elect(ref MetadataImage image, sbyte type, params int[] partitions)
+    private static IEnumerable<(int Partition, ErrorCode Error)> Elect(
+        ref MetadataImage image, sbyte type, params int[] partitions)
     {
-        var request = new ElectLeadersRequest { ElectionType = type, TopicPartitions = [new() { Topic = "orders", Partitions = [.. partitions] }] };
+        var request = new ElectLeadersRequest
+        {
+            ElectionType = type,
+            TopicPartitions = [new() { Topic = "orders", Partitions = [.. partitions] }],
+        };
         var decision = ElectLeadersDecision.Decide(image, request, Decisions.Context());
         image = image.Apply([.. decision.Records]);
         return ((ElectLeadersResponse)decision.Response).ReplicaElectionResults[0].PartitionResult.Select(

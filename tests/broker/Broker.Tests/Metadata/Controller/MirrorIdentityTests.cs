@@ -50,7 +50,9 @@ public sealed class MirrorIdentityTests
         }
 
         blocks.Sort();
-        Assert.All(blocks.Zip(blocks.Skip(1)), pair => Assert.True(pair.Second - pair.First >= AllocateProducerIdsDecision.BlockSize));
+        Assert.All(
+            blocks.Zip(blocks.Skip(1)),
+            pair => Assert.True(pair.Second - pair.First >= AllocateProducerIdsDecision.BlockSize));
         Assert.True(blocks[^1] < 1L << 53);
         Assert.Null(sites[0].Slot);
     }
@@ -111,13 +113,16 @@ public sealed class MirrorIdentityTests
         source.Elect(int.MaxValue);
         site.Follow(source, isEarlierVersion: false);
         site.Switch();
-        Assert.All(site.Epochs, epoch => Assert.InRange(epoch, MirrorMarks.LeaderEpochGap, int.MaxValue - MirrorMarks.LeaderEpochGap));
+        Assert.All(
+            site.Epochs,
+            epoch => Assert.InRange(epoch, MirrorMarks.LeaderEpochGap, int.MaxValue - MirrorMarks.LeaderEpochGap));
     }
 
     /// <summary>The controller of a cluster with one topic.</summary>
     private sealed class Site(string clusterId, int seed)
     {
-        private readonly ControllerContext _context = Decisions.Context() with { ClusterId = clusterId, Random = new Random(seed) };
+        private readonly ControllerContext _context =
+            Decisions.Context() with { ClusterId = clusterId, Random = new Random(seed) };
         private string _sourceId = "";
 
         public MetadataImage Image { get; private set; } = Images.Of(Broker());
@@ -131,12 +136,16 @@ public sealed class MirrorIdentityTests
         private MirroredTopic Mirrored => Image.Mirrors.Find(Topic.Id)!;
 
         public void CreateTopic() => Image = Image.Apply(
-            Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1), Images.Partition(Images.Orders, 1, 1));
+            Images.Topic("orders", Images.Orders),
+            Images.Partition(Images.Orders, 0, 1),
+            Images.Partition(Images.Orders, 1, 1));
 
         public void Elect(int times) => SetEpochs(epoch => epoch + times);
 
         public void Grow() => Apply(CreatePartitionsDecision.Decide(
-            Image, new() { Topics = [new() { Name = "orders", Count = Topic.Partitions.Length + 1, Assignments = null }] }, _context));
+            Image,
+            new() { Topics = [new() { Name = "orders", Count = Topic.Partitions.Length + 1, Assignments = null }] },
+            _context));
 
         public long Allocate() => ((AllocateProducerIdsResponse)Apply(
             AllocateProducerIdsDecision.Decide(Image, new() { BrokerId = 1, BrokerEpoch = 0 }))).ProducerIdStart;
@@ -153,7 +162,11 @@ public sealed class MirrorIdentityTests
             _sourceId = sourceId;
             Alter(MirrorAction.Start, new()
             {
-                Settings = [new() { Name = "bootstrap.servers", Value = "source:9092" }, new() { Name = "topics", Value = "*" }],
+                Settings =
+                [
+                    new() { Name = "bootstrap.servers", Value = "source:9092" },
+                    new() { Name = "topics", Value = "*" },
+                ],
                 ValidateOnly = validateOnly,
             });
         }
@@ -162,7 +175,9 @@ public sealed class MirrorIdentityTests
         public void Follow(Site source, bool isEarlierVersion)
         {
             Start(source._context.ClusterId);
-            Alter(MirrorAction.AddTopics, new() { Topics = [new() { Name = "orders", Partitions = 2, Epoch = source.Epochs.Max() }] });
+            Alter(
+                MirrorAction.AddTopics,
+                new() { Topics = [new() { Name = "orders", Partitions = 2, Epoch = source.Epochs.Max() }] });
             if (isEarlierVersion)
             {
                 Image = Image.Apply([.. MirrorRecords.Write(Image, Mirrored with { Marks = [] })]);
@@ -175,12 +190,20 @@ public sealed class MirrorIdentityTests
             }
         }
 
-        public void ForgetSlot() => Image = Image.Apply(new ProducerIdsRecord { NextProducerId = AllocateProducerIdsDecision.BlockSize });
+        public void ForgetSlot() =>
+            Image = Image.Apply(new ProducerIdsRecord { NextProducerId = AllocateProducerIdsDecision.BlockSize });
 
         public void MarkEpochOf(Site source)
         {
             var topic = CreateAlteredTopic();
-            topic.Values = [new() { Name = MirrorMarks.SourceLeaderEpoch, Value = source.Epochs.Max().ToString(CultureInfo.InvariantCulture) }];
+            topic.Values =
+            [
+                new()
+                {
+                    Name = MirrorMarks.SourceLeaderEpoch,
+                    Value = source.Epochs.Max().ToString(CultureInfo.InvariantCulture),
+                },
+            ];
             Alter(MirrorAction.Mark, new() { Topics = [topic] });
         }
 
@@ -201,17 +224,21 @@ public sealed class MirrorIdentityTests
             return broker;
         }
 
-        private AlterMirrorRequest.AlteredTopic CreateAlteredTopic() => new() { Name = "orders", TopicId = Topic.Id, Epoch = Mirrored.Epoch };
+        private AlterMirrorRequest.AlteredTopic CreateAlteredTopic() =>
+            new() { Name = "orders", TopicId = Topic.Id, Epoch = Mirrored.Epoch };
 
         private void SetEpochs(Func<int, int> change) => Image = Image.Apply([.. Topic.Partitions.Select(
-            (partition, index) => ImageRecords.Of(Topic.Id, index, partition with { LeaderEpoch = change(partition.LeaderEpoch) }))]);
+            (partition, index) =>
+                ImageRecords.Of(Topic.Id, index, partition with { LeaderEpoch = change(partition.LeaderEpoch) }))]);
 
         private void Alter(MirrorAction action, AlterMirrorRequest request)
         {
             request.Mirror = "old";
             request.Action = (sbyte)action;
             request.SourceClusterId = _sourceId;
-            Assert.Equal(ErrorCode.None, ((AlterMirrorResponse)Apply(MirrorDecisions.Decide(Image, request, _context))).ErrorCode);
+            Assert.Equal(
+                ErrorCode.None,
+                ((AlterMirrorResponse)Apply(MirrorDecisions.Decide(Image, request, _context))).ErrorCode);
         }
 
         private IResponseMessage Apply(Decision decision)

@@ -53,7 +53,8 @@ public sealed class MirrorStateTests
         Assert.Equal(("orders", MirrorState.Switched, true), (Orders.Name, Orders.State, Orders.IsPaused));
         Assert.Equal(ends, Orders.SwitchOffsets);
         AlterMirror(MirrorAction.Stop, new());
-        Assert.True(_image.Mirrors is { IsEmpty: true, Topics.IsEmpty: true } && _image.FindTopic("orders") is not null);
+        Assert.True(
+            _image.Mirrors is { IsEmpty: true, Topics.IsEmpty: true } && _image.FindTopic("orders") is not null);
     }
 
     private static RegisterBrokerRecord Upgraded(int id)
@@ -65,16 +66,31 @@ public sealed class MirrorStateTests
 
     private ErrorCode Start() => AlterMirror(
         MirrorAction.Start,
-        new() { Settings = [new() { Name = "bootstrap.servers", Value = "source:9092" }, new() { Name = "topics", Value = "*" }] });
+        new()
+        {
+            Settings =
+            [
+                new() { Name = "bootstrap.servers", Value = "source:9092" },
+                new() { Name = "topics", Value = "*" },
+            ],
+        });
 
     private void StartWithTopic(int partitions)
     {
         Start();
-        Assert.Equal(ErrorCode.None, AlterMirror(MirrorAction.AddTopics, new() { Topics = [new() { Name = "orders", Partitions = partitions }] }));
+        Assert.Equal(
+            ErrorCode.None,
+            AlterMirror(
+                MirrorAction.AddTopics, new() { Topics = [new() { Name = "orders", Partitions = partitions }] }));
     }
 
     private ErrorCode Move(MirroredTopic seen, MirrorState to, List<long>? ends = null) => AlterMirror(
-        MirrorAction.Move, new() { State = (sbyte)to, Topics = [new() { TopicId = seen.Id, Epoch = seen.Epoch, SwitchOffsets = ends ?? [] }] });
+        MirrorAction.Move,
+        new()
+        {
+            State = (sbyte)to,
+            Topics = [new() { TopicId = seen.Id, Epoch = seen.Epoch, SwitchOffsets = ends ?? [] }],
+        });
 
     private ErrorCode AlterMirror(MirrorAction action, AlterMirrorRequest request)
     {

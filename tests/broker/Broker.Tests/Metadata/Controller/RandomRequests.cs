@@ -16,7 +16,8 @@ internal sealed class RandomRequests(int seed)
     public static MetadataImage CreateCluster()
     {
         var brokers = Enumerable.Range(1, Brokers).Select(id => Images.Broker(id)).ToList();
-        brokers.ForEach(broker => broker.Features = [new() { Name = Features.EligibleLeadersName, MaxSupportedVersion = 1 }]);
+        brokers.ForEach(
+            broker => broker.Features = [new() { Name = Features.EligibleLeadersName, MaxSupportedVersion = 1 }]);
         return Images.Of(
         [
             .. brokers,
@@ -33,13 +34,15 @@ internal sealed class RandomRequests(int seed)
         return _random.Next(40) switch
         {
             0 => UnregisterBrokerDecision.Decide(image, new() { BrokerId = brokerId }, _context),
-            1 => CreatePartitionsDecision.Decide(image, new() { Topics = [new() { Name = Topic, Count = 2, Assignments = null }] }, _context),
+            1 => CreatePartitionsDecision.Decide(
+                image, new() { Topics = [new() { Name = Topic, Count = 2, Assignments = null }] }, _context),
             < 5 => RegisterBroker(image, brokerId),
             < 18 => SendHeartbeat(image, brokerId),
             < 24 => ProposeIsr(image, partition),
             < 29 => ReassignPartition(image, partition),
             < 32 => AssignDirectory(image, brokerId, partition),
-            < 35 => ElectLeadersDecision.Decide(image, new() { ElectionType = (sbyte)_random.Next(3), TopicPartitions = null }, _context),
+            < 35 => ElectLeadersDecision.Decide(
+                image, new() { ElectionType = (sbyte)_random.Next(3), TopicPartitions = null }, _context),
             < 37 => SetTopicConfig(image, "min.insync.replicas", Pick("0", "1", "2", "3")),
             37 => SetTopicConfig(image, "unclean.leader.election.enable", Pick("true", "false", "false")),
             _ => ToggleEligibleLeaders(image),
@@ -56,7 +59,8 @@ internal sealed class RandomRequests(int seed)
             PreviousBrokerEpoch = Pick(-1, EpochOf(image, brokerId)),
             LogDirs = [.. new[] { NextDirectory(brokerId), NextDirectory(brokerId) }.Distinct()],
             Features = [.. Features.Supported.Select(
-                feature => new BrokerRegistrationRequest.Feature { Name = feature.Name, MaxSupportedVersion = feature.Max })],
+                feature =>
+                    new BrokerRegistrationRequest.Feature { Name = feature.Name, MaxSupportedVersion = feature.Max })],
         };
         return RegisterBrokerDecision.Decide(image, request, _context, image.Offset + 1, clusterId: "");
     }
@@ -84,7 +88,10 @@ internal sealed class RandomRequests(int seed)
             PartitionIndex = index,
             LeaderEpoch = partition.LeaderEpoch,
             PartitionEpoch = partition.PartitionEpoch,
-            NewIsr = [.. Pick(partition.Replicas, partition.Isr.Add(NextBrokerId()), partition.Isr.Remove(NextBrokerId()))],
+            NewIsr =
+            [
+                .. Pick(partition.Replicas, partition.Isr.Add(NextBrokerId()), partition.Isr.Remove(NextBrokerId())),
+            ],
         };
         var request = new AlterPartitionRequest
         {
@@ -102,7 +109,14 @@ internal sealed class RandomRequests(int seed)
         var request = new AlterPartitionReassignmentsRequest
         {
             AllowReplicationFactorChange = true,
-            Topics = [new() { Name = Topic, Partitions = [new() { PartitionIndex = index, Replicas = cancels ? null : target }] }],
+            Topics =
+            [
+                new()
+                {
+                    Name = Topic,
+                    Partitions = [new() { PartitionIndex = index, Replicas = cancels ? null : target }],
+                },
+            ],
         };
         return AlterPartitionReassignmentsDecision.Decide(image, request, _context);
     }
@@ -114,7 +128,14 @@ internal sealed class RandomRequests(int seed)
         {
             BrokerId = brokerId,
             BrokerEpoch = EpochOf(image, brokerId),
-            Directories = [new() { Id = directory, Topics = [new() { TopicId = Images.Orders, Partitions = [new() { PartitionIndex = index }] }] }],
+            Directories =
+            [
+                new()
+                {
+                    Id = directory,
+                    Topics = [new() { TopicId = Images.Orders, Partitions = [new() { PartitionIndex = index }] }],
+                },
+            ],
         };
         return AssignReplicasToDirsDecision.Decide(image, request, _context);
     }
@@ -125,7 +146,12 @@ internal sealed class RandomRequests(int seed)
         {
             Resources =
             [
-                new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = Topic, Configs = [new() { Name = name, Value = value }] },
+                new()
+                {
+                    ResourceType = (sbyte)ConfigResourceType.Topic,
+                    ResourceName = Topic,
+                    Configs = [new() { Name = name, Value = value }],
+                },
             ],
         };
         return AlterConfigsDecision.Decide(image, request, _context);
@@ -141,7 +167,8 @@ internal sealed class RandomRequests(int seed)
         return UpdateFeaturesDecision.Decide(image, new() { FeatureUpdates = [update] }, _context);
     }
 
-    private static long EpochOf(MetadataImage image, int brokerId) => image.Brokers.GetValueOrDefault(brokerId)?.Epoch ?? -1;
+    private static long EpochOf(MetadataImage image, int brokerId) =>
+        image.Brokers.GetValueOrDefault(brokerId)?.Epoch ?? -1;
 
     private int NextBrokerId() => _random.Next(1, Brokers + 1);
 

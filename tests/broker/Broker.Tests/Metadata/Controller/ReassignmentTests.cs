@@ -8,7 +8,8 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 
 public sealed class ReassignmentTests
 {
-    private MetadataImage _image = Images.Of([.. Enumerable.Range(1, 5).Select(id => Images.Broker(id, epoch: 30 + id))])
+    private MetadataImage _image = Images.Of(
+        [.. Enumerable.Range(1, 5).Select(id => Images.Broker(id, epoch: 30 + id))])
         .Apply(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2, 3));
 
     private PartitionRegistration Partition => _image.FindTopic("orders")!.Partitions[0];
@@ -69,7 +70,8 @@ public sealed class ReassignmentTests
     {
         Reassign(4, 5);
         AlterIsr(1, 2, 3, 4);
-        _image = _image.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 4, Isr = [4] });
+        _image = _image.Apply(
+            new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 4, Isr = [4] });
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, Reassign(null));
         Assert.True(Reassignment.IsInProgress(Partition));
     }
@@ -91,7 +93,8 @@ public sealed class ReassignmentTests
     [InlineData("-1", ErrorCode.InvalidReplicaAssignment)]
     public void What_is_no_set_of_registered_brokers_is_refused(string target, ErrorCode expected)
     {
-        Assert.Equal(expected, Reassign([.. target.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse)]));
+        Assert.Equal(
+            expected, Reassign([.. target.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse)]));
         Assert.Equal(0, Partition.PartitionEpoch);
     }
 
@@ -115,7 +118,8 @@ public sealed class ReassignmentTests
                 new() { Name = "orders", Partitions = [new() { PartitionIndex = 7, Replicas = [1] }] }
             ],
         };
-        var response = (AlterPartitionReassignmentsResponse)AlterPartitionReassignmentsDecision.Decide(_image, request, Decisions.Context()).Response;
+        var response = (AlterPartitionReassignmentsResponse)AlterPartitionReassignmentsDecision.Decide(
+            _image, request, Decisions.Context()).Response;
         Assert.Equal(
             [
                 (ErrorCode.UnknownTopicOrPartition, "The topic 'bills' does not exist."),
@@ -132,10 +136,15 @@ public sealed class ReassignmentTests
         var partition = Assert.Single(Assert.Single(OngoingReassignments.List(_image, null).Topics).Partitions);
         Assert.Equal(
             ("4,2,1,3", "4", "1,3"),
-            (string.Join(',', partition.Replicas), string.Join(',', partition.AddingReplicas), string.Join(',', partition.RemovingReplicas)));
+            (string.Join(',', partition.Replicas), string.Join(',', partition.AddingReplicas),
+                string.Join(',', partition.RemovingReplicas)));
         Assert.Single(
             OngoingReassignments.List(
-                _image, [new() { Name = "orders", PartitionIndexes = [0, 0, 1] }, new() { Name = "bills", PartitionIndexes = [0] }]).Topics);
+                _image,
+                [
+                    new() { Name = "orders", PartitionIndexes = [0, 0, 1] },
+                    new() { Name = "bills", PartitionIndexes = [0] },
+                ]).Topics);
         Assert.Empty(OngoingReassignments.List(_image, [new() { Name = "orders", PartitionIndexes = [1] }]).Topics);
     }
 
@@ -147,13 +156,17 @@ public sealed class ReassignmentTests
         _image = _image.Apply(
             [
                 .. BrokerHeartbeatDecision.Decide(
-                    _image, new BrokerHeartbeatRequest { BrokerId = 4, BrokerEpoch = 34, WantFence = true }, Decisions.Context()).Records
+                    _image,
+                    new BrokerHeartbeatRequest { BrokerId = 4, BrokerEpoch = 34, WantFence = true },
+                    Decisions.Context()).Records
             ]);
         Assert.Equal("4,5,2,1,3 +4,5 -1,3 isr 1,2,3 leader 1/0", Describe());
         _image = _image.Apply(
             [
                 .. BrokerHeartbeatDecision.Decide(
-                    _image, new BrokerHeartbeatRequest { BrokerId = 1, BrokerEpoch = 31, WantFence = true }, Decisions.Context()).Records
+                    _image,
+                    new BrokerHeartbeatRequest { BrokerId = 1, BrokerEpoch = 31, WantFence = true },
+                    Decisions.Context()).Records
             ]);
         Assert.Equal("4,5,2,1,3 +4,5 -1,3 isr 2,3 leader 2/1", Describe());
     }
@@ -165,7 +178,14 @@ public sealed class ReassignmentTests
         var request = new AlterPartitionReassignmentsRequest
         {
             AllowReplicationFactorChange = mayChangeFactor,
-            Topics = [new() { Name = "orders", Partitions = [new() { PartitionIndex = 0, Replicas = target is null ? null : [.. target] }] }],
+            Topics =
+            [
+                new()
+                {
+                    Name = "orders",
+                    Partitions = [new() { PartitionIndex = 0, Replicas = target is null ? null : [.. target] }],
+                },
+            ],
         };
         var decision = AlterPartitionReassignmentsDecision.Decide(_image, request, Decisions.Context());
         _image = _image.Apply([.. decision.Records]);
@@ -189,7 +209,15 @@ public sealed class ReassignmentTests
                         {
                             LeaderEpoch = Partition.LeaderEpoch,
                             PartitionEpoch = Partition.PartitionEpoch,
-                            NewIsrWithEpochs = [.. isr.Select(id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = 30 + id })],
+                            NewIsrWithEpochs =
+                            [
+                                .. isr.Select(
+                                    id => new AlterPartitionRequest.BrokerState
+                                    {
+                                        BrokerId = id,
+                                        BrokerEpoch = 30 + id,
+                                    }),
+                            ],
                         },
                     ],
                 },
@@ -212,7 +240,11 @@ public sealed class InternalTopicReplicationTests
     [Fact]
     public void They_get_the_replicas_that_they_lack_when_brokers_come_and_then_two_in_sync()
     {
-        var image = Images.Of(Images.Broker(1), Images.Topic(TopicNames.ConsumerOffsets, Id), Images.Partition(Id, 0, 1), Images.Partition(Id, 1, 1));
+        var image = Images.Of(
+            Images.Broker(1),
+            Images.Topic(TopicNames.ConsumerOffsets, Id),
+            Images.Partition(Id, 0, 1),
+            Images.Partition(Id, 1, 1));
         Assert.Empty(InternalTopics.Reconcile(image, Decisions.Context()));
         image = image.Apply(Images.Broker(2), Images.Broker(3), Images.Broker(4), Images.Broker(5, fenced: true));
         image = image.Apply([.. InternalTopics.Reconcile(image, Decisions.Context())]);
@@ -221,7 +253,9 @@ public sealed class InternalTopicReplicationTests
             partitions,
             partition =>
                 Assert.Equal(
-                    (3, 1, 2, 0), (partition.Replicas.Length, partition.Replicas[0], partition.AddingReplicas.Length, partition.LeaderEpoch)));
+                    (3, 1, 2, 0),
+                    (partition.Replicas.Length, partition.Replicas[0], partition.AddingReplicas.Length,
+                        partition.LeaderEpoch)));
         // Not all of them end at the same brokers.
         Assert.NotEqual(partitions[0].Replicas, partitions[1].Replicas);
         Assert.Empty(InternalTopics.Reconcile(image, Decisions.Context()));
@@ -246,9 +280,15 @@ public sealed class InternalTopicReplicationTests
     [Fact]
     public void Topics_of_the_nodes_services_grow_too()
     {
-        var image = Images.Of(Images.Broker(1), Images.Broker(2), Images.Broker(3), Images.Topic("connect-configs", Id), Images.Partition(Id, 0, 1));
+        var image = Images.Of(
+            Images.Broker(1),
+            Images.Broker(2),
+            Images.Broker(3),
+            Images.Topic("connect-configs", Id),
+            Images.Partition(Id, 0, 1));
         Assert.Empty(InternalTopics.Reconcile(image, Decisions.Context()));
-        var grown = image.Apply([.. InternalTopics.Reconcile(image, Decisions.Context() with { ServiceTopics = ["connect-configs"] })]);
+        var grown = image.Apply(
+            [.. InternalTopics.Reconcile(image, Decisions.Context() with { ServiceTopics = ["connect-configs"] })]);
         Assert.Equal(3, grown.FindTopic(Id)!.Partitions[0].Replicas.Length);
     }
 
@@ -258,7 +298,8 @@ public sealed class InternalTopicReplicationTests
         var image = Images.WithBrokers((1, "a"), (2, "a"), (3, "b"), (4, "c"))
             .Apply(Images.Topic(TopicNames.ConsumerOffsets, Id), Images.Partition(Id, 0, 1));
         var two = new StaticSettings([KeyValuePair.Create("offsets.topic.replication.factor", "2")]);
-        var grown = image.Apply([.. InternalTopics.Reconcile(image, Decisions.Context(two))]).FindTopic(Id)!.Partitions[0];
+        var grown =
+            image.Apply([.. InternalTopics.Reconcile(image, Decisions.Context(two))]).FindTopic(Id)!.Partitions[0];
         Assert.Equal("1,3", string.Join(',', grown.Replicas));
         grown = image.Apply([.. InternalTopics.Reconcile(image, Decisions.Context())]).FindTopic(Id)!.Partitions[0];
         Assert.Equal("1,3,4", string.Join(',', grown.Replicas));

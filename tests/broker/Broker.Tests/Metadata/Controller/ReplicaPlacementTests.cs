@@ -13,17 +13,22 @@ public sealed class ReplicaPlacementTests
             var random = new Random(seed);
             var racks = random.Next(1, 5);
             var perRack = random.Next(1, 4);
-            var brokers = Images.WithBrokers([.. Enumerable.Range(0, racks * perRack).Select(id => (id, (string?)$"rack{id % racks}"))]).Brokers;
+            var brokers = Images.WithBrokers(
+                [.. Enumerable.Range(0, racks * perRack).Select(id => (id, (string?)$"rack{id % racks}"))]).Brokers;
             var factor = random.Next(1, brokers.Count + 1);
             var rounds = random.Next(1, 5);
             var placed = ReplicaPlacer.Place([.. brokers.Values], rounds * brokers.Count, factor, random.Next(100));
             Assert.Equal(rounds * brokers.Count, placed.Length);
-            Assert.All(placed, replicas => Assert.Equal((factor, factor), (replicas.Length, replicas.Distinct().Count())));
+            Assert.All(
+                placed, replicas => Assert.Equal((factor, factor), (replicas.Length, replicas.Distinct().Count())));
             // As many partitions as brokers, or a multiple of it: every broker leads and holds the same number.
             var what = $"seed {seed}: {racks} racks of {perRack}, factor {factor}, {rounds} rounds";
-            Assert.True(brokers.Keys.All(id => placed.Count(replicas => replicas[0] == id) == rounds), $"Leaders of {what}.");
             Assert.True(
-                placed.All(replicas => replicas.Select(id => brokers[id].Rack).Distinct().Count() == Math.Min(racks, factor)), $"Racks of {what}.");
+                brokers.Keys.All(id => placed.Count(replicas => replicas[0] == id) == rounds), $"Leaders of {what}.");
+            Assert.True(
+                placed.All(
+                    replicas => replicas.Select(id => brokers[id].Rack).Distinct().Count() == Math.Min(racks, factor)),
+                $"Racks of {what}.");
             var held = brokers.Keys.Select(id => placed.Count(replicas => replicas.Contains(id))).ToList();
             // Racks that are served first cost some evenness; the bound is what was observed over all these seeds.
             Assert.True(held.Max() - held.Min() <= 2 * rounds, $"Replicas of {what}: {string.Join(' ', held)}");

@@ -8,16 +8,22 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 public sealed class TopicChangeTests
 {
     private static readonly MetadataImage TwoTopics = Images.WithBrokers((1, null), (2, null), (3, null)).Apply(
-        Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2), Images.Partition(Images.Orders, 1, 2, 3),
-        Images.Topic("payments", Images.Payments), Images.Partition(Images.Payments, 0, 1));
+        Images.Topic("orders", Images.Orders),
+        Images.Partition(Images.Orders, 0, 1, 2),
+        Images.Partition(Images.Orders, 1, 2, 3),
+        Images.Topic("payments", Images.Payments),
+        Images.Partition(Images.Payments, 0, 1));
 
     [Fact]
     public void Topics_are_deleted_by_name_and_by_id()
     {
         var decision = DeleteTopicsDecision.Decide(
-            TwoTopics, new DeleteTopicsRequest { Topics = [new() { Name = "orders" }, new() { TopicId = Images.Payments }] });
+            TwoTopics,
+            new DeleteTopicsRequest { Topics = [new() { Name = "orders" }, new() { TopicId = Images.Payments }] });
         var response = (DeleteTopicsResponse)decision.Response;
-        Assert.Equal([("orders", Images.Orders), ("payments", Images.Payments)], response.Responses.Select(result => (result.Name!, result.TopicId)));
+        Assert.Equal(
+            [("orders", Images.Orders), ("payments", Images.Payments)],
+            response.Responses.Select(result => (result.Name!, result.TopicId)));
         Assert.All(response.Responses, result => Assert.Equal(ErrorCode.None, result.ErrorCode));
         Assert.Empty(TwoTopics.Apply([.. decision.Records]).TopicsByName);
     }
@@ -27,7 +33,12 @@ public sealed class TopicChangeTests
     {
         var request = new DeleteTopicsRequest
         {
-            Topics = [new() { Name = "nothing" }, new() { TopicId = new Guid(9, 9, 9, new byte[8]) }, new() { Name = "orders" }]
+            Topics =
+            [
+                new() { Name = "nothing" },
+                new() { TopicId = new Guid(9, 9, 9, new byte[8]) },
+                new() { Name = "orders" },
+            ]
         };
         var decision = DeleteTopicsDecision.Decide(TwoTopics, request);
         Assert.Equal(
@@ -39,7 +50,10 @@ public sealed class TopicChangeTests
     [Fact]
     public void A_topic_named_twice_is_deleted_once()
     {
-        var request = new DeleteTopicsRequest { Topics = [new() { Name = "orders" }, new() { TopicId = Images.Orders }] };
+        var request = new DeleteTopicsRequest
+        {
+            Topics = [new() { Name = "orders" }, new() { TopicId = Images.Orders }],
+        };
         Assert.Single(DeleteTopicsDecision.Decide(TwoTopics, request).Records);
     }
 
@@ -71,7 +85,8 @@ public sealed class TopicChangeTests
     public void New_partitions_may_be_assigned_by_hand()
     {
         var decision = AddPartitions("orders", 3, [3, 1]);
-        Assert.Equal([3, 1], TwoTopics.Apply([.. decision.Records]).FindTopic("orders")!.Partitions[2].Replicas.AsEnumerable());
+        Assert.Equal(
+            [3, 1], TwoTopics.Apply([.. decision.Records]).FindTopic("orders")!.Partitions[2].Replicas.AsEnumerable());
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, Result(AddPartitions("orders", 4, [3, 1])).ErrorCode);
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, Result(AddPartitions("orders", 3, [3, 9])).ErrorCode);
     }
@@ -83,11 +98,18 @@ public sealed class TopicChangeTests
     [Fact]
     public void Growing_a_topic_twice_in_one_request_or_only_validating_writes_nothing()
     {
-        var twice = new CreatePartitionsRequest { Topics = [new() { Name = "orders", Count = 3 }, new() { Name = "orders", Count = 4 }] };
+        var twice = new CreatePartitionsRequest
+        {
+            Topics = [new() { Name = "orders", Count = 3 }, new() { Name = "orders", Count = 4 }],
+        };
         var decision = CreatePartitionsDecision.Decide(TwoTopics, twice, Decisions.Context());
         Assert.Equal(ErrorCode.InvalidRequest, Result(decision).ErrorCode);
         Assert.Empty(decision.Records);
-        var validate = new CreatePartitionsRequest { Topics = [new() { Name = "orders", Count = 3 }], ValidateOnly = true };
+        var validate = new CreatePartitionsRequest
+        {
+            Topics = [new() { Name = "orders", Count = 3 }],
+            ValidateOnly = true,
+        };
         Assert.Empty(CreatePartitionsDecision.Decide(TwoTopics, validate, Decisions.Context()).Records);
     }
 
@@ -99,9 +121,14 @@ public sealed class TopicChangeTests
             Count = count,
             Assignments = assignments.Length == 0
                 ? null
-                : [.. assignments.Select(ids => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = [.. ids] })],
+                :
+                [
+                    .. assignments.Select(
+                        ids => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = [.. ids] }),
+                ],
         };
-        return CreatePartitionsDecision.Decide(TwoTopics, new CreatePartitionsRequest { Topics = [topic] }, Decisions.Context());
+        return CreatePartitionsDecision.Decide(
+            TwoTopics, new CreatePartitionsRequest { Topics = [topic] }, Decisions.Context());
     }
 
     private static CreatePartitionsResponse.CreatePartitionsTopicResult Result(Decision decision) =>

@@ -15,13 +15,19 @@ public sealed class UserAclAndQuotaTests
     [Fact]
     public void A_user_is_added_with_the_credential_of_its_password_and_found_again_in_a_snapshot()
     {
-        var image = ApplyToEmptyImage(AlterUserScramCredentialsDecision.Decide(MetadataImage.Empty, new() { Upsertions = [User("alice", ScramHash.Sha512)] }));
+        var image = ApplyToEmptyImage(
+            AlterUserScramCredentialsDecision.Decide(
+                MetadataImage.Empty, new() { Upsertions = [User("alice", ScramHash.Sha512)] }));
         var restored = Images.Of([.. ImageRecords.Of(image)]);
         var credential = restored.Access.Users["alice"][ScramHash.Sha512];
-        Assert.Equal((true, false), (credential!.IsOf(ScramHash.Sha512, "secret"), credential.IsOf(ScramHash.Sha512, "other")));
+        Assert.Equal(
+            (true, false), (credential!.IsOf(ScramHash.Sha512, "secret"), credential.IsOf(ScramHash.Sha512, "other")));
         Assert.Null(restored.Access.Users["alice"][ScramHash.Sha256]);
         image = image.Apply(
-            [.. AlterUserScramCredentialsDecision.Decide(image, new() { Deletions = [new() { Name = "alice", Mechanism = 2 }] }).Records]);
+            [
+                .. AlterUserScramCredentialsDecision.Decide(
+                    image, new() { Deletions = [new() { Name = "alice", Mechanism = 2 }] }).Records,
+            ]);
         Assert.Empty(image.Access.Users);
     }
 
@@ -38,7 +44,8 @@ public sealed class UserAclAndQuotaTests
                 new() { Name = "short", Mechanism = 1, Iterations = 4096, Salt = Salt, SaltedPassword = new byte[31] },
             ],
         });
-        var errors = ((AlterUserScramCredentialsResponse)decision.Response).Results.ToDictionary(result => result.User, result => result.ErrorCode);
+        var errors = ((AlterUserScramCredentialsResponse)decision.Response).Results.ToDictionary(
+            result => result.User, result => result.ErrorCode);
         Assert.Equal(
             new Dictionary<string, ErrorCode>
             {
@@ -82,17 +89,24 @@ public sealed class UserAclAndQuotaTests
             [
                 new()
                 {
-                    ResourceTypeFilter = 2, ResourceNameFilter = "orders", PatternTypeFilter = 2, PrincipalFilter = null, HostFilter = null,
+                    ResourceTypeFilter = 2, ResourceNameFilter = "orders", PatternTypeFilter = 2,
+                    PrincipalFilter = null, HostFilter = null,
                     Operation = 1, PermissionType = 1
                 },
                 new()
                 {
-                    ResourceTypeFilter = 1, ResourceNameFilter = "orders", PatternTypeFilter = 3, PrincipalFilter = null, HostFilter = null,
+                    ResourceTypeFilter = 1, ResourceNameFilter = "orders", PatternTypeFilter = 3,
+                    PrincipalFilter = null, HostFilter = null,
                     Operation = 1, PermissionType = 1
                 },
                 new()
                 {
-                    ResourceTypeFilter = 99, PatternTypeFilter = 3, PrincipalFilter = null, HostFilter = null, Operation = 1, PermissionType = 1
+                    ResourceTypeFilter = 99,
+                    PatternTypeFilter = 3,
+                    PrincipalFilter = null,
+                    HostFilter = null,
+                    Operation = 1,
+                    PermissionType = 1
                 },
             ],
         });
@@ -107,13 +121,22 @@ public sealed class UserAclAndQuotaTests
     public void Quotas_are_set_removed_and_kept_in_a_snapshot()
     {
         var image = ApplyToEmptyImage(
-            AlterQuotas(MetadataImage.Empty, ("user", "alice"), Set(QuotaKeys.ProducerByteRate, 1000), Set(QuotaKeys.RequestPercentage, 12.5)));
+            AlterQuotas(
+                MetadataImage.Empty,
+                ("user", "alice"),
+                Set(QuotaKeys.ProducerByteRate, 1000),
+                Set(QuotaKeys.RequestPercentage, 12.5)));
         image = image.Apply([.. AlterQuotas(image, ("user", null), Set(QuotaKeys.ConsumerByteRate, 5)).Records]);
         Assert.Empty(AlterQuotas(image, ("user", null), Set(QuotaKeys.ConsumerByteRate, 5)).Records);
         image = Images.Of([.. ImageRecords.Of(image)]);
         Assert.Equal([1000, 12.5], image.Access.Quotas[new(new("alice"), null, null)].Values);
         image = image.Apply(
-            [.. AlterQuotas(image, ("user", null), new AlterClientQuotasRequest.OpData { Key = QuotaKeys.ConsumerByteRate, Remove = true }).Records]);
+            [
+                .. AlterQuotas(
+                    image,
+                    ("user", null),
+                    new AlterClientQuotasRequest.OpData { Key = QuotaKeys.ConsumerByteRate, Remove = true }).Records,
+            ]);
         Assert.Single(image.Access.Quotas);
     }
 
@@ -129,7 +152,8 @@ public sealed class UserAclAndQuotaTests
     public void A_quota_that_makes_no_sense_is_refused(string type, string name, string key, double value)
     {
         var decision = AlterQuotas(MetadataImage.Empty, (type, name), Set(key, value));
-        Assert.Equal(ErrorCode.InvalidRequest, ((AlterClientQuotasResponse)decision.Response).Entries.Single().ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidRequest, ((AlterClientQuotasResponse)decision.Response).Entries.Single().ErrorCode);
         Assert.Empty(decision.Records);
     }
 
@@ -143,14 +167,22 @@ public sealed class UserAclAndQuotaTests
             new AlterUserScramCredentialsRequest { Upsertions = [User("alice")] },
             new CreateAclsRequest { Creations = [Rule("orders")] },
             new DeleteAclsRequest { Filters = [new()] },
-            new AlterClientQuotasRequest { Entries = [new() { Entity = [new() { EntityType = "user", EntityName = "alice" }] }] },
+            new AlterClientQuotasRequest
+            {
+                Entries = [new() { Entity = [new() { EntityType = "user", EntityName = "alice" }] }],
+            },
         ];
         var rejected = requests.Select(request => MixedVersionGuard.Reject(image, request)!).ToList();
         Assert.All(rejected, decision => Assert.Empty(decision.Records));
-        Assert.Equal(ErrorCode.UnsupportedVersion, ((AlterUserScramCredentialsResponse)rejected[0].Response).Results.Single().ErrorCode);
-        Assert.Equal(ErrorCode.UnsupportedVersion, ((CreateAclsResponse)rejected[1].Response).Results.Single().ErrorCode);
-        Assert.Equal(ErrorCode.UnsupportedVersion, ((DeleteAclsResponse)rejected[2].Response).FilterResults.Single().ErrorCode);
-        Assert.Equal(ErrorCode.UnsupportedVersion, ((AlterClientQuotasResponse)rejected[3].Response).Entries.Single().ErrorCode);
+        Assert.Equal(
+            ErrorCode.UnsupportedVersion,
+            ((AlterUserScramCredentialsResponse)rejected[0].Response).Results.Single().ErrorCode);
+        Assert.Equal(
+            ErrorCode.UnsupportedVersion, ((CreateAclsResponse)rejected[1].Response).Results.Single().ErrorCode);
+        Assert.Equal(
+            ErrorCode.UnsupportedVersion, ((DeleteAclsResponse)rejected[2].Response).FilterResults.Single().ErrorCode);
+        Assert.Equal(
+            ErrorCode.UnsupportedVersion, ((AlterClientQuotasResponse)rejected[3].Response).Entries.Single().ErrorCode);
 
         image = image.Apply(Upgraded(1));
         Assert.All(requests, request => Assert.NotNull(MixedVersionGuard.Reject(image, request)));
@@ -172,12 +204,26 @@ public sealed class UserAclAndQuotaTests
         }
     }
 
-    private static MetadataImage ApplyToEmptyImage(Decision decision) => MetadataImage.Empty.Apply([.. decision.Records]);
+    private static MetadataImage ApplyToEmptyImage(Decision decision) =>
+        MetadataImage.Empty.Apply([.. decision.Records]);
 
     private static AlterClientQuotasRequest.OpData Set(string key, double value) => new() { Key = key, Value = value };
 
-    private static Decision AlterQuotas(MetadataImage image, (string Type, string? Name) entity, params AlterClientQuotasRequest.OpData[] changes) => AlterClientQuotasDecision.Decide(
-        image, new() { Entries = [new() { Entity = [new() { EntityType = entity.Type, EntityName = entity.Name }], Ops = [.. changes] }] });
+    private static Decision AlterQuotas(
+        MetadataImage image, (string Type, string? Name) entity, params AlterClientQuotasRequest.OpData[] changes) =>
+            AlterClientQuotasDecision.Decide(
+            image,
+            new()
+            {
+                Entries =
+                [
+                    new()
+                    {
+                        Entity = [new() { EntityType = entity.Type, EntityName = entity.Name }],
+                        Ops = [.. changes],
+                    },
+                ],
+            });
 
     private static AlterUserScramCredentialsRequest.ScramCredentialUpsertion User(
         string name, ScramHash hash = ScramHash.Sha256, int iterations = 4096) => new()

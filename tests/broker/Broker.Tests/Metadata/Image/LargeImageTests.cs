@@ -10,7 +10,10 @@ using Xunit.Abstractions;
 
 namespace Milena.Broker.Tests.Metadata.Image;
 
-/// <summary>A cluster of 100,000 partitions with three replicas each: what its image costs. The numbers are printed, the bounds are loose.</summary>
+/// <summary>
+/// A cluster of 100,000 partitions with three replicas each: what its image costs. The numbers are printed, the bounds
+/// are loose.
+/// </summary>
 /// <remarks>It measures the memory of the whole process, so no other test runs beside it.</remarks>
 [Collection(nameof(LargeImageTests))]
 [CollectionDefinition(nameof(LargeImageTests), DisableParallelization = true)]
@@ -20,7 +23,8 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
     private const int PartitionsPerTopic = 100;
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-metadata-").FullName;
 
-    // Holds the only reference to an image. A task's result would stay on the stack of unoptimized code, and be weighed with the next image.
+    // Holds the only reference to an image. A task's result would stay on the stack of unoptimized code, and be weighed
+    // with the next image.
     private readonly Storing _listener = new();
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -49,7 +53,8 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         var small = Images.Of([.. Decisions(topics: 10).SelectMany(records => records)]);
         var inSmall = BytesOfOneChange(small);
         var inLarge = BytesOfOneChange(image);
-        output.WriteLine($"one change of a partition allocates {inSmall} bytes among 10 topics, {inLarge} among {Topics}");
+        output.WriteLine(
+            $"one change of a partition allocates {inSmall} bytes among 10 topics, {inLarge} among {Topics}");
         // A hundred times the partitions must not cost anything near a hundred times the work.
         Assert.True(inLarge < inSmall * 3, $"{inSmall} and {inLarge}");
         GC.KeepAlive(image);
@@ -77,7 +82,8 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         for (var round = 0; round < rounds; round++)
         {
             var topic = topics[round % topics.Length];
-            image = image.Apply(new PartitionChangeRecord { TopicId = topic, PartitionId = round % PartitionsPerTopic, Leader = 2 });
+            image = image.Apply(
+                new PartitionChangeRecord { TopicId = topic, PartitionId = round % PartitionsPerTopic, Leader = 2 });
         }
 
         return (GC.GetAllocatedBytesForCurrentThread() - before) / rounds;
@@ -93,7 +99,9 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
             [
                 Images.Topic($"topic-{topic}", id),
                 .. Enumerable.Range(0, PartitionsPerTopic)
-                .Select(index => Images.Partition(id, index, 1 + (index % 3), 1 + ((index + 1) % 3), 1 + ((index + 2) % 3))),
+                .Select(
+                    index =>
+                        Images.Partition(id, index, 1 + (index % 3), 1 + ((index + 1) % 3), 1 + ((index + 2) % 3))),
             ];
         }
     }
@@ -112,20 +120,23 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         var began = Stopwatch.GetTimestamp();
         action();
         var elapsed = Stopwatch.GetElapsedTime(began);
-        output.WriteLine($"{what}: {elapsed.TotalMilliseconds:F0} ms, {(GC.GetTotalAllocatedBytes() - allocated) / 1e6:F0} MB allocated");
+        output.WriteLine(
+            $"{what}: {elapsed.TotalMilliseconds:F0} ms, {(GC.GetTotalAllocatedBytes() - allocated) / 1e6:F0} MB allocated");
     }
 
     private LocalMetadataLog Open()
     {
         var environment = new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), this);
-        Assert.True(LogDirectory.TryOpen(_folder, "cluster", 1, environment, out var directory, out var problem), problem);
+        Assert.True(
+            LogDirectory.TryOpen(_folder, "cluster", 1, environment, out var directory, out var problem), problem);
         using (directory)
         {
             return LocalMetadataLog.Open(directory!, environment, new MetadataLogSettings());
         }
     }
 
-    private long LogBytes() => Directory.GetFiles(Path.Combine(_folder, "__cluster_metadata-0"), "*.log").Sum(log => new FileInfo(log).Length);
+    private long LogBytes() =>
+        Directory.GetFiles(Path.Combine(_folder, "__cluster_metadata-0"), "*.log").Sum(log => new FileInfo(log).Length);
 
     private sealed class Storing : IMetadataLogListener
     {

@@ -7,7 +7,8 @@ namespace Milena.Broker.Tests.Metadata.Image;
 public sealed class MetadataDeltaTests
 {
     private static readonly MetadataImage OneTopic =
-        Images.WithBrokers((1, "a"), (2, "b"), (3, null)).Apply(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2, 3));
+        Images.WithBrokers((1, "a"), (2, "b"), (3, null))
+            .Apply(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2, 3));
 
     [Fact]
     public void A_topic_is_found_by_name_and_id_with_its_partitions()
@@ -25,13 +26,15 @@ public sealed class MetadataDeltaTests
     [Fact]
     public void A_change_of_a_partition_touches_only_what_it_names_and_counts_epochs()
     {
-        var shrunk = OneTopic.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Isr = [1, 2] }).FindTopic("orders")!
+        var shrunk = OneTopic.Apply(
+            new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Isr = [1, 2] }).FindTopic("orders")!
             .Find(0)!;
         Assert.Equal([1, 2], shrunk.Isr.AsEnumerable());
         Assert.Equal([1, 2, 3], shrunk.Replicas.AsEnumerable());
         Assert.Equal((1, 0, 1), (shrunk.Leader, shrunk.LeaderEpoch, shrunk.PartitionEpoch));
 
-        var led = OneTopic.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2 }).FindTopic("orders")!.Find(0)!;
+        var led = OneTopic.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2 })
+            .FindTopic("orders")!.Find(0)!;
         Assert.Equal((2, 1, 1), (led.Leader, led.LeaderEpoch, led.PartitionEpoch));
         Assert.Equal([1, 2, 3], led.Isr.AsEnumerable());
     }
@@ -40,7 +43,13 @@ public sealed class MetadataDeltaTests
     public void Other_replicas_get_as_many_directories()
     {
         var moved = OneTopic.Apply(
-            new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Replicas = [1, 2, 3, 4], AddingReplicas = [4] });
+            new PartitionChangeRecord
+            {
+                TopicId = Images.Orders,
+                PartitionId = 0,
+                Replicas = [1, 2, 3, 4],
+                AddingReplicas = [4],
+            });
         Assert.Equal(4, moved.FindTopic("orders")!.Find(0)!.Directories.Length);
     }
 
@@ -48,7 +57,8 @@ public sealed class MetadataDeltaTests
     public void Removing_a_topic_takes_its_settings_along()
     {
         var image = OneTopic.Apply(
-            Images.Config(ConfigResource.Topic("orders"), "retention.ms", "1"), new RemoveTopicRecord { TopicId = Images.Orders });
+            Images.Config(ConfigResource.Topic("orders"), "retention.ms", "1"),
+            new RemoveTopicRecord { TopicId = Images.Orders });
         Assert.Null(image.FindTopic("orders"));
         Assert.Null(image.FindTopic(Images.Orders));
         Assert.Empty(image.Configs);
@@ -82,7 +92,8 @@ public sealed class MetadataDeltaTests
     public void Settings_are_set_replaced_and_removed()
     {
         var resource = ConfigResource.Topic("orders");
-        var image = OneTopic.Apply(Images.Config(resource, "a", "1"), Images.Config(resource, "b", "2"), Images.Config(resource, "a", "3"));
+        var image = OneTopic.Apply(
+            Images.Config(resource, "a", "1"), Images.Config(resource, "b", "2"), Images.Config(resource, "a", "3"));
         Assert.Equal([new("a", "3"), new("b", "2")], image.ConfigOf(resource));
         image = image.Apply(Images.Config(resource, "a", null), Images.Config(resource, "b", null));
         Assert.Empty(image.ConfigOf(resource));
@@ -95,9 +106,11 @@ public sealed class MetadataDeltaTests
         Assert.Equal("a", OneTopic.Brokers[1].Rack);
         Assert.Equal(new BrokerEndPoint("PLAINTEXT", "node1", 9092, 0), OneTopic.Brokers[1].EndPoint("PLAINTEXT"));
         Assert.Equal([new FeatureRange("metadata.version", 7, 30)], OneTopic.Brokers[1].Features.AsEnumerable());
-        var fenced = OneTopic.Apply(new BrokerRegistrationChangeRecord { BrokerId = 1, Fenced = 1, InControlledShutdown = 1 });
+        var fenced = OneTopic.Apply(
+            new BrokerRegistrationChangeRecord { BrokerId = 1, Fenced = 1, InControlledShutdown = 1 });
         Assert.True(fenced.Brokers[1] is { Fenced: true, InControlledShutdown: true });
-        var unfenced = fenced.Apply(new BrokerRegistrationChangeRecord { BrokerId = 1, Fenced = -1, LogDirs = [Images.Orders] });
+        var unfenced = fenced.Apply(
+            new BrokerRegistrationChangeRecord { BrokerId = 1, Fenced = -1, LogDirs = [Images.Orders] });
         Assert.True(unfenced.Brokers[1] is { Fenced: false, InControlledShutdown: true });
         Assert.Equal([Images.Orders], unfenced.Brokers[1].LogDirectories.AsEnumerable());
         Assert.DoesNotContain(1, unfenced.Apply(new UnregisterBrokerRecord { BrokerId = 1 }).Brokers.Keys);
@@ -133,14 +146,16 @@ public sealed class MetadataDeltaTests
 
     [Theory]
     [MemberData(nameof(Impossible))]
-    public void A_record_that_does_not_fit_is_refused(IMessage record) => Assert.Throws<InvalidDataException>(() => OneTopic.Apply(record));
+    public void A_record_that_does_not_fit_is_refused(IMessage record) =>
+        Assert.Throws<InvalidDataException>(() => OneTopic.Apply(record));
 
     [Fact]
     public void A_deleted_topic_does_not_come_back_by_a_late_change()
     {
         var delta = new MetadataDelta(OneTopic);
         delta.Replay(new RemoveTopicRecord { TopicId = Images.Orders });
-        Assert.Throws<InvalidDataException>(() => delta.Replay(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2 }));
+        Assert.Throws<InvalidDataException>(
+            () => delta.Replay(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2 }));
         Assert.Throws<InvalidDataException>(() => delta.Replay(new RemoveTopicRecord { TopicId = Images.Orders }));
     }
 

@@ -15,7 +15,8 @@ public sealed class MetadataStoreTests
     public void Observers_hear_of_each_change_after_it_can_be_read()
     {
         _store.Observe(change => Assert.Same(change.Image, _store.Current));
-        _store.Apply([Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1)], 1, 1, isSnapshot: false);
+        _store.Apply(
+            [Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1)], 1, 1, isSnapshot: false);
         _store.Apply([new RemoveTopicRecord { TopicId = Images.Orders }], 2, 1, isSnapshot: false);
         Assert.Equal([Images.Orders], _changes[0].ChangedTopics);
         Assert.Equal("orders", Assert.Single(_changes[1].DeletedTopics).Name);

@@ -73,7 +73,8 @@ public sealed class MetadataLogCommitTests
                 fixture.Start();
                 var latest = fixture.Image;
                 Assert.True(
-                    states[latest.Offset] == latest.Describe(), $"Seed {seed}, life {life}: offset {latest.Offset} is another image than before.");
+                    states[latest.Offset] == latest.Describe(),
+                    $"Seed {seed}, life {life}: offset {latest.Offset} is another image than before.");
                 var left = random.Next(1, 40);
                 fixture.Disk.Fault = (operation, _) =>
                 {
@@ -100,7 +101,9 @@ public sealed class MetadataLogCommitTests
                 await fixture.CrashAsync(random);
                 var promised = fixture.Image.Offset;
                 fixture.Start();
-                Assert.True(fixture.Image.Offset >= promised, $"Seed {seed}, life {life}: committed {promised}, found {fixture.Image.Offset}.");
+                Assert.True(
+                    fixture.Image.Offset >= promised,
+                    $"Seed {seed}, life {life}: committed {promised}, found {fixture.Image.Offset}.");
                 Assert.True(
                     states.GetValueOrDefault(fixture.Image.Offset) == fixture.Image.Describe(),
                     $"Seed {seed}, life {life}: offset {fixture.Image.Offset} is no state that was decided.");
@@ -176,7 +179,8 @@ public sealed class MetadataLogCommitTests
     {
         _fixture.Open();
         await _fixture.Log.DisposeAsync();
-        using (var log = Milena.Storage.Log.Open(MetadataLogFixture.Folder, new LogSettings(), _fixture.Environment, new LogRecovery(true)))
+        using (var log = Milena.Storage.Log.Open(
+            MetadataLogFixture.Folder, new LogSettings(), _fixture.Environment, new LogRecovery(true)))
         {
             using var builder = new RecordBatchBuilder();
             log.Append(builder.Add(0, null, [1, 120, 0, 0]).Build(), 1);

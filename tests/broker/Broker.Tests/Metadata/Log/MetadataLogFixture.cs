@@ -8,7 +8,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Metadata.Log;
 
-/// <summary>A metadata log on a disk in memory, and a listener that applies what is committed to a store, as a node does.</summary>
+/// <summary>
+/// A metadata log on a disk in memory, and a listener that applies what is committed to a store, as a node does.
+/// </summary>
 internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
 {
     public static readonly string Directory = Path.GetFullPath("/data");
@@ -34,7 +36,8 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public MetadataLogFixture Open()
     {
         Environment = new LogEnvironment(Disk, Time, new Random(1), this);
-        Assert.True(LogDirectory.TryOpen(Directory, "cluster", 1, Environment, out var directory, out var problem), problem);
+        Assert.True(
+            LogDirectory.TryOpen(Directory, "cluster", 1, Environment, out var directory, out var problem), problem);
         DataDirectory = directory!;
         Log = LocalMetadataLog.Open(DataDirectory, Environment, Settings);
         return this;

@@ -28,7 +28,8 @@ public sealed class MetadataLogSnapshotTests
     [Theory]
     [InlineData(1, new[] { true, false, false, false })]
     [InlineData(2, new[] { false, false, false, false, false })]
-    public async Task A_damaged_snapshot_is_set_aside_and_the_one_before_it_or_the_log_is_used(int damaged, bool[] heard)
+    public async Task A_damaged_snapshot_is_set_aside_and_the_one_before_it_or_the_log_is_used(
+        int damaged, bool[] heard)
     {
         var image = await WithTwoSnapshotsAndATailAsync();
         for (var index = 2 - damaged; index < 2; index++)
@@ -39,7 +40,10 @@ public sealed class MetadataLogSnapshotTests
         _fixture.Start();
         Assert.Equal(heard, _fixture.Snapshots);
         AssertImageEquals(image);
-        Assert.Equal(damaged, _fixture.Disk.AllFiles.Count(file => file.EndsWith(SnapshotFolder.DamagedSuffix, StringComparison.Ordinal)));
+        Assert.Equal(
+            damaged,
+            _fixture.Disk.AllFiles.Count(
+                file => file.EndsWith(SnapshotFolder.DamagedSuffix, StringComparison.Ordinal)));
         await _fixture.StopAsync();
         _fixture.Start();
         AssertImageEquals(image);
@@ -165,7 +169,10 @@ public sealed class MetadataLogSnapshotTests
     {
         for (var seed = 0; seed < 120; seed++)
         {
-            var fixture = new MetadataLogFixture { Settings = new MetadataLogSettings { MaxRetentionBytes = seed % 3 == 0 ? 0 : 3000 } };
+            var fixture = new MetadataLogFixture
+            {
+                Settings = new MetadataLogSettings { MaxRetentionBytes = seed % 3 == 0 ? 0 : 3000 },
+            };
             var random = new Random(seed);
             for (var life = 0; life < 4; life++)
             {
@@ -188,7 +195,9 @@ public sealed class MetadataLogSnapshotTests
                         latest = latest.Apply(records);
                         decided[latest.Offset] = latest.Describe();
                         var offset = fixture.Append(records);
-                        await fixture.WhenAsync(() => fixture.Image.Offset >= offset || fixture.LostBecause is not null, "a commit or the end");
+                        await fixture.WhenAsync(
+                            () => fixture.Image.Offset >= offset || fixture.LostBecause is not null,
+                            "a commit or the end");
                         if (random.Next(3) == 0)
                         {
                             fixture.Log.WriteSnapshot(fixture.Image);
@@ -203,7 +212,9 @@ public sealed class MetadataLogSnapshotTests
                 var promised = fixture.Image.Offset;
                 await fixture.CrashAsync(random);
                 fixture.Start();
-                Assert.True(fixture.Image.Offset >= promised, $"Seed {seed}, life {life}: committed {promised}, found {fixture.Image.Offset}.");
+                Assert.True(
+                    fixture.Image.Offset >= promised,
+                    $"Seed {seed}, life {life}: committed {promised}, found {fixture.Image.Offset}.");
                 Assert.True(
                     decided.GetValueOrDefault(fixture.Image.Offset) == fixture.Image.Describe(),
                     $"Seed {seed}, life {life}: offset {fixture.Image.Offset} is no state that was decided.");

@@ -34,7 +34,8 @@ public sealed class ConfigResolverTests
                 new("log.retention.hours", "168", ConfigSource.Default),
             ],
             configs.Topic(image, "orders", Retention).Synonyms);
-        // As in Kafka, what stands before the setting's own name in the order of sources is not reported: here this broker's 4 minutes.
+        // As in Kafka, what stands before the setting's own name in the order of sources is not reported: here this
+        // broker's 4 minutes.
         Assert.Equal("5", configs.TopicValue(image, "other", "retention.ms"));
     }
 
@@ -61,11 +62,17 @@ public sealed class ConfigResolverTests
     {
         var configs = new ConfigResolver(new StaticSettings([new("max.connections", "10")]), 1);
         var image = MetadataImage.Empty.Apply(
-            Images.Config(ConfigResource.AllBrokers, "max.connections", "20"), Images.Config(ConfigResource.Broker(1), "max.connections", "30"));
+            Images.Config(ConfigResource.AllBrokers, "max.connections", "20"),
+            Images.Config(ConfigResource.Broker(1), "max.connections", "30"));
         var resolved = configs.Broker(image, SettingTable.Broker.Find("max.connections")!);
         Assert.Equal(("30", ConfigSource.DynamicBroker), (resolved.Value, resolved.Source));
         Assert.Equal(
-            [ConfigSource.DynamicBroker, ConfigSource.DynamicDefaultBroker, ConfigSource.StaticBroker, ConfigSource.Default],
+            [
+                ConfigSource.DynamicBroker,
+                ConfigSource.DynamicDefaultBroker,
+                ConfigSource.StaticBroker,
+                ConfigSource.Default,
+            ],
             resolved.Synonyms.Select(synonym => synonym.Source));
         Assert.Equal("20", new ConfigResolver(StaticSettings.Defaults, 2).BrokerValue(image, "max.connections"));
     }

@@ -37,7 +37,9 @@ public sealed class CordonSettingTests
     [InlineData("/data/2,/data/3", "/data/2")]
     [InlineData("/data/1/", "/data/1")]
     public void What_a_broker_does_not_have_is_not_cordoned(string value, string expected) =>
-        Assert.Equal(SettingDefinition.SplitList(expected).Select(path => Path.GetFullPath(path)), CordonedLogDirs.Of(value, Both).Order());
+        Assert.Equal(
+            SettingDefinition.SplitList(expected).Select(path => Path.GetFullPath(path)),
+            CordonedLogDirs.Of(value, Both).Order());
 
     [Theory]
     [InlineData("/data/1,/data/2", "/data/2", true)]
@@ -46,6 +48,7 @@ public sealed class CordonSettingTests
     [InlineData("*", "/data/1", false)]
     [InlineData("/data/1", "/data/1,/data/2", false)]
     [InlineData("", "*", false)]
-    public void Whoever_knows_no_directories_sees_whether_a_value_only_uncordons(string before, string after, bool onlyUncordons) =>
+    public void Whoever_knows_no_directories_sees_whether_a_value_only_uncordons(
+        string before, string after, bool onlyUncordons) =>
         Assert.Equal(onlyUncordons, CordonedLogDirs.OnlyUncordons(before, after));
 }

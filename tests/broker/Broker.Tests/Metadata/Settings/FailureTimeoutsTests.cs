@@ -11,7 +11,8 @@ public sealed class FailureTimeoutsTests
 
     private static readonly string[] Names =
     [
-        Session, Fetch, Election, "broker.heartbeat.interval.ms", "controller.quorum.request.timeout.ms", "controller.quorum.retry.backoff.ms",
+        Session, Fetch, Election, "broker.heartbeat.interval.ms", "controller.quorum.request.timeout.ms",
+        "controller.quorum.retry.backoff.ms",
         "controller.quorum.election.backoff.max.ms",
     ];
 
@@ -21,7 +22,8 @@ public sealed class FailureTimeoutsTests
         var timeouts = FailureTimeouts.Default;
         var second = TimeSpan.FromSeconds(1);
         Assert.Equal(new QuorumSettings(), QuorumSettings.From(timeouts));
-        Assert.Equal((second * 1.5, second, second), (timeouts.Session, timeouts.QuorumSilence, timeouts.ControllerContact));
+        Assert.Equal(
+            (second * 1.5, second, second), (timeouts.Session, timeouts.QuorumSilence, timeouts.ControllerContact));
         Assert.Equal((second, second), (timeouts.ForSilence(second), timeouts.ForResponse(second)));
         Assert.Empty(timeouts.Corrections);
     }
@@ -29,7 +31,8 @@ public sealed class FailureTimeoutsTests
     [Fact]
     public void Kafkas_defaults_are_taken_as_they_are()
     {
-        var timeouts = new FailureTimeouts(new StaticSettings(Names.ToDictionary(name => name, StaticSettings.Defaults.GetString)));
+        var timeouts = new FailureTimeouts(
+            new StaticSettings(Names.ToDictionary(name => name, StaticSettings.Defaults.GetString)));
         var expected = new QuorumSettings
         {
             ElectionTimeoutMs = 1000,
@@ -39,15 +42,18 @@ public sealed class FailureTimeoutsTests
             RetryBackoffMs = 20,
         };
         Assert.Equal(expected, QuorumSettings.From(timeouts));
-        Assert.Equal((TimeSpan.FromSeconds(9), TimeSpan.FromSeconds(2)), (timeouts.Session, timeouts.HeartbeatInterval));
+        Assert.Equal(
+            (TimeSpan.FromSeconds(9), TimeSpan.FromSeconds(2)), (timeouts.Session, timeouts.HeartbeatInterval));
         Assert.Empty(timeouts.Corrections);
     }
 
     [Fact]
     public void A_session_that_ends_before_the_quorums_timeouts_is_lengthened_and_reported()
     {
-        var timeouts = new FailureTimeouts(new StaticSettings(new Dictionary<string, string> { [Fetch] = "20000", [Session] = "9000" }));
-        Assert.StartsWith($"{Session} is 32000 instead of 9000", Assert.Single(timeouts.Corrections), StringComparison.Ordinal);
+        var timeouts = new FailureTimeouts(
+            new StaticSettings(new Dictionary<string, string> { [Fetch] = "20000", [Session] = "9000" }));
+        Assert.StartsWith(
+            $"{Session} is 32000 instead of 9000", Assert.Single(timeouts.Corrections), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -57,19 +63,29 @@ public sealed class FailureTimeoutsTests
         var random = new Random(1);
         for (var round = 0; round < 5000; round++)
         {
-            var given = Names.Where(_ => random.Next(2) == 0).ToDictionary(name => name, _ => values[random.Next(values.Length)]);
-            var timeouts = new FailureTimeouts(new StaticSettings(given.ToDictionary(pair => pair.Key, pair => $"{pair.Value}")));
+            var given = Names.Where(_ => random.Next(2) == 0)
+                .ToDictionary(name => name, _ => values[random.Next(values.Length)]);
+            var timeouts =
+                new FailureTimeouts(new StaticSettings(given.ToDictionary(pair => pair.Key, pair => $"{pair.Value}")));
             var quorum = QuorumSettings.From(timeouts);
             var sessionMs = timeouts.Session.TotalMilliseconds;
             var what = string.Join(' ', given);
             Assert.True(sessionMs >= Math.Clamp(given.GetValueOrDefault(Session), 1500, 3_600_000), what);
             Assert.True(timeouts.ControllerContact >= timeouts.QuorumElection * 2, what);
-            Assert.True(quorum.RetryBackoffMs * 4 <= quorum.FetchTimeoutMs && quorum.CheckQuorumTimeoutMs > quorum.FetchTimeoutMs, what);
-            if (timeouts.Session != FailureTimeouts.Default.Session || quorum.FetchTimeoutMs > 1000 || quorum.ElectionTimeoutMs > 500)
+            Assert.True(
+                quorum.RetryBackoffMs * 4 <= quorum.FetchTimeoutMs
+                    && quorum.CheckQuorumTimeoutMs > quorum.FetchTimeoutMs,
+                what);
+            if (timeouts.Session != FailureTimeouts.Default.Session
+                || quorum.FetchTimeoutMs > 1000
+                || quorum.ElectionTimeoutMs > 500)
             {
-                // The quorum's leader is the last to notice a cut. A follower's last request may be a whole wait old at the cut.
+                // The quorum's leader is the last to notice a cut. A follower's last request may be a whole wait old at
+                // the cut.
                 var stopsMs = quorum.CheckQuorumTimeoutMs + timeouts.ControllerContact.TotalMilliseconds;
-                Assert.True(stopsMs + quorum.FetchMaxWaitMs < Math.Min(sessionMs, timeouts.QuorumSilence.TotalMilliseconds), what);
+                Assert.True(
+                    stopsMs + quorum.FetchMaxWaitMs < Math.Min(sessionMs, timeouts.QuorumSilence.TotalMilliseconds),
+                    what);
             }
         }
     }

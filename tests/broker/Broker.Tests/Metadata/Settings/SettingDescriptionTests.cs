@@ -26,8 +26,10 @@ public sealed class SettingDescriptionTests
     [Fact]
     public void Each_line_of_the_table_is_one_sentence_about_a_known_setting()
     {
-        var known = Kinds.SelectMany(kind => kind.Settings.Select(setting => $"{kind.Kind} {setting.Name}")).ToHashSet();
-        var lines = File.ReadLines(Checkout.InProject("Settings", "Descriptions.table")).Where(line => !line.StartsWith('#'));
+        var known = Kinds.SelectMany(kind => kind.Settings.Select(setting => $"{kind.Kind} {setting.Name}"))
+            .ToHashSet();
+        var lines = File.ReadLines(Checkout.InProject("Settings", "Descriptions.table"))
+            .Where(line => !line.StartsWith('#'));
         Assert.All(lines.Select(line => line.Split(" | ")), cells =>
         {
             Assert.Contains(cells[0], known);

@@ -4,15 +4,17 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Metadata.Settings;
 
 /// <summary>
-/// No setting is ignored in silence. Each is listed as without effect, or has a line in <c>SettingEffects.table</c> that names the code that gives
-/// its effect. A broker setting that is the default of a topic setting has the effect of that one.
+/// No setting is ignored in silence. Each is listed as without effect, or has a line in <c>SettingEffects.table</c>
+/// that names the code that gives its effect. A broker setting that is the default of a topic setting has the effect of
+/// that one.
 /// </summary>
 public sealed class SettingEffectTests
 {
     private static readonly ILookup<string, string> Sources = ReadSourceFiles("src/broker", "src/foundation");
     private static readonly ILookup<string, string> Tests = ReadSourceFiles("tests/broker", "tests/cluster");
 
-    private static readonly string[][] Effects = [.. File.ReadLines(Checkout.InProject("Broker.Tests", "Metadata/Settings/SettingEffects.table"))
+    private static readonly string[][] Effects = [.. File.ReadLines(
+        Checkout.InProject("Broker.Tests", "Metadata/Settings/SettingEffects.table"))
         .Where(line => !line.StartsWith('#'))
         .Select(line => line.Split(" | "))];
 
@@ -20,18 +22,21 @@ public sealed class SettingEffectTests
     public void Each_setting_has_either_an_effect_or_is_listed_as_having_none()
     {
         var defaultsOfTopics = SettingTable.Topic.All.SelectMany(setting => setting.BrokerSynonyms);
-        var expected = Qualified("broker", SettingTable.Broker).Except(defaultsOfTopics.Select(name => $"broker {name}"))
+        var expected = Qualified("broker", SettingTable.Broker)
+            .Except(defaultsOfTopics.Select(name => $"broker {name}"))
             .Concat(Qualified("topic", SettingTable.Topic))
             .Concat(Qualified("group", SettingTable.Group))
             .Concat(Qualified("client-metrics", SettingTable.ClientMetrics));
-        var explained = Effects.Select(effect => effect[0]).Concat(SettingsWithoutEffect.All.Select(name => $"broker {name}"));
+        var explained = Effects.Select(effect => effect[0])
+            .Concat(SettingsWithoutEffect.All.Select(name => $"broker {name}"));
         Assert.Equal(expected.Order(StringComparer.Ordinal), explained.Order(StringComparer.Ordinal));
     }
 
     [Fact]
     public void The_code_that_gives_an_effect_exists() => Assert.Empty(Effects
         .Where(effect => !Sources[effect[1]].Concat(Tests[effect[1]])
-            .Any(source => source.Contains(effect.ElementAtOrDefault(2) ?? $"\"{effect[0].Split(' ')[1]}\"", StringComparison.Ordinal)))
+            .Any(source => source.Contains(
+                effect.ElementAtOrDefault(2) ?? $"\"{effect[0].Split(' ')[1]}\"", StringComparison.Ordinal)))
         .Select(effect => string.Join(" | ", effect)));
 
     [Fact]
@@ -39,7 +44,8 @@ public sealed class SettingEffectTests
     {
         // The names of these three are put together from the codec.
         string[] composed = ["compression.gzip.level", "compression.lz4.level", "compression.zstd.level"];
-        Assert.DoesNotContain(Effects.Select(effect => effect[0].Split(' ')[1]).Except(composed), name => !IsRead(name));
+        Assert.DoesNotContain(
+            Effects.Select(effect => effect[0].Split(' ')[1]).Except(composed), name => !IsRead(name));
     }
 
     [Fact]
@@ -56,11 +62,14 @@ public sealed class SettingEffectTests
         .Where(file => file.Key is not ("IdleSettings.cs" or "SettingsWithoutEffect.cs" or "ClientKeys.cs"))
         .Any(file => file.Any(source => source.Contains($"\"{name}\"", StringComparison.Ordinal)));
 
-    private static IEnumerable<string> Qualified(string kind, SettingTable table) => table.All.Select(setting => $"{kind} {setting.Name}");
+    private static IEnumerable<string> Qualified(string kind, SettingTable table) =>
+        table.All.Select(setting => $"{kind} {setting.Name}");
 
     /// <summary>The texts of all source files, by file name.</summary>
     private static ILookup<string, string> ReadSourceFiles(params string[] folders) => folders
         .SelectMany(folder => Directory.EnumerateFiles(Checkout.PathOf(folder), "*.cs", SearchOption.AllDirectories))
-        .Where(file => !file.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal))
+        .Where(
+            file => !file.Contains(
+                $"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal))
         .ToLookup(file => Path.GetFileName(file), File.ReadAllText);
 }

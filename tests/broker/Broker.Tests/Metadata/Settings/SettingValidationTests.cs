@@ -43,12 +43,14 @@ public sealed class SettingValidationTests
 
     [Fact]
     public void A_secret_is_never_repeated() =>
-        Assert.DoesNotContain("hunter2", new SettingDefinition("key.password", SettingType.Password, null, "in a", []).Check("hunter2")!);
+        Assert.DoesNotContain(
+            "hunter2", new SettingDefinition("key.password", SettingType.Password, null, "in a", []).Check("hunter2")!);
 
     [Fact]
     public void Every_default_in_the_tables_passes_its_own_check()
     {
-        foreach (var setting in SettingTable.Topic.All.Concat(SettingTable.Broker.All).Where(setting => setting.Default is not null))
+        foreach (var setting in SettingTable.Topic.All.Concat(SettingTable.Broker.All)
+            .Where(setting => setting.Default is not null))
         {
             Assert.True(setting.Check(setting.Default) is null, setting.Check(setting.Default));
         }
@@ -64,7 +66,9 @@ public sealed class SettingValidationTests
     {
         foreach (var setting in SettingTable.Topic.All)
         {
-            Assert.All(setting.BrokerSynonyms, synonym => Assert.True(SettingTable.Broker.Find(synonym) is not null, $"{setting.Name}: {synonym}"));
+            Assert.All(
+                setting.BrokerSynonyms,
+                synonym => Assert.True(SettingTable.Broker.Find(synonym) is not null, $"{setting.Name}: {synonym}"));
         }
     }
 
@@ -72,9 +76,13 @@ public sealed class SettingValidationTests
     public void An_unknown_setting_names_its_nearest()
     {
         Assert.Equal(
-            "Unknown setting 'log.retention.hour'. The nearest known one is 'log.retention.hours'.", StaticSettings.Check("log.retention.hour", "1"));
+            "Unknown setting 'log.retention.hour'. The nearest known one is 'log.retention.hours'.",
+            StaticSettings.Check("log.retention.hour", "1"));
         Assert.Equal("Unknown setting 'zookeeper.connect'.", StaticSettings.Check("zookeeper.connect", "a"));
-        Assert.EndsWith("retention.mss. Did you mean 'retention.ms'?", TopicSettingRules.Check("retention.mss", "1"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "retention.mss. Did you mean 'retention.ms'?",
+            TopicSettingRules.Check("retention.mss", "1"),
+            StringComparison.Ordinal);
         Assert.Null(StaticSettings.Check("log.retention.hours", "1"));
         Assert.NotNull(StaticSettings.Check("log.retention.hours", "soon"));
     }
@@ -85,7 +93,8 @@ public sealed class SettingValidationTests
         var settings = new StaticSettings([new("num.partitions", "7"), new("auto.create.topics.enable", "False")]);
         Assert.Equal(
             (7, false, 4096),
-            (settings.GetInt("num.partitions"), settings.GetBool("auto.create.topics.enable"), settings.GetInt("log.index.interval.bytes")));
+            (settings.GetInt("num.partitions"), settings.GetBool("auto.create.topics.enable"),
+                settings.GetInt("log.index.interval.bytes")));
         Assert.Equal(("7", null), (settings.FindSet("num.partitions"), settings.FindSet("log.index.interval.bytes")));
         Assert.Null(settings.Find("broker.rack"));
         Assert.Throws<InvalidOperationException>(() => settings.GetString("broker.rack"));

@@ -8,7 +8,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Metadata.Snapshots;
 
-/// <summary>Kafka's DumpLogSegments reads the metadata log and its snapshots. KAFKA_LIBS names the folder of its jars.</summary>
+/// <summary>
+/// Kafka's DumpLogSegments reads the metadata log and its snapshots. KAFKA_LIBS names the folder of its jars.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed partial class KafkaDumpToolTests : IDisposable
 {
@@ -38,7 +40,8 @@ public sealed partial class KafkaDumpToolTests : IDisposable
         Assert.Contains("SnapshotFooter", snapshot);
         var expected = Milena.Metadata.Snapshots.ImageRecords.Of(fixture.Image).ToList();
         Assert.Equal(expected.Count, Payloads().Count(snapshot));
-        Assert.Equal(expected.OfType<PartitionRecord>().Count(), Regex.Count(snapshot, "\"type\":\"PARTITION_RECORD\""));
+        Assert.Equal(
+            expected.OfType<PartitionRecord>().Count(), Regex.Count(snapshot, "\"type\":\"PARTITION_RECORD\""));
         foreach (var topic in fixture.Image.TopicsByName.Keys)
         {
             Assert.Contains($"\"name\":\"{topic}\"", snapshot);
@@ -64,7 +67,8 @@ public sealed partial class KafkaDumpToolTests : IDisposable
                 }
             ],
         };
-        new Milena.Metadata.Snapshots.SnapshotFolder(fixture.Disk, MetadataLogFixture.Folder).Write(id, 5, [new NoOpRecord()], voters);
+        new Milena.Metadata.Snapshots.SnapshotFolder(fixture.Disk, MetadataLogFixture.Folder)
+            .Write(id, 5, [new NoOpRecord()], voters);
         var snapshot = Dump(fixture, id.FileName);
         Assert.Contains("SnapshotHeader", snapshot);
         Assert.Contains("KRaftVersion", snapshot);
@@ -82,7 +86,10 @@ public sealed partial class KafkaDumpToolTests : IDisposable
         File.WriteAllBytes(file, fixture.Disk.Content(Path.Combine(MetadataLogFixture.Folder, name)));
         var start = new ProcessStartInfo(
             "java",
-            [.. QuickJava.Options, "-cp", $"{libraries}/*", "org.apache.kafka.tools.DumpLogSegments", "--cluster-metadata-decoder", "--files", file])
+            [
+                .. QuickJava.Options, "-cp", $"{libraries}/*", "org.apache.kafka.tools.DumpLogSegments",
+                "--cluster-metadata-decoder", "--files", file,
+            ])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
@@ -96,7 +103,9 @@ public sealed partial class KafkaDumpToolTests : IDisposable
             throw new TimeoutException($"DumpLogSegments of {name} did not end within {Wait.Timeout}.");
         }
 
-        Assert.True(process.ExitCode == 0, $"DumpLogSegments of {name} ended with {process.ExitCode}: {output.Result}{errors.Result}");
+        Assert.True(
+            process.ExitCode == 0,
+            $"DumpLogSegments of {name} ended with {process.ExitCode}: {output.Result}{errors.Result}");
         Assert.DoesNotContain("isvalid: false", output.Result);
         return output.Result;
     }

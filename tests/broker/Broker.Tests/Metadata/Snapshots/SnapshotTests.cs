@@ -29,7 +29,13 @@ public sealed class SnapshotTests
         Assert.Equal("00000000000000000100-0000000007.checkpoint", Id.FileName);
         Assert.True(SnapshotId.TryParse("/x/00000000000000000100-0000000007.checkpoint", out var id));
         Assert.Equal(Id, id);
-        foreach (var other in (string[])["00000000000000000100.log", "00000000000000000100-0000000007.checkpoint.part", "leader-epoch-checkpoint", "0000000000000000010x-0000000007.checkpoint"])
+        foreach (var other in (string[])
+        [
+            "00000000000000000100.log",
+            "00000000000000000100-0000000007.checkpoint.part",
+            "leader-epoch-checkpoint",
+            "0000000000000000010x-0000000007.checkpoint",
+        ])
         {
             Assert.False(SnapshotId.TryParse(other, out _), other);
         }
@@ -70,7 +76,8 @@ public sealed class SnapshotTests
         var batches = ReadBatchHeaders(_disk.Content(PathOf(Id)));
         Assert.True(batches.Count > 4, $"{batches.Count} batches");
         Assert.True(batches.All(batch => batch.SizeInBytes < SnapshotBatches.BatchBytes + 1000));
-        Assert.Equal(batches.Skip(1).Select(batch => batch.BaseOffset), batches.SkipLast(1).Select(batch => batch.NextOffset));
+        Assert.Equal(
+            batches.Skip(1).Select(batch => batch.BaseOffset), batches.SkipLast(1).Select(batch => batch.NextOffset));
         Assert.True(_snapshots.TryRead(Id, out var snapshot, out _));
         Assert.Equal(20_001, snapshot.Records.Count);
     }
@@ -83,7 +90,8 @@ public sealed class SnapshotTests
         for (var length = 0; length < whole.Length; length++)
         {
             _disk.SetContent(PathOf(Id), whole[..length]);
-            Assert.False(_snapshots.TryRead(Id, out _, out var problem), $"{length} of {whole.Length} bytes were believed.");
+            Assert.False(
+                _snapshots.TryRead(Id, out _, out var problem), $"{length} of {whole.Length} bytes were believed.");
             Assert.NotEmpty(problem);
         }
     }
@@ -122,7 +130,8 @@ public sealed class SnapshotTests
         var bytes = _disk.Content(PathOf(Id));
         var start = ReadBatchHeaders(bytes)[0].SizeInBytes;
         var batch = bytes.AsSpan(start, ReadBatchHeaders(bytes)[1].SizeInBytes);
-        // The record's value is 1, 20, 0, 0 and then the count of its headers: frame version, type, version, no tagged fields.
+        // The record's value is 1, 20, 0, 0 and then the count of its headers: frame version, type, version, no tagged
+        // fields.
         batch[^4] = 99;
         RecordBatchHeader.SetCrc(batch);
         _disk.SetContent(PathOf(Id), bytes);
@@ -147,7 +156,9 @@ public sealed class SnapshotTests
         };
         _snapshots.Write(Id, 5, [new NoOpRecord()], voters);
         Assert.True(_snapshots.TryRead(Id, out var snapshot, out var problem), problem);
-        Assert.Equal((3, voters.Voters[0].VoterDirectoryId), (snapshot.Voters!.Voters[0].VoterId, snapshot.Voters.Voters[0].VoterDirectoryId));
+        Assert.Equal(
+            (3, voters.Voters[0].VoterDirectoryId),
+            (snapshot.Voters!.Voters[0].VoterId, snapshot.Voters.Voters[0].VoterDirectoryId));
         Assert.Equal("three", snapshot.Voters.Voters[0].Endpoints[0].Host);
         Assert.Single(snapshot.Records);
         // Header, version and voters are one batch, then come the records and the footer.
@@ -180,8 +191,11 @@ public sealed class SnapshotTests
             snapshots.DeleteParts();
             Assert.True(thrown is null or IOException, $"Seed {seed}: {thrown}");
             Assert.DoesNotContain(disk.AllFiles, file => file.EndsWith(SnapshotPart.Suffix, StringComparison.Ordinal));
-            Assert.True(snapshots.All().Count == 0 || snapshots.TryRead(Id, out _, out _), $"Seed {seed}: a torn snapshot has its name.");
-            Assert.True(thrown is not null || snapshots.All().Count == 1, $"Seed {seed}: a snapshot that was written is gone.");
+            Assert.True(
+                snapshots.All().Count == 0 || snapshots.TryRead(Id, out _, out _),
+                $"Seed {seed}: a torn snapshot has its name.");
+            Assert.True(
+                thrown is not null || snapshots.All().Count == 1, $"Seed {seed}: a snapshot that was written is gone.");
         }
     }
 

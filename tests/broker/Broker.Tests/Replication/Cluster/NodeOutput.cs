@@ -7,7 +7,9 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What a node's program log would hold: the last lines of it tell why a test failed. Safe for several threads.</summary>
+/// <summary>
+/// What a node's program log would hold: the last lines of it tell why a test failed. Safe for several threads.
+/// </summary>
 internal sealed class NodeOutput : ILogger
 {
     private const int Shown = 200;
@@ -27,7 +29,12 @@ internal sealed class NodeOutput : ILogger
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter) =>
         Add(exception is null ? formatter(state, exception) : $"{formatter(state, exception)} {exception}");
 
     public override string ToString() => string.Join('\n', Lines.TakeLast(Shown).Select(line => $"    {line}"));

@@ -5,7 +5,9 @@ using Milena.Replication;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What clients of a cluster have received, and what must hold because of it. Safe for several threads.</summary>
+/// <summary>
+/// What clients of a cluster have received, and what must hold because of it. Safe for several threads.
+/// </summary>
 internal sealed class Observations
 {
     private readonly ConcurrentDictionary<(TopicPartition Partition, long Offset), long> _acknowledged = new();
@@ -57,7 +59,12 @@ internal sealed class Observations
                     TopicId = replica.Id.TopicId,
                     Partitions =
                     [
-                        new() { Partition = partition.Partition, FetchOffset = replica.Log.LogStartOffset, PartitionMaxBytes = int.MaxValue }
+                        new()
+                        {
+                            Partition = partition.Partition,
+                            FetchOffset = replica.Log.LogStartOffset,
+                            PartitionMaxBytes = int.MaxValue,
+                        }
                     ]
                 }
             ],
@@ -98,23 +105,30 @@ internal sealed class Observations
         var highWatermark = replica.HighWatermark;
         if (_highWatermarks.TryGetValue((node, partition), out var before) && highWatermark < before)
         {
-            _violations.Enqueue($"The high watermark of {partition} on broker {node.Id} moved back from {before} to {highWatermark}.");
+            _violations.Enqueue(
+                $"The high watermark of {partition} on broker {node.Id} moved back from {before} to {highWatermark}.");
         }
 
         _highWatermarks[(node, partition)] = highWatermark;
     }
 
     public void CheckAcknowledged(Replica replica, string who) =>
-        Check(replica, GetPartitionRecords(_acknowledged, replica.TopicPartition), GetPartitionRecords(_consumed, replica.TopicPartition), who);
+        Check(
+            replica,
+            GetPartitionRecords(_acknowledged, replica.TopicPartition),
+            GetPartitionRecords(_consumed, replica.TopicPartition),
+            who);
 
-    private void Check(Replica replica, List<(long Offset, long Id)> acknowledged, List<(long Offset, long Id)> consumed, string who)
+    private void Check(
+        Replica replica, List<(long Offset, long Id)> acknowledged, List<(long Offset, long Id)> consumed, string who)
     {
         var held = Decode(TestCluster.Bytes(replica)).ToDictionary(record => record.Offset, record => record.Id);
         foreach (var (offset, id) in acknowledged)
         {
             if (!held.TryGetValue(offset, out var there) || there != id)
             {
-                _violations.Enqueue($"{who} does not hold record {id} of {replica.TopicPartition}, which was acknowledged at {offset}: it has {(held.ContainsKey(offset) ? there : "nothing")} there, and ends at {replica.Log.LogEndOffset}.");
+                _violations.Enqueue(
+                    $"{who} does not hold record {id} of {replica.TopicPartition}, which was acknowledged at {offset}: it has {(held.ContainsKey(offset) ? there : "nothing")} there, and ends at {replica.Log.LogEndOffset}.");
                 return;
             }
         }
@@ -123,7 +137,8 @@ internal sealed class Observations
         {
             if (!held.TryGetValue(offset, out var there) || there != id)
             {
-                _violations.Enqueue($"{who} does not hold record {id} of {replica.TopicPartition}, which was consumed at {offset}.");
+                _violations.Enqueue(
+                    $"{who} does not hold record {id} of {replica.TopicPartition}, which was consumed at {offset}.");
                 return;
             }
         }
@@ -161,12 +176,18 @@ internal sealed class Observations
         return records;
     }
 
-    private void RecordObservation(ConcurrentDictionary<(TopicPartition, long), long> seen, TopicPartition partition, long offset, long id, string how)
+    private void RecordObservation(
+        ConcurrentDictionary<(TopicPartition, long), long> seen,
+        TopicPartition partition,
+        long offset,
+        long id,
+        string how)
     {
         var earlier = seen.GetOrAdd((partition, offset), id);
         if (earlier != id)
         {
-            _violations.Enqueue($"Offset {offset} of {partition} was {how} as record {earlier}, and later as record {id}.");
+            _violations.Enqueue(
+                $"Offset {offset} of {partition} was {how} as record {earlier}, and later as record {id}.");
         }
     }
 }

@@ -11,7 +11,10 @@ internal sealed class TestCluster : IAsyncDisposable
 {
     public const string Topic = "orders";
 
-    /// <summary>A producer's pause between attempts. Some rejections end by time alone, such as those for a gap in its sequence numbers.</summary>
+    /// <summary>
+    /// A producer's pause between attempts. Some rejections end by time alone, such as those for a gap in its sequence
+    /// numbers.
+    /// </summary>
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(500);
 
     private readonly int _seed;
@@ -22,17 +25,24 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>How many log directories each broker has from its next start on.</summary>
     public int Directories { get; set; } = 1;
 
-    /// <summary>What a broker measures time by from its next start on; by the system's clock where there is none.</summary>
+    /// <summary>
+    /// What a broker measures time by from its next start on; by the system's clock where there is none.
+    /// </summary>
     public Dictionary<int, TimeProvider> Clocks { get; } = [];
 
-    /// <summary>Done at a broker's next starts between the loading of its logs and its first look at the metadata.</summary>
+    /// <summary>
+    /// Done at a broker's next starts between the loading of its logs and its first look at the metadata.
+    /// </summary>
     public Action? Loaded { get; set; }
 
     /// <summary>How brokers check and repair their logs from their next start on; null for the defaults.</summary>
     public RepairSettings? Repair { get; set; }
 
     public TestCluster(
-        int seed = 1, Action<TestNode>? prepare = null, bool keepsEligibleLeaders = false, params (string Name, string Value)[] settings)
+        int seed = 1,
+        Action<TestNode>? prepare = null,
+        bool keepsEligibleLeaders = false,
+        params (string Name, string Value)[] settings)
     {
         _seed = seed;
         _prepare = prepare;
@@ -41,7 +51,8 @@ internal sealed class TestCluster : IAsyncDisposable
         Settings = new StaticSettings(new Dictionary<string, string>
         {
             ["min.insync.replicas"] = "2",
-            // No stall of the machine removes a follower from the ISR. Tests fence a broker, move a clock, or set these themselves.
+            // No stall of the machine removes a follower from the ISR. Tests fence a broker, move a clock, or set these
+            // themselves.
             ["replica.lag.time.max.ms"] = "600000",
             ["broker.session.timeout.ms"] = "300000",
             ["replica.fetch.wait.max.ms"] = "50",
@@ -74,7 +85,9 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Three brokers, and one topic on all of them whose partitions are led in turn.</summary>
     /// <param name="directories">How many log directories each broker has.</param>
     /// <param name="clockOfFirst">What broker 1 measures time by.</param>
-    /// <param name="keepsEligibleLeaders">Whether replicas that left an ISR below the minimum are remembered (KIP-966).</param>
+    /// <param name="keepsEligibleLeaders">
+    /// Whether replicas that left an ISR below the minimum are remembered (KIP-966).
+    /// </param>
     public static TestCluster Start(
         int partitions = 1,
         int seed = 1,
@@ -99,7 +112,9 @@ internal sealed class TestCluster : IAsyncDisposable
         return cluster;
     }
 
-    /// <summary>Broker 1 leads in epoch 1, cut off from the others; of its two records the first, of epoch 0, is committed.</summary>
+    /// <summary>
+    /// Broker 1 leads in epoch 1, cut off from the others; of its two records the first, of epoch 0, is committed.
+    /// </summary>
     public static async Task<TestCluster> WithUncommittedAsync(TimeProvider? clockOfFirst = null)
     {
         var partition = new TopicPartition(Topic, 0);
@@ -109,14 +124,16 @@ internal sealed class TestCluster : IAsyncDisposable
         cluster.Network.Isolate(1, [2, 3]);
         cluster.Controller.Elect(partition, 1);
         var node = cluster.Nodes[1];
-        await cluster.WhenAsync("broker 1 leads in epoch 1", () => node.Find(partition)!.Leadership is { IsLeader: true, Epoch: 1 });
+        await cluster.WhenAsync(
+            "broker 1 leads in epoch 1", () => node.Find(partition)!.Leadership is { IsLeader: true, Epoch: 1 });
         await node.AppendAsync(partition, Batches.Plain(), acks: 1);
         return cluster;
     }
 
     public TestNode StartNode(int id) =>
         Nodes[id] = TestNode.Start(
-            id, _disks[id], _seed + (100 * _starts++), Controller, Network, Settings, _prepare, Directories, Clocks.GetValueOrDefault(id), Loaded,
+            id, _disks[id], _seed + (100 * _starts++), Controller, Network, Settings, _prepare, Directories,
+            Clocks.GetValueOrDefault(id), Loaded,
             Repair);
 
     /// <summary>The node is fenced, closes its logs and ends.</summary>
@@ -142,7 +159,8 @@ internal sealed class TestCluster : IAsyncDisposable
     public FaultyDisk DiskOf(int id) => _disks[id];
 
     /// <summary>
-    /// The node ends as by SIGKILL; with <paramref name="losesPower"/> as its machine does, and what it had not flushed may be gone.
+    /// The node ends as by SIGKILL; with <paramref name="losesPower"/> as its machine does, and what it had not flushed
+    /// may be gone.
     /// </summary>
     public async Task CrashAsync(int id, bool losesPower)
     {
@@ -156,7 +174,10 @@ internal sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>All nodes lose power. The controller notices that of <paramref name="last"/> last, and so keeps it as the next leader.</summary>
+    /// <summary>
+    /// All nodes lose power. The controller notices that of <paramref name="last"/> last, and so keeps it as the next
+    /// leader.
+    /// </summary>
     public async Task CutPowerAsync(int last)
     {
         foreach (var id in Ids)
@@ -179,7 +200,9 @@ internal sealed class TestCluster : IAsyncDisposable
         var outcome = AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower);
         await Wait.WhenAsync(() => Task.WhenAny(NextChange(), Task.Delay(RetryBackoff)), async () =>
         {
-            outcome = LeaderOf(partition) is { } leader ? await AppendAsync(leader, partition, (byte[])batch.Clone()) : outcome;
+            outcome = LeaderOf(partition) is { } leader
+                ? await AppendAsync(leader, partition, (byte[])batch.Clone())
+                : outcome;
             return outcome.Error == ErrorCode.None;
         }, () => $"{outcome.Error}. {Describe(partition)}", $"a batch is acknowledged by {partition}");
         return outcome;
@@ -193,21 +216,26 @@ internal sealed class TestCluster : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            throw new TimeoutException($"Broker {leader.Id} does not answer an append to {partition}. {Describe(partition)}");
+            throw new TimeoutException(
+                $"Broker {leader.Id} does not answer an append to {partition}. {Describe(partition)}");
         }
     }
 
-    /// <summary>Completes when all replicas have the roles of the current epoch, are in sync, and have committed the same records.</summary>
-    public Task SyncedAsync(TopicPartition partition) => WhenAsync($"all replicas of {partition} are in sync and equal", () =>
-    {
-        var registration = Controller.Find(partition);
-        var replicas = Ids.Select(id => Nodes.GetValueOrDefault(id)?.Find(partition)).ToList();
-        return registration.Isr.Length == Ids.Length
-            && replicas.TrueForAll(replica => replica is { Leadership: var role }
-                && (role.Leader, role.Epoch) == (registration.Leader, registration.LeaderEpoch)
-                && replica.Log.LogEndOffset == replicas[0]!.Log.LogEndOffset
-                && replica.HighWatermark == replica.Log.LogEndOffset);
-    }, () => Describe(partition));
+    /// <summary>
+    /// Completes when all replicas have the roles of the current epoch, are in sync, and have committed the same
+    /// records.
+    /// </summary>
+    public Task SyncedAsync(TopicPartition partition) =>
+        WhenAsync($"all replicas of {partition} are in sync and equal", () =>
+        {
+            var registration = Controller.Find(partition);
+            var replicas = Ids.Select(id => Nodes.GetValueOrDefault(id)?.Find(partition)).ToList();
+            return registration.Isr.Length == Ids.Length
+                && replicas.TrueForAll(replica => replica is { Leadership: var role }
+                    && (role.Leader, role.Epoch) == (registration.Leader, registration.LeaderEpoch)
+                    && replica.Log.LogEndOffset == replicas[0]!.Log.LogEndOffset
+                    && replica.HighWatermark == replica.Log.LogEndOffset);
+        }, () => Describe(partition));
 
     public string Describe(TopicPartition partition)
     {
@@ -215,17 +243,21 @@ internal sealed class TestCluster : IAsyncDisposable
         var replicas = Nodes.Values.Select(node => node.Find(partition) is { } replica
             ? $"{node.Id}: {replica.Leadership}, {replica.Log.LogStartOffset} to {replica.Log.LogEndOffset}, high watermark {replica.HighWatermark}, epochs {string.Join(' ', replica.Log.LeaderEpochs.Starts)}\n{node.NodeOutput}"
             : $"{node.Id}: not there\n{node.NodeOutput}");
-        return $"leader {registration.Leader} in epoch {registration.LeaderEpoch}, partition epoch {registration.PartitionEpoch}, in sync {string.Join(", ", registration.Isr)}\n" + string.Join('\n', replicas);
+        return $"leader {registration.Leader} in epoch {registration.LeaderEpoch}, partition epoch {registration.PartitionEpoch}, in sync {string.Join(", ", registration.Isr)}\n"
+            + string.Join('\n', replicas);
     }
 
     /// <summary>Completes when the metadata has changed anywhere, or a replica or a log of a running broker.</summary>
-    public Task NextChange() => Task.WhenAny([Controller.NextChange(), .. Nodes.Values.Select(node => node.Host.NextChange())]);
+    public Task NextChange() =>
+        Task.WhenAny([Controller.NextChange(), .. Nodes.Values.Select(node => node.Host.NextChange())]);
 
     /// <summary>Checks a condition now and after each <see cref="NextChange"/>, until it holds.</summary>
-    public Task WhenAsync(string what, Func<bool> holds, Func<string>? describe = null) => Wait.WhenAsync(NextChange, holds, describe, what);
+    public Task WhenAsync(string what, Func<bool> holds, Func<string>? describe = null) =>
+        Wait.WhenAsync(NextChange, holds, describe, what);
 
     /// <inheritdoc cref="WhenAsync(string, Func{bool}, Func{string}?)"/>
-    public Task WhenAsync(string what, Func<Task<bool>> holds, Func<string>? describe = null) => Wait.WhenAsync(NextChange, holds, describe, what);
+    public Task WhenAsync(string what, Func<Task<bool>> holds, Func<string>? describe = null) =>
+        Wait.WhenAsync(NextChange, holds, describe, what);
 
     /// <summary>Every byte of a replica's log, from an offset on.</summary>
     public static byte[] Bytes(Replica replica, long from = 0)
@@ -233,7 +265,8 @@ internal sealed class TestCluster : IAsyncDisposable
         var bytes = new List<byte>();
         for (var offset = Math.Max(from, replica.Log.LogStartOffset); offset < replica.Log.LogEndOffset;)
         {
-            using var slice = replica.Log.Read(offset, replica.Log.LogEndOffset, int.MaxValue, atLeastOneBatch: true, out _);
+            using var slice = replica.Log.Read(
+                offset, replica.Log.LogEndOffset, int.MaxValue, atLeastOneBatch: true, out _);
             if (slice is null)
             {
                 break;
@@ -242,7 +275,8 @@ internal sealed class TestCluster : IAsyncDisposable
             var chunk = slice.ToArray();
             bytes.AddRange(chunk);
             for (var at = 0; at < chunk.Length
-                && RecordBatchHeader.TryRead(chunk.AsSpan(at), out var header) == ErrorCode.None; at += header.SizeInBytes)
+                && RecordBatchHeader.TryRead(chunk.AsSpan(at), out var header)
+                    == ErrorCode.None; at += header.SizeInBytes)
             {
                 offset = header.NextOffset;
             }

@@ -8,7 +8,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>The real controller logic without a quorum. The test sets when it decides and when each broker is notified.</summary>
+/// <summary>
+/// The real controller logic without a quorum. The test sets when it decides and when each broker is notified.
+/// </summary>
 internal sealed class TestController
 {
     private const string ClusterId = "cluster";
@@ -20,14 +22,19 @@ internal sealed class TestController
     private readonly TestSignal _changes = new();
     private readonly ControllerContext _context;
 
-    /// <param name="keepsEligibleLeaders">Whether replicas that left an ISR below the minimum are remembered (KIP-966).</param>
+    /// <param name="keepsEligibleLeaders">
+    /// Whether replicas that left an ISR below the minimum are remembered (KIP-966).
+    /// </param>
     public TestController(StaticSettings settings, bool keepsEligibleLeaders = false)
     {
         _context = new ControllerContext(settings, new Random(1), Guid.NewGuid);
         if (!keepsEligibleLeaders)
         {
             // Else the first broker begins the cluster at the highest level of everything.
-            Commit([new FeatureLevelRecord { Name = Features.MetadataVersionName, FeatureLevel = Features.MetadataVersion }]);
+            Commit(
+            [
+                new FeatureLevelRecord { Name = Features.MetadataVersionName, FeatureLevel = Features.MetadataVersion },
+            ]);
         }
     }
 
@@ -40,10 +47,14 @@ internal sealed class TestController
 
     public MetadataImage Image => _store.Current;
 
-    /// <summary>Completes when a decision is committed and the brokers that are not held have applied it, or when one is released.</summary>
+    /// <summary>
+    /// Completes when a decision is committed and the brokers that are not held have applied it, or when one is
+    /// released.
+    /// </summary>
     public Task NextChange() => _changes.Next();
 
-    public PartitionRegistration Find(TopicPartition partition) => Image.FindTopic(partition.Topic)!.Find(partition.Partition)!;
+    public PartitionRegistration Find(TopicPartition partition) =>
+        Image.FindTopic(partition.Topic)!.Find(partition.Partition)!;
 
     public void CreateTopic(string name, int partitions, int[] replicas)
     {
@@ -65,35 +76,73 @@ internal sealed class TestController
     }
 
     public void Configure(string topic, string name, string value) =>
-        Commit([new ConfigRecord { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = topic, Name = name, Value = value }]);
+        Commit(
+        [
+            new ConfigRecord
+            {
+                ResourceType = (sbyte)ConfigResourceType.Topic,
+                ResourceName = topic,
+                Name = name,
+                Value = value,
+            },
+        ]);
 
     public void ConfigureBroker(int broker, string name, string value) =>
         Commit(
             [
                 new ConfigRecord
                 {
-                    ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = ConfigResource.Broker(broker).Name, Name = name, Value = value
+                    ResourceType = (sbyte)ConfigResourceType.Broker,
+                    ResourceName = ConfigResource.Broker(broker).Name,
+                    Name = name,
+                    Value = value
                 }
             ]);
 
     /// <summary>Sets a quota for each user.</summary>
     public void SetQuota(string key, double value) =>
-        Commit([new ClientQuotaRecord { Entity = [new() { EntityType = "user", EntityName = null }], Key = key, Value = value }]);
+        Commit(
+        [
+            new ClientQuotaRecord
+            {
+                Entity = [new() { EntityType = "user", EntityName = null }],
+                Key = key,
+                Value = value,
+            },
+        ]);
 
     public void DeleteTopic(string name) => Commit([new RemoveTopicRecord { TopicId = Image.FindTopic(name)!.Id }]);
 
     public void Reassign(TopicPartition partition, int[] replicas) =>
-        Commit([new PartitionChangeRecord { TopicId = GetTopicId(partition), PartitionId = partition.Partition, Replicas = [.. replicas] }]);
-
-    /// <summary>What <c>kafka-reassign-partitions</c> asks for: the old replicas go when the new ones are in sync.</summary>
-    public void BeginReassignment(TopicPartition partition, int[] replicas) => Decide<AlterPartitionReassignmentsResponse>(
-        context => AlterPartitionReassignmentsDecision.Decide(
-            Image,
-            new AlterPartitionReassignmentsRequest
+        Commit(
+        [
+            new PartitionChangeRecord
             {
-                Topics = [new() { Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Partition, Replicas = [.. replicas] }] }],
+                TopicId = GetTopicId(partition),
+                PartitionId = partition.Partition,
+                Replicas = [.. replicas],
             },
-            context));
+        ]);
+
+    /// <summary>
+    /// What <c>kafka-reassign-partitions</c> asks for: the old replicas go when the new ones are in sync.
+    /// </summary>
+    public void BeginReassignment(TopicPartition partition, int[] replicas) =>
+        Decide<AlterPartitionReassignmentsResponse>(
+            context => AlterPartitionReassignmentsDecision.Decide(
+                Image,
+                new AlterPartitionReassignmentsRequest
+                {
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = partition.Topic,
+                            Partitions = [new() { PartitionIndex = partition.Partition, Replicas = [.. replicas] }],
+                        },
+                    ],
+                },
+                context));
 
     /// <summary>Registers and unfences a new incarnation of a broker, which may have lost data.</summary>
     public void Register(int broker, MetadataStore store, IReadOnlyList<Guid> directories, long previousEpoch = -1)
@@ -144,7 +193,8 @@ internal sealed class TestController
     {
         lock (_gate)
         {
-            Commit([CreatePartitionChange(GetTopicId(partition), partition.Partition, leader, unclean ? [leader] : null)]);
+            Commit(
+                [CreatePartitionChange(GetTopicId(partition), partition.Partition, leader, unclean ? [leader] : null)]);
         }
     }
 
@@ -164,10 +214,15 @@ internal sealed class TestController
     }
 
     /// <summary>What <c>kafka-leader-election --election-type unclean</c> asks for.</summary>
-    public void ElectUncleanly(TopicPartition partition) => Decide<ElectLeadersResponse>(context => ElectLeadersDecision.Decide(
-        Image,
-        new ElectLeadersRequest { ElectionType = 1, TopicPartitions = [new() { Topic = partition.Topic, Partitions = [partition.Partition] }] },
-        context));
+    public void ElectUncleanly(TopicPartition partition) =>
+        Decide<ElectLeadersResponse>(context => ElectLeadersDecision.Decide(
+            Image,
+            new ElectLeadersRequest
+            {
+                ElectionType = 1,
+                TopicPartitions = [new() { Topic = partition.Topic, Partitions = [partition.Partition] }],
+            },
+            context));
 
     /// <summary>While held, a broker hears of nothing that is committed.</summary>
     public void Hold(int broker, bool isHeld)
@@ -186,20 +241,23 @@ internal sealed class TestController
         Decide<AlterPartitionResponse>(context => AlterPartitionDecision.Decide(Image, request, context));
 
     /// <summary>
-    /// Takes what a broker says of its directories; once it was notified that one is offline, what lies there leads nothing and is not in sync.
+    /// Takes what a broker says of its directories; once it was notified that one is offline, what lies there leads
+    /// nothing and is not in sync.
     /// </summary>
-    public AssignReplicasToDirsResponse Assign(AssignReplicasToDirsRequest request) => Decide<AssignReplicasToDirsResponse>(
-        context => AssignReplicasToDirsDecision.Decide(Image, request, context));
+    public AssignReplicasToDirsResponse Assign(AssignReplicasToDirsRequest request) =>
+        Decide<AssignReplicasToDirsResponse>(
+            context => AssignReplicasToDirsDecision.Decide(Image, request, context));
 
     public BrokerHeartbeatResponse DirectoriesFailed(int broker, IReadOnlyList<Guid> offline) =>
         SendHeartbeat(broker, beat => beat.OfflineLogDirs = [.. offline]);
 
-    private BrokerHeartbeatResponse SendHeartbeat(int broker, Action<BrokerHeartbeatRequest> configure) => Decide<BrokerHeartbeatResponse>(context =>
-    {
-        var beat = new BrokerHeartbeatRequest { BrokerId = broker, BrokerEpoch = Image.Brokers[broker].Epoch };
-        configure(beat);
-        return BrokerHeartbeatDecision.Decide(Image, beat, context);
-    });
+    private BrokerHeartbeatResponse SendHeartbeat(int broker, Action<BrokerHeartbeatRequest> configure) =>
+        Decide<BrokerHeartbeatResponse>(context =>
+        {
+            var beat = new BrokerHeartbeatRequest { BrokerId = broker, BrokerEpoch = Image.Brokers[broker].Epoch };
+            configure(beat);
+            return BrokerHeartbeatDecision.Decide(Image, beat, context);
+        });
 
     private TResponse Decide<TResponse>(Func<ControllerContext, Decision> decide)
     {
@@ -211,7 +269,8 @@ internal sealed class TestController
         }
     }
 
-    private static PartitionChangeRecord CreatePartitionChange(Guid topicId, int index, int? leader = null, ImmutableArray<int>? isr = null)
+    private static PartitionChangeRecord CreatePartitionChange(
+        Guid topicId, int index, int? leader = null, ImmutableArray<int>? isr = null)
     {
         var record = new PartitionChangeRecord { TopicId = topicId, PartitionId = index };
         if (leader is { } elected)

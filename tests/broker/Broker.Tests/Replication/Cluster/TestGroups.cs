@@ -10,8 +10,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// The group coordinators of a test cluster's brokers, run and asked as a node does it. There is one partition of the offsets topic, so each group
-/// belongs to its leader.
+/// The group coordinators of a test cluster's brokers, run and asked as a node does it. There is one partition of the
+/// offsets topic, so each group belongs to its leader.
 /// </summary>
 internal sealed class TestGroups : IAsyncDisposable
 {
@@ -41,7 +41,10 @@ internal sealed class TestGroups : IAsyncDisposable
             ],
             AllowAllAuthorizer.Instance);
             var kind = new CoordinatorActor.Kind(
-                Offsets.Topic, () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid), CompressionCodec.None, node.Host.Contact,
+                Offsets.Topic,
+                () => new GroupCoordinator(new GroupSettings(), Guid.NewGuid),
+                CompressionCodec.None,
+                node.Host.Contact,
                 TimeProvider.System);
             _system.ActorOf(CoordinatorManager.Props(kind, node.Host.Directory, coordinators));
         }
@@ -53,10 +56,16 @@ internal sealed class TestGroups : IAsyncDisposable
         var request = new OffsetCommitRequest
         {
             GroupId = group,
-            Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset }] }],
+            Topics =
+            [
+                new() { Name = topic, Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset }] },
+            ],
         };
         await RequestAsync<OffsetCommitResponse>(
-            ApiKey.OffsetCommit, request, version: 9, response => response.Topics.Single().Partitions.Single().ErrorCode);
+            ApiKey.OffsetCommit,
+            request,
+            version: 9,
+            response => response.Topics.Single().Partitions.Single().ErrorCode);
     }
 
     /// <summary>What a group has committed for a partition, -1 for nothing.</summary>
@@ -67,20 +76,26 @@ internal sealed class TestGroups : IAsyncDisposable
             Groups = [new() { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [partition] }] }]
         };
         var response =
-            await RequestAsync<OffsetFetchResponse>(ApiKey.OffsetFetch, request, version: 9, response => response.Groups.Single().ErrorCode);
+            await RequestAsync<OffsetFetchResponse>(
+                ApiKey.OffsetFetch, request, version: 9, response => response.Groups.Single().ErrorCode);
         return response.Groups.Single().Topics.Single().Partitions.Single().CommittedOffset;
     }
 
-    /// <summary>Asks the broker that leads the offsets topic, again as long as it does not coordinate yet, as a client does.</summary>
-    public async Task<TResponse> RequestAsync<TResponse>(ApiKey key, IRequestMessage request, short version, Func<TResponse, ErrorCode> errorOf)
+    /// <summary>
+    /// Asks the broker that leads the offsets topic, again as long as it does not coordinate yet, as a client does.
+    /// </summary>
+    public async Task<TResponse> RequestAsync<TResponse>(
+        ApiKey key, IRequestMessage request, short version, Func<TResponse, ErrorCode> errorOf)
         where TResponse : class, IResponseMessage
     {
         TResponse? response = null;
         await Wait.WhenAsync(NextChange, async () =>
         {
             var leader = _cluster.Controller.Find(Offsets).Leader;
-            response = (TResponse)(await _dispatchers[leader].DispatchAsync(TestNode.RequestOf(key, version), request))!;
-            return errorOf(response) is not (ErrorCode.NotCoordinator or ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable);
+            response = (TResponse)(await _dispatchers[leader].DispatchAsync(
+                TestNode.RequestOf(key, version), request))!;
+            return errorOf(response) is not (ErrorCode.NotCoordinator or ErrorCode.CoordinatorLoadInProgress
+                or ErrorCode.CoordinatorNotAvailable);
         }, () => $"{errorOf(response!)}", $"{request.GetType().Name} is answered");
         Assert.Equal(ErrorCode.None, errorOf(response!));
         return response!;
@@ -88,5 +103,6 @@ internal sealed class TestGroups : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await _system.Terminate();
 
-    private Task NextChange() => Task.WhenAny([_cluster.NextChange(), .. _directories.Select(directory => directory.NextChange())]);
+    private Task NextChange() =>
+        Task.WhenAny([_cluster.NextChange(), .. _directories.Select(directory => directory.NextChange())]);
 }

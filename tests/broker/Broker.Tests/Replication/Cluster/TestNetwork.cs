@@ -6,8 +6,8 @@ using Milena.Replication;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// The links between brokers, and to the controller (0), in memory: each can be cut; requests may be late, lost, or delivered after the asker gave
-/// up.
+/// The links between brokers, and to the controller (0), in memory: each can be cut; requests may be late, lost, or
+/// delivered after the asker gave up.
 /// </summary>
 internal sealed class TestNetwork(Random random)
 {
@@ -119,21 +119,25 @@ internal sealed class TestNetwork(Random random)
 
     private sealed class Connector(TestNetwork network, int node) : ILeaderConnector
     {
-        public Task<ILeaderConnection> ConnectAsync(int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
+        public Task<ILeaderConnection> ConnectAsync(
+            int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
         {
             network.GetReachableNode(node, leader);
-            return Task.FromResult<ILeaderConnection>(new Connection(network, node, leader, new CancellationTokenSource()));
+            return Task.FromResult<ILeaderConnection>(
+                new Connection(network, node, leader, new CancellationTokenSource()));
         }
     }
 
-    private sealed class Connection(TestNetwork network, int from, int to, CancellationTokenSource closed) : ILeaderConnection
+    private sealed class Connection(TestNetwork network, int from, int to, CancellationTokenSource closed)
+        : ILeaderConnection
     {
         private readonly ClientConnection _client = new($"{from}-{to}", "PLAINTEXT", "memory", closed.Token);
 
 
         public short VersionOf(ApiKey key) => ApiCatalog.Find((short)key)!.MaxVersion;
 
-        public async Task<TResponse> RequestAsync<TResponse>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<TResponse> RequestAsync<TResponse>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where TResponse : IResponseMessage
         {
             ObjectDisposedException.ThrowIf(closed.IsCancellationRequested, this);
@@ -148,7 +152,8 @@ internal sealed class TestNetwork(Random random)
                 throw new IOException($"The connection from {from} to {to} is lost.");
             }
 
-            if (!ApiCatalog.TryReadResponse((short)key, VersionOf(key), await result, out var response) || response is not TResponse read)
+            if (!ApiCatalog.TryReadResponse((short)key, VersionOf(key), await result, out var response)
+                || response is not TResponse read)
             {
                 throw new InvalidDataException($"The response to {key} cannot be read.");
             }

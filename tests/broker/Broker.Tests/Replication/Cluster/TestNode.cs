@@ -19,7 +19,9 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>One broker's replicas on a disk in memory: everything between its metadata and its logs is the real thing.</summary>
+/// <summary>
+/// One broker's replicas on a disk in memory: everything between its metadata and its logs is the real thing.
+/// </summary>
 internal sealed class TestNode : IAsyncDisposable
 {
     private static readonly Config Akka = ConfigurationFactory.ParseString("""
@@ -42,7 +44,9 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>Never, within a test: what a follower has to hear of must reach it without being looked for.</summary>
     private static readonly TimeSpan CheckAll = TimeSpan.FromHours(1);
 
-    /// <summary>As a node's own. By a clock that stands still nothing would come of such a pause, so there is none.</summary>
+    /// <summary>
+    /// As a node's own. By a clock that stands still nothing would come of such a pause, so there is none.
+    /// </summary>
     private static readonly TimeSpan Gather = TimeSpan.FromMilliseconds(8);
 
     private readonly LogDirectories _directories = new();
@@ -50,8 +54,15 @@ internal sealed class TestNode : IAsyncDisposable
     private readonly TestController _controller;
 
     private TestNode(
-        int id, FaultyDisk disk, int seed, TestController controller, TestNetwork network, StaticSettings settings, int directories,
-        TimeProvider time, RepairSettings? repair)
+        int id,
+        FaultyDisk disk,
+        int seed,
+        TestController controller,
+        TestNetwork network,
+        StaticSettings settings,
+        int directories,
+        TimeProvider time,
+        RepairSettings? repair)
     {
         Id = id;
         _controller = controller;
@@ -63,7 +74,8 @@ internal sealed class TestNode : IAsyncDisposable
         };
         foreach (var path in Enumerable.Range(1, directories).Select(PathOf))
         {
-            if (LogDirectory.TryOpen(path, "AAAAAAAAAAAAAAAAAAAAAQ", id, environment, out var directory, out var problem))
+            if (LogDirectory.TryOpen(
+                path, "AAAAAAAAAAAAAAAAAAAAAQ", id, environment, out var directory, out var problem))
             {
                 _directories.Add(directory!);
             }
@@ -75,18 +87,25 @@ internal sealed class TestNode : IAsyncDisposable
 
         var configs = new ConfigResolver(settings, id);
         Host = new ReplicaHost(
-            id, _directories, Metadata, configs, new Link(id, controller, network), network.ConnectorOf(id), time, NodeOutput, repair: repair);
-        // After the host's handler, as in a node: replicas must hear of the failure before the controller can replace their leader.
+            id, _directories, Metadata, configs, new Link(id, controller, network), network.ConnectorOf(id), time,
+            NodeOutput, repair: repair);
+        // After the host's handler, as in a node: replicas must hear of the failure before the controller can replace
+        // their leader.
         _directories.Failed += (_, _) =>
-            _ = Task.Run(() => controller.DirectoriesFailed(id, [.. _directories.Offline.Select(directory => directory.Identity.DirectoryId)]));
+            _ = Task.Run(
+                () => controller.DirectoriesFailed(
+                    id, [.. _directories.Offline.Select(directory => directory.Identity.DirectoryId)]));
         _system = ActorSystem.Create($"node-{id}", Akka);
         NodeOutput.SubscribeTo(_system);
         ReplicaHostExtension.Install(_system, Host);
-        Context = new BrokerContext(id, "cluster", settings, configs, Metadata, new ControllerClient(), Host, time, NullLoggerFactory.Instance);
+        Context = new BrokerContext(
+            id, "cluster", settings, configs, Metadata, new ControllerClient(), Host, time, NullLoggerFactory.Instance);
         Dispatcher = new RequestDispatcher(
             [
                 new FetchHandler(
-                    Context, new FetchSessions(100, CheckAll, time == TimeProvider.System ? Gather : TimeSpan.Zero, time, new Random(seed))),
+                    Context,
+                    new FetchSessions(
+                        100, CheckAll, time == TimeProvider.System ? Gather : TimeSpan.Zero, time, new Random(seed))),
                 new ListOffsetsHandler(Context),
                 new OffsetForLeaderEpochHandler(Context),
                 new ReadReplicaHandler(Context),
@@ -110,12 +129,15 @@ internal sealed class TestNode : IAsyncDisposable
 
     /// <summary>The settings of a broker's actor system, with another journal.</summary>
     public static Config AkkaWith(Type journal) =>
-        ConfigurationFactory.ParseString($"akka.persistence.journal.milena-replica.class = \"{journal.AssemblyQualifiedName}\"").WithFallback(Akka);
+        ConfigurationFactory.ParseString(
+            $"akka.persistence.journal.milena-replica.class = \"{journal.AssemblyQualifiedName}\"").WithFallback(Akka);
 
     /// <summary>The first log directory is 1.</summary>
     public static string PathOf(int directory) => Path.GetFullPath(directory == 1 ? "/data" : $"/data{directory}");
 
-    /// <param name="time">What it measures time by; the system's where nothing is said. Its logs go by the system's in any case.</param>
+    /// <param name="time">
+    /// What it measures time by; the system's where nothing is said. Its logs go by the system's in any case.
+    /// </param>
     /// <param name="loaded">Done between the loading of its logs and its first look at the metadata.</param>
     public static TestNode Start(
         int id,
@@ -130,9 +152,14 @@ internal sealed class TestNode : IAsyncDisposable
         Action? loaded = null,
         RepairSettings? repair = null)
     {
-        var node = new TestNode(id, disk, seed, controller, network, settings, directories, time ?? TimeProvider.System, repair);
+        var node = new TestNode(
+            id, disk, seed, controller, network, settings, directories, time ?? TimeProvider.System, repair);
         prepare?.Invoke(node);
-        controller.Register(id, node.Metadata, node._directories.OnlineIds, node._directories.All.Min(dir => dir.PreviousBrokerEpoch ?? -1));
+        controller.Register(
+            id,
+            node.Metadata,
+            node._directories.OnlineIds,
+            node._directories.All.Min(dir => dir.PreviousBrokerEpoch ?? -1));
         node.Host.LoadLogs(1);
         loaded?.Invoke();
         var region = node._system.ActorOf(Props.Create(() => new Region(node.Host)), "region");
@@ -148,7 +175,8 @@ internal sealed class TestNode : IAsyncDisposable
     public Replica? Find(TopicPartition partition) => Host.Find(partition);
 
     /// <summary>As a client's produce with acks=all.</summary>
-    public async Task<AppendOutcome> AppendAsync(TopicPartition partition, byte[] batch, short acks = -1, int? timeoutMs = null)
+    public async Task<AppendOutcome> AppendAsync(
+        TopicPartition partition, byte[] batch, short acks = -1, int? timeoutMs = null)
     {
         if (Find(partition) is not { } replica)
         {
@@ -157,7 +185,8 @@ internal sealed class TestNode : IAsyncDisposable
 
         var completion = new AppendCompletion();
         var outcome = completion.Task.AsTask();
-        replica.Actor.Tell(new ReplicaActor.Append(batch, acks, completion, timeoutMs ?? int.MaxValue), ActorRefs.NoSender);
+        replica.Actor.Tell(
+            new ReplicaActor.Append(batch, acks, completion, timeoutMs ?? int.MaxValue), ActorRefs.NoSender);
         // What is sent to an actor that has ended is served by nobody, as on a connection that is lost.
         await Task.WhenAny(outcome, replica.Ended).InTime();
         return outcome.IsCompleted ? await outcome : AppendOutcome.Failed(ErrorCode.UnknownServerError);
@@ -246,8 +275,8 @@ internal sealed class TestNode : IAsyncDisposable
 
     /// <summary>In place of the shard region: one actor for each replica.</summary>
     /// <remarks>
-    /// A real region needs a socket, an Akka cluster and an elected shard coordinator for each of the many starts in these tests, and only roles pass
-    /// through it. The multi-node specs run the real one.
+    /// A real region needs a socket, an Akka cluster and an elected shard coordinator for each of the many starts in
+    /// these tests, and only roles pass through it. The multi-node specs run the real one.
     /// </remarks>
     private sealed class Region : ReceiveActor
     {

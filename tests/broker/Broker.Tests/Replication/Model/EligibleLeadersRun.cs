@@ -20,7 +20,8 @@ internal sealed class EligibleLeadersRun
     private readonly ControllerContext _context;
     private readonly ConfigResolver _configs = new(StaticSettings.Defaults, brokerId: -1);
     private readonly List<MetadataImage> _history = [MetadataImage.Empty];
-    private readonly Dictionary<int, ModelBroker> _brokers = Enumerable.Range(1, 4).ToDictionary(id => id, id => new ModelBroker(id));
+    private readonly Dictionary<int, ModelBroker> _brokers = Enumerable.Range(1, 4)
+        .ToDictionary(id => id, id => new ModelBroker(id));
     private readonly Dictionary<int, int> _heard = [];
     private readonly Queue<(ModelBroker Leader, long BrokerEpoch, IsrProposal Proposal)> _proposals = new();
     private readonly List<(ModelBroker Leader, IsrProposal Proposal, IsrResponse Response, int Heard)> _responses = [];
@@ -45,7 +46,8 @@ internal sealed class EligibleLeadersRun
             new TopicRecord { Name = Topic, TopicId = TopicId },
             new PartitionRecord
             {
-                TopicId = TopicId, PartitionId = 0, LeaderEpoch = 0, PartitionEpoch = 0, Replicas = [1, 2, 3], Isr = [1, 2, 3], Leader = 1,
+                TopicId = TopicId, PartitionId = 0, LeaderEpoch = 0, PartitionEpoch = 0, Replicas = [1, 2, 3],
+                Isr = [1, 2, 3], Leader = 1,
                 Directories = [Guid.Empty, Guid.Empty, Guid.Empty]
             },
         ]);
@@ -122,7 +124,9 @@ internal sealed class EligibleLeadersRun
             EverCommitted += _committed.Count - before;
         }
 
-        foreach (var member in Partition.Isr.Union(Partition.EligibleLeaderReplicas).Select(id => _brokers[id]).Where(broker => !broker.MayLack))
+        foreach (var member in Partition.Isr.Union(Partition.EligibleLeaderReplicas)
+            .Select(id => _brokers[id])
+            .Where(broker => !broker.MayLack))
         {
             if (ModelBroker.CountCommonPrefix(_committed, member.Log) != _committed.Count)
             {
@@ -192,7 +196,9 @@ internal sealed class EligibleLeadersRun
             var image = _history[++_heard[broker.Id]];
             if (FindPartition(image) is { } partition)
             {
-                RunStep($"{broker.Id} hears of {_heard[broker.Id]}", () => broker.ApplyMetadata(image, partition, GetMinInSync(image), _nowMs));
+                RunStep(
+                    $"{broker.Id} hears of {_heard[broker.Id]}",
+                    () => broker.ApplyMetadata(image, partition, GetMinInSync(image), _nowMs));
             }
         }
     }
@@ -224,26 +230,38 @@ internal sealed class EligibleLeadersRun
                 NewIsrWithEpochs =
                 [
                     .. pending.Proposal.Isr.Select(
-                        member => new AlterPartitionRequest.BrokerState { BrokerId = member.BrokerId, BrokerEpoch = member.BrokerEpoch })
+                        member => new AlterPartitionRequest.BrokerState
+                        {
+                            BrokerId = member.BrokerId,
+                            BrokerEpoch = member.BrokerEpoch,
+                        })
                 ],
             }] }],
         };
-        RunStep($"{pending.Leader.Id} asks for {string.Join(',', pending.Proposal.Isr.Select(member => member.BrokerId))}", () =>
-        {
-            var decision = AlterPartitionDecision.Decide(Image, request, _context);
-            Commit(decision.Records);
-            if (decision.Response is AlterPartitionResponse { ErrorCode: ErrorCode.None } response)
+        RunStep(
+            $"{pending.Leader.Id} asks for {string.Join(',', pending.Proposal.Isr.Select(member => member.BrokerId))}",
+            () =>
             {
-                var partition = response.Topics[0].Partitions[0];
-                _responses.Add(
-                    (pending.Leader, pending.Proposal,
-                        new IsrResponse(partition.ErrorCode, partition.LeaderEpoch, partition.PartitionEpoch, [.. partition.Isr]),
-                        _history.Count - 1));
-            }
-        });
+                var decision = AlterPartitionDecision.Decide(Image, request, _context);
+                Commit(decision.Records);
+                if (decision.Response is AlterPartitionResponse { ErrorCode: ErrorCode.None } response)
+                {
+                    var partition = response.Topics[0].Partitions[0];
+                    _responses.Add(
+                        (pending.Leader, pending.Proposal,
+                            new IsrResponse(
+                                partition.ErrorCode,
+                                partition.LeaderEpoch,
+                                partition.PartitionEpoch,
+                                [.. partition.Isr]),
+                            _history.Count - 1));
+                }
+            });
     }
 
-    /// <summary>A response may come before the replica hears of the metadata that it speaks of, though the broker has it.</summary>
+    /// <summary>
+    /// A response may come before the replica hears of the metadata that it speaks of, though the broker has it.
+    /// </summary>
     private void DeliverIsrResponse()
     {
         if (_responses.Count == 0)
@@ -257,7 +275,8 @@ internal sealed class EligibleLeadersRun
         {
             RunStep($"{broker.Id} is answered {response.Error}", () =>
             {
-                leader.RaiseMinInSyncReplicas(GetMinInSync(_history[_random.Next(Math.Max(heard, _heard[broker.Id]), _history.Count)]));
+                leader.RaiseMinInSyncReplicas(
+                    GetMinInSync(_history[_random.Next(Math.Max(heard, _heard[broker.Id]), _history.Count)]));
                 leader.OnResponse(proposal, response, _nowMs);
                 broker.LearnHighWatermark();
             });
@@ -348,7 +367,12 @@ internal sealed class EligibleLeadersRun
         {
             Resources =
             [
-                new() { ResourceType = (sbyte)resource.Type, ResourceName = resource.Name, Configs = [new() { Name = MinInSync, Value = minInSync }] }
+                new()
+                {
+                    ResourceType = (sbyte)resource.Type,
+                    ResourceName = resource.Name,
+                    Configs = [new() { Name = MinInSync, Value = minInSync }],
+                }
             ],
         };
         Commit(AlterConfigsDecision.Decide(Image, request, _context).Records);
@@ -356,9 +380,15 @@ internal sealed class EligibleLeadersRun
 
     private void Reassign()
     {
-        List<int>? target = _random.Next(5) == 0 ? null : [.. Enumerable.Range(1, 4).OrderBy(_ => _random.Next()).Take(_random.Next(1, 5))];
-        RunStep($"moved to {(target is null ? "where it was" : string.Join(',', target))}", () => Commit(AlterPartitionReassignmentsDecision.Decide(
-            Image, new() { Topics = [new() { Name = Topic, Partitions = [new() { Replicas = target }] }] }, _context).Records));
+        List<int>? target = _random.Next(5) == 0
+            ? null
+            : [.. Enumerable.Range(1, 4).OrderBy(_ => _random.Next()).Take(_random.Next(1, 5))];
+        RunStep(
+            $"moved to {(target is null ? "where it was" : string.Join(',', target))}",
+            () => Commit(AlterPartitionReassignmentsDecision.Decide(
+                Image,
+                new() { Topics = [new() { Name = Topic, Partitions = [new() { Replicas = target }] }] },
+                _context).Records));
     }
 
     private void Commit(IReadOnlyCollection<IMessage> records)
@@ -376,7 +406,9 @@ internal sealed class EligibleLeadersRun
         }
 
         _history.Add(delta.Apply(_history.Count, epoch: 1));
-        if (previous is not null && Partition.Leader != previous.Leader && Partition.Leader != PartitionRegistration.NoLeader)
+        if (previous is not null
+            && Partition.Leader != previous.Leader
+            && Partition.Leader != PartitionRegistration.NoLeader)
         {
             RecordElection(previous);
         }
@@ -397,7 +429,8 @@ internal sealed class EligibleLeadersRun
         }
     }
 
-    private int GetMinInSync(MetadataImage image) => int.Parse(_configs.TopicValue(image, Topic, MinInSync)!, CultureInfo.InvariantCulture);
+    private int GetMinInSync(MetadataImage image) =>
+        int.Parse(_configs.TopicValue(image, Topic, MinInSync)!, CultureInfo.InvariantCulture);
 
     private static PartitionRegistration? FindPartition(MetadataImage image) => image.FindTopic(Topic)?.Partitions[0];
 }

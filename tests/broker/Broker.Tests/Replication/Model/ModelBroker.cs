@@ -4,7 +4,8 @@ using Milena.Replication;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// One broker's replica in a model: a log of records that are known by the epoch they were written in and a number, and its leader's arithmetic.
+/// One broker's replica in a model: a log of records that are known by the epoch they were written in and a number, and
+/// its leader's arithmetic.
 /// </summary>
 internal sealed class ModelBroker(int id)
 {
@@ -27,7 +28,9 @@ internal sealed class ModelBroker(int id)
     /// <summary>As in the marker of its log directory, -1 without one.</summary>
     public long CleanEpoch { get; set; } = -1;
 
-    /// <summary>The broker has crashed and not registered since, so the cluster does not know of any data loss.</summary>
+    /// <summary>
+    /// The broker has crashed and not registered since, so the cluster does not know of any data loss.
+    /// </summary>
     public bool MayLack { get; set; }
 
     /// <summary>The metadata as far as this broker has heard.</summary>

@@ -39,7 +39,9 @@ public sealed class SharePartitionModelTests
         private readonly bool _isStrict = random.Next(2) == 0;
         private readonly List<LogBatch> _log = [];
 
-        /// <summary>By record: how often it was given out since its leader last knew, whose it is, and until when.</summary>
+        /// <summary>
+        /// By record: how often it was given out since its leader last knew, whose it is, and until when.
+        /// </summary>
         private readonly Dictionary<long, (string Member, long UntilMs)> _hands = [];
         private readonly Dictionary<long, int> _deliveries = [];
         private readonly HashSet<long> _accepted = [];
@@ -106,7 +108,9 @@ public sealed class SharePartitionModelTests
                 foreach (var range in Fetch("member-0", 50))
                 {
                     Assert.Equal(
-                        ErrorCode.None, _partition.Acknowledge("member-0", [new(range.First, range.Last, [(sbyte)AcknowledgeType.Accept])], _nowMs));
+                        ErrorCode.None,
+                        _partition.Acknowledge(
+                            "member-0", [new(range.First, range.Last, [(sbyte)AcknowledgeType.Accept])], _nowMs));
                     Accept(range.First, range.Last);
                 }
 
@@ -114,7 +118,8 @@ public sealed class SharePartitionModelTests
                 CheckInvariants();
             }
 
-            foreach (var offset in _log.Where(batch => batch.HasRecords).SelectMany(batch => Offsets(batch.First, batch.Last)))
+            foreach (var offset in _log.Where(batch => batch.HasRecords)
+                .SelectMany(batch => Offsets(batch.First, batch.Last)))
             {
                 Assert.True(IsAccountedFor(offset), $"Record {offset} is lost.");
             }
@@ -162,9 +167,12 @@ public sealed class SharePartitionModelTests
                 foreach (var offset in Offsets(range.First, range.Last))
                 {
                     Assert.Contains(_log, batch => batch.HasRecords && batch.First <= offset && batch.Last >= offset);
-                    Assert.False(_hands.TryGetValue(offset, out var hand) && hand.UntilMs > _nowMs, $"Record {offset} is in two hands.");
+                    Assert.False(
+                        _hands.TryGetValue(offset, out var hand) && hand.UntilMs > _nowMs,
+                        $"Record {offset} is in two hands.");
                     var archived = _limits.KeepsDeadLetters ? _inQueue : _rejected;
-                    Assert.False(_accepted.Contains(offset) || archived.Contains(offset), $"Record {offset} has returned.");
+                    Assert.False(
+                        _accepted.Contains(offset) || archived.Contains(offset), $"Record {offset} has returned.");
                     _hands[offset] = (member, _nowMs + _limits.LockMs);
                     _deliveries[offset] = _deliveries.GetValueOrDefault(offset) + 1;
                     Assert.InRange(range.DeliveryCount, 1, _limits.MaxDeliveries);
@@ -177,7 +185,8 @@ public sealed class SharePartitionModelTests
 
         private void AcknowledgeRandomRange(string member)
         {
-            var acquired = _partition.Flight.Where(range => range.State == DeliveryState.Acquired && range.Member == member).ToList();
+            var acquired = _partition.Flight.Where(
+                range => range.State == DeliveryState.Acquired && range.Member == member).ToList();
             if (acquired.Count == 0)
             {
                 return;
@@ -189,7 +198,8 @@ public sealed class SharePartitionModelTests
             var types = random.Next(2) == 0
                 ? [(sbyte)random.Next(1, 5)]
                 : Offsets(first, last).Select(_ => (sbyte)random.Next(1, 5)).ToArray();
-            Assert.Equal(ErrorCode.InvalidRecordState, _partition.Acknowledge("another", [new(first, last, types)], _nowMs));
+            Assert.Equal(
+                ErrorCode.InvalidRecordState, _partition.Acknowledge("another", [new(first, last, types)], _nowMs));
             Assert.Equal(ErrorCode.None, _partition.Acknowledge(member, [new(first, last, types)], _nowMs));
             foreach (var offset in Offsets(first, last))
             {
@@ -235,13 +245,19 @@ public sealed class SharePartitionModelTests
             }
         }
 
-        /// <summary>As the share coordinator does it, and a dead-letter topic that takes a step to respond, and often stops short.</summary>
+        /// <summary>
+        /// As the share coordinator does it, and a dead-letter topic that takes a step to respond, and often stops
+        /// short.
+        /// </summary>
         private void PersistState()
         {
             if (_letters.Count > 0)
             {
-                var end = random.Next(2) == 0 ? long.MaxValue : random.NextInt64(_letters[0].First, _letters[^1].Last + 1);
-                _inQueue.UnionWith(_letters.SelectMany(letter => Offsets(letter.First, letter.Last)).Where(offset => offset < end));
+                var end = random.Next(2) == 0
+                    ? long.MaxValue
+                    : random.NextInt64(_letters[0].First, _letters[^1].Last + 1);
+                _inQueue.UnionWith(
+                    _letters.SelectMany(letter => Offsets(letter.First, letter.Last)).Where(offset => offset < end));
                 _partition.SettleDeadLetters(_letters, end, _nowMs);
             }
 
@@ -249,7 +265,8 @@ public sealed class SharePartitionModelTests
             if (_partition.TakeChanges() is { } change)
             {
                 Assert.True(StateBatches.AreInOrder(change.Batches));
-                _written = (change.StartOffset, StateBatches.Merge(_written.Batches, change.Batches, change.StartOffset));
+                _written = (change.StartOffset,
+                    StateBatches.Merge(_written.Batches, change.Batches, change.StartOffset));
             }
         }
 
@@ -274,11 +291,15 @@ public sealed class SharePartitionModelTests
 
             Assert.Equal(next, _partition.EndOffset);
             Assert.True(_partition.EndOffset <= LogEnd);
-            foreach (var (offset, hand) in _hands.Where(hand => hand.Value.UntilMs > _nowMs && hand.Key >= _partition.StartOffset))
+            foreach (var (offset, hand) in _hands.Where(
+                hand => hand.Value.UntilMs > _nowMs && hand.Key >= _partition.StartOffset))
             {
                 Assert.Contains(
                     _partition.Flight,
-                    range => range.First <= offset && range.Last >= offset && range.State == DeliveryState.Acquired && range.Member == hand.Member);
+                    range => range.First <= offset
+                        && range.Last >= offset
+                        && range.State == DeliveryState.Acquired
+                        && range.Member == hand.Member);
             }
         }
     }

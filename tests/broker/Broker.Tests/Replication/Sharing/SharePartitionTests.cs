@@ -39,7 +39,8 @@ public sealed class SharePartitionTests
         var accepted = new HashSet<long>();
         for (var crash = 0; crash < 100 && partition.StartOffset < 10; crash++)
         {
-            while (partition.NextOffset(0) is { } from and < 10 && partition.Acquire("a", from, Ten, 10, isStrict: true, nowMs: 0) is [.. var taken])
+            while (partition.NextOffset(0) is { } from and < 10
+                && partition.Acquire("a", from, Ten, 10, isStrict: true, nowMs: 0) is [.. var taken])
             {
                 if (taken.Exists(range => range.First <= 4 && range.Last >= 4))
                 {
@@ -51,7 +52,9 @@ public sealed class SharePartitionTests
                 foreach (var range in taken)
                 {
                     partition.Acknowledge("a", [new(range.First, range.Last, [1])], 0);
-                    accepted.UnionWith(Enumerable.Range((int)range.First, (int)(range.Last - range.First) + 1).Select(offset => (long)offset));
+                    accepted.UnionWith(
+                        Enumerable.Range((int)range.First, (int)(range.Last - range.First) + 1)
+                            .Select(offset => (long)offset));
                 }
             }
         }

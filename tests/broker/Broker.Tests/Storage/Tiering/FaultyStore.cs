@@ -80,7 +80,10 @@ internal sealed class FaultyStore(Random random) : ITierStore
 
     private void FailSometimes()
     {
-        if (PickFault(1) == 0) throw new IOException("no response");
+        if (PickFault(1) == 0)
+        {
+            throw new IOException("no response");
+        }
     }
 
     private int PickFault(int kinds) => random.Next(10) < Faults ? random.Next(kinds) : -1;

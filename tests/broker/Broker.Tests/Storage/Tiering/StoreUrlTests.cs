@@ -7,7 +7,9 @@ namespace Milena.Broker.Tests.Storage.Tiering;
 
 public sealed class StoreUrlTests
 {
-    /// <summary>The list is taken for an object then, which is missing: http://minio:9000/bucket/bucket?list-type=2.</summary>
+    /// <summary>
+    /// The list is taken for an object then, which is missing: http://minio:9000/bucket/bucket?list-type=2.
+    /// </summary>
     [Fact]
     public async Task Is_failure_that_is_reported()
     {
@@ -25,7 +27,8 @@ public sealed class StoreUrlTests
             Retries = 0
         };
         var store = new BucketTierStore(new S3Bucket(settings, new S3SettingNames("", "", "", "")));
-        using var watched = new WatchedTierStore(store, () => { }, Wait.Timeout, TimeProvider.System, NullLogger.Instance);
+        using var watched =
+            new WatchedTierStore(store, () => { }, Wait.Timeout, TimeProvider.System, NullLogger.Instance);
         await Assert.ThrowsAsync<TierStoreException>(() => watched.CheckAsync(default));
         Assert.NotNull(watched.Failure);
     }

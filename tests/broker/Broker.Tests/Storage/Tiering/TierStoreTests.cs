@@ -57,7 +57,8 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     {
         using var bucket = await server.CreateBucketAsync();
         await using var proxy = await Connectors.Tests.S3.FaultyStore.StartAsync(bucket.Url);
-        proxy.Fault = (_, path) => path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null;
+        proxy.Fault = (_, path) =>
+            path.Contains("partNumber=2", StringComparison.Ordinal) ? (500, "InternalError") : null;
         using var store = CreateStore(bucket.Name, proxy.Url);
         await Assert.ThrowsAsync<StoreException>(() => PutAsync(store, "a/large", new byte[Large]));
         Assert.Contains(proxy.Requests, request => request.Contains("partNumber=1", StringComparison.Ordinal));
@@ -69,7 +70,8 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     public Task A_folder_that_is_away_is_notified_of_once()
     {
         var away = _folder + ".away";
-        return CheckAsync(new FolderTierStore(_folder), () => Directory.Move(_folder, away), () => Directory.Move(away, _folder));
+        return CheckAsync(
+            new FolderTierStore(_folder), () => Directory.Move(_folder, away), () => Directory.Move(away, _folder));
     }
 
     [SkippableTheory]
@@ -87,7 +89,8 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
             {
                 proxy.Gate = failure == "is silent" ? gate.Task : proxy.Gate;
                 proxy.Fault = (_, path) =>
-                    failure == "is silent" || (failure == "lists alone" && path.Contains("list-type", StringComparison.Ordinal))
+                    failure == "is silent"
+                        || (failure == "lists alone" && path.Contains("list-type", StringComparison.Ordinal))
                         ? null
                         : (503, "SlowDown");
             },
@@ -99,16 +102,22 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
             isAway: failure != "lists alone");
     }
 
-    /// <summary>Many partitions ask at once for what they have in the store, while it is away and when it is back.</summary>
+    /// <summary>
+    /// Many partitions ask at once for what they have in the store, while it is away and when it is back.
+    /// </summary>
     private static async Task CheckAsync(ITierStore store, Action breakIt, Action repair, bool isAway = true)
     {
         var log = new Lines();
         // A store that must not count as away gets all the time that a busy machine needs.
-        using var watched = new WatchedTierStore(store, () => { }, isAway ? TimeSpan.FromSeconds(1) : Wait.Timeout, TimeProvider.System, log);
+        using var watched = new WatchedTierStore(
+            store, () => { }, isAway ? TimeSpan.FromSeconds(1) : Wait.Timeout, TimeProvider.System, log);
         await PutAsync(store, "a/0", [1]);
         breakIt();
         await Task.WhenAll(
-            Enumerable.Range(0, 20).Select(_ => Assert.ThrowsAsync<TierStoreException>(() => watched.ReadAsync("a/0", 0, new byte[1], default))));
+            Enumerable.Range(0, 20)
+                .Select(
+                    _ => Assert.ThrowsAsync<TierStoreException>(
+                        () => watched.ReadAsync("a/0", 0, new byte[1], default))));
         await Record.ExceptionAsync(() => watched.CheckAsync(default));
         Assert.NotNull(watched.Failure);
         Assert.Equal(isAway, watched.IsUnreachable);
@@ -131,7 +140,8 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
         Assert.Contains("can be used again", log.All.Last(), StringComparison.Ordinal);
     }
 
-    private static Task PutAsync(ITierStore store, string name, byte[] bytes) => store.PutAsync(name, new MemoryStream(bytes), default);
+    private static Task PutAsync(ITierStore store, string name, byte[] bytes) =>
+        store.PutAsync(name, new MemoryStream(bytes), default);
 
     private static BucketTierStore CreateStore(string bucket, string url) => new(new S3Bucket(
         new S3Settings

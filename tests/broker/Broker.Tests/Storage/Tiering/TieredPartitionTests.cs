@@ -6,7 +6,9 @@ using Milena.Tier;
 
 namespace Milena.Broker.Tests.Storage.Tiering;
 
-/// <summary>A log of which only the newest segments are on the disk holds the same records as one that keeps them all.</summary>
+/// <summary>
+/// A log of which only the newest segments are on the disk holds the same records as one that keeps them all.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class TieredPartitionTests
 {
@@ -61,7 +63,12 @@ public sealed class TieredPartitionTests
                     break;
                 default:
                     // An unclean election: the next leader lacks some of what was committed and copied.
-                    if (random.Next(3) == 0) fixture.Log.TruncateTo(random.NextInt64(fixture.Log.LogStartOffset, fixture.Log.LogEndOffset + 1));
+                    if (random.Next(3) == 0)
+                    {
+                        fixture.Log.TruncateTo(
+                            random.NextInt64(fixture.Log.LogStartOffset, fixture.Log.LogEndOffset + 1));
+                    }
+
                     fixture.Log.Flush();
                     ChangeLeader();
                     break;
@@ -69,11 +76,17 @@ public sealed class TieredPartitionTests
         }
 
         store.Faults = 0;
-        Assert.Equal(kept.Values.SelectMany(bytes => bytes), await ReadAllAsync(fixture.Log, await OpenAsync(store, fixture, epoch)));
+        Assert.Equal(
+            kept.Values.SelectMany(bytes => bytes),
+            await ReadAllAsync(fixture.Log, await OpenAsync(store, fixture, epoch)));
 
         void ChangeLeader()
         {
-            foreach (var lost in kept.Keys.Where(offset => offset >= fixture.Log.LogEndOffset).ToList()) kept.Remove(lost);
+            foreach (var lost in kept.Keys.Where(offset => offset >= fixture.Log.LogEndOffset).ToList())
+            {
+                kept.Remove(lost);
+            }
+
             tier = null;
             fixture.Log.AssignLeaderEpoch(++epoch);
         }
@@ -84,7 +97,11 @@ public sealed class TieredPartitionTests
             try
             {
                 tier ??= await OpenAsync(store, fixture, epoch);
-                while (await tier.CopyNextAsync(fixture.Log, fixture.Log.RecoveryPoint, CancellationToken.None)) ;
+                while (await tier.CopyNextAsync(fixture.Log, fixture.Log.RecoveryPoint, CancellationToken.None))
+                {
+                    ;
+                }
+
                 await tier.ExpireAsync(fixture.Log, CancellationToken.None);
             }
             catch (Exception e) when (store.Faults > 0 && e is IOException or TimeoutException or InvalidDataException)
@@ -99,14 +116,18 @@ public sealed class TieredPartitionTests
     {
         var fixture = new LogFixture(Settings);
         fixture.Append(Batches.Plain(3, timestampMs: fixture.Time.NowMs));
-        fixture.Append(Batches.Idempotent(7, 0, 0, records: 2, transactional: true, timestampMs: fixture.Time.NowMs + 100));
-        fixture.Append(Batches.Marker(7, 0, commit: false, timestampMs: fixture.Time.NowMs + 100), origin: AppendOrigin.Coordinator);
+        fixture.Append(
+            Batches.Idempotent(7, 0, 0, records: 2, transactional: true, timestampMs: fixture.Time.NowMs + 100));
+        fixture.Append(
+            Batches.Marker(7, 0, commit: false, timestampMs: fixture.Time.NowMs + 100),
+            origin: AppendOrigin.Coordinator);
         fixture.Append(Batches.Plain(1, timestampMs: fixture.Time.NowMs + 200));
         var tier = await MoveAllAsync(fixture, new FaultyStore(fixture.Random));
         var found = await ReadAsync(tier, 0, fixture.Log.LogStartOffset);
         Assert.Equal((7, 3), (Assert.Single(found.Aborted).ProducerId, found.Aborted[0].FirstOffset));
         Assert.Empty((await ReadAsync(tier, 6, fixture.Log.LogStartOffset)).Aborted);
-        var late = await tier.FindByTimestampAsync(fixture.Time.NowMs - Day + 101, fixture.Log.LogStartOffset, CancellationToken.None);
+        var late = await tier.FindByTimestampAsync(
+            fixture.Time.NowMs - Day + 101, fixture.Log.LogStartOffset, CancellationToken.None);
         Assert.Equal(4, late.Offset);
     }
 
@@ -115,7 +136,11 @@ public sealed class TieredPartitionTests
     {
         var fixture = new LogFixture(Settings with { RetentionMs = 3 * Day });
         var store = new FaultyStore(fixture.Random);
-        for (var i = 0; i < 10; i++) fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
+        for (var i = 0; i < 10; i++)
+        {
+            fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
+        }
+
         var tier = await MoveAllAsync(fixture, store);
         Assert.Equal(0, tier.StartOffset(fixture.Log.LogStartOffset));
         await tier.ExpireAsync(fixture.Log, CancellationToken.None);
@@ -135,16 +160,28 @@ public sealed class TieredPartitionTests
     {
         var fixture = new LogFixture(Settings);
         var store = new FaultyStore(fixture.Random);
-        for (var i = 0; i < 10; i++) fixture.Append(Batches.Plain(5, 40, fixture.Time.NowMs));
+        for (var i = 0; i < 10; i++)
+        {
+            fixture.Append(Batches.Plain(5, 40, fixture.Time.NowMs));
+        }
+
         var before = await MoveAllAsync(fixture, store);
         TierStart[] marks = [new(2, before.LeaderEpoch), new(offset, before.LeaderEpoch)];
-        foreach (var mark in marks) store.Objects[mark.Name(TierObject.FolderOf(Topic, 0))] = [0];
-        await (await OpenAsync(store, fixture, before.LeaderEpoch + 1)).ExpireAsync(fixture.Log, CancellationToken.None);
+        foreach (var mark in marks)
+        {
+            store.Objects[mark.Name(TierObject.FolderOf(Topic, 0))] = [0];
+        }
+
+        await (await OpenAsync(store, fixture, before.LeaderEpoch + 1))
+            .ExpireAsync(fixture.Log, CancellationToken.None);
         Assert.Equal(1 + (2 * before.Map.Parts.Count(part => part.To > offset)), store.Objects.Count);
         var tier = await OpenAsync(store, fixture, before.LeaderEpoch + 2);
         Assert.Equal(offset, tier.StartOffset(50));
         Assert.Null(tier.Read(offset - 1, 50, 1000, atLeastOneBatch: true));
-        for (var at = offset; at < 50; at++) Assert.False((await ReadAsync(tier, at, 50)).Records.IsEmpty);
+        for (var at = offset; at < 50; at++)
+        {
+            Assert.False((await ReadAsync(tier, at, 50)).Records.IsEmpty);
+        }
     }
 
     [Fact]
@@ -153,7 +190,10 @@ public sealed class TieredPartitionTests
         var fixture = new LogFixture(Settings);
         var store = new FaultyStore(fixture.Random);
         fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
-        store.Objects[new TierObject(0, 5, 0, 0, fixture.Time.NowMs, 1).RecordsName(TierObject.FolderOf(Topic, 0))] = [0];
+        store.Objects[new TierObject(0, 5, 0, 0, fixture.Time.NowMs, 1).RecordsName(TierObject.FolderOf(Topic, 0))] =
+        [
+            0,
+        ];
         var tier = await OpenAsync(store, fixture, 0);
         fixture.Log.AdvanceLogStartOffset(3);
         await tier.ExpireAsync(fixture.Log, CancellationToken.None);
@@ -179,7 +219,11 @@ public sealed class TieredPartitionTests
         fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
         var tier = await MoveAllAsync(fixture, store);
         log.UpdateSettings(log.Settings with { RemoteLogCopyDisable = true });
-        for (var i = 0; i < 5; i++) fixture.Append(Batches.Plain(1, 400, fixture.Time.NowMs));
+        for (var i = 0; i < 5; i++)
+        {
+            fixture.Append(Batches.Plain(1, 400, fixture.Time.NowMs));
+        }
+
         Assert.False(await tier.CopyNextAsync(log, log.LogEndOffset, CancellationToken.None));
         Assert.Equal(5, tier.DeletableTo(log));
 
@@ -197,10 +241,18 @@ public sealed class TieredPartitionTests
     {
         var fixture = new LogFixture(Settings with { RetentionBytes = 3000 });
         var store = new FaultyStore(fixture.Random);
-        for (var i = 0; i < 20; i++) fixture.Append(Batches.Plain(1, 400, fixture.Time.NowMs));
+        for (var i = 0; i < 20; i++)
+        {
+            fixture.Append(Batches.Plain(1, 400, fixture.Time.NowMs));
+        }
+
         var tier = await MoveAllAsync(fixture, store);
         await tier.ExpireAsync(fixture.Log, CancellationToken.None);
-        Assert.InRange(store.Objects.Where(pair => pair.Key.EndsWith(".log", StringComparison.Ordinal)).Sum(pair => pair.Value.Length), 3000, 3600);
+        Assert.InRange(
+            store.Objects.Where(pair => pair.Key.EndsWith(".log", StringComparison.Ordinal))
+                .Sum(pair => pair.Value.Length),
+            3000,
+            3600);
     }
 
     /// <summary>Without a time after which records are deleted, nothing else would ever delete it.</summary>
@@ -209,7 +261,11 @@ public sealed class TieredPartitionTests
     {
         var fixture = new LogFixture(Settings with { RetentionBytes = 3000 });
         var store = new FaultyStore(fixture.Random);
-        for (var i = 0; i < 20; i++) fixture.Append(Batches.Plain(1, 400, fixture.Time.NowMs));
+        for (var i = 0; i < 20; i++)
+        {
+            fixture.Append(Batches.Plain(1, 400, fixture.Time.NowMs));
+        }
+
         var left = new TierObject(0, 1, 0, 0, fixture.Time.NowMs, 100).RecordsName(TierObject.FolderOf(Topic, 0));
         var newer = new TierObject(18, 19, 0, 0, fixture.Time.NowMs, 100).RecordsName(TierObject.FolderOf(Topic, 0));
         store.Objects[left] = store.Objects[$"{left}.{Guid.NewGuid():N}.part"] = store.Objects[newer] = new byte[100];
@@ -240,12 +296,15 @@ public sealed class TieredPartitionTests
         // The index, two single pieces, and three runs.
         Assert.Equal(6, store.Reads - before);
 
-        store.Objects.Single(pair => pair.Key.EndsWith(".log", StringComparison.Ordinal)).Value[(all.Length / pieces * 5) + 1000] ^= 1;
+        store.Objects.Single(pair => pair.Key.EndsWith(".log", StringComparison.Ordinal)).Value[(all.Length / pieces
+            * 5)
+            + 1000] ^= 1;
         tier = await OpenAsync(store, fixture, 0, 64 << 20);
         foreach (var offset in Enumerable.Range(0, pieces).Where(offset => offset != 5))
         {
             var found = await ReadAsync(tier, offset, pieces);
-            Assert.True(found.Records.Span.SequenceEqual(all.AsSpan(all.Length / pieces * offset, all.Length / pieces)));
+            Assert.True(
+                found.Records.Span.SequenceEqual(all.AsSpan(all.Length / pieces * offset, all.Length / pieces)));
         }
 
         Assert.True(tier.Read(5, pieces, 1, atLeastOneBatch: true)!.Value.Records.IsEmpty);
@@ -260,13 +319,18 @@ public sealed class TieredPartitionTests
         fixture.Time.AdvanceMs(Day);
         var end = fixture.Log.LogEndOffset;
         Assert.Equal(0, fixture.Log.DeleteExpiredSegments(tier.CopiedTo));
-        while (await tier.CopyNextAsync(fixture.Log, end, CancellationToken.None)) ;
+        while (await tier.CopyNextAsync(fixture.Log, end, CancellationToken.None))
+        {
+            ;
+        }
+
         fixture.Log.DeleteExpiredSegments(tier.CopiedTo);
         Assert.Equal((end, end), (tier.CopiedTo, fixture.Log.LogStartOffset));
         return tier;
     }
 
-    private static Task<TieredPartition> OpenAsync(FaultyStore store, LogFixture fixture, int epoch, int cacheBytes = 1 << 20)
+    private static Task<TieredPartition> OpenAsync(
+        FaultyStore store, LogFixture fixture, int epoch, int cacheBytes = 1 << 20)
     {
         var cache = new TierCache(cacheBytes, TimeProvider.System, NullLogger.Instance);
         var context = new TierContext(store, cache, fixture.Time, NullLogger.Instance);
@@ -297,8 +361,14 @@ public sealed class TieredPartitionTests
         {
             var found = tier.Read(offset, localStart, 1, atLeastOneBatch: true)
                 ?? throw new InvalidOperationException($"{offset} is not in the store.");
-            if (found.IsBehind || !found.Records.IsEmpty) return found;
-            Assert.True(TimeProvider.System.GetElapsedTime(began) < Wait.Timeout, $"Not within {Wait.Timeout}: the records at {offset}");
+            if (found.IsBehind || !found.Records.IsEmpty)
+            {
+                return found;
+            }
+
+            Assert.True(
+                TimeProvider.System.GetElapsedTime(began) < Wait.Timeout,
+                $"Not within {Wait.Timeout}: the records at {offset}");
             await Task.Yield();
         }
     }

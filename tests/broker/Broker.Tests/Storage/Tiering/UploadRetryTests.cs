@@ -21,13 +21,19 @@ public sealed class UploadRetryTests
             RetentionMs = LogSettings.Unlimited,
             FileDeleteDelayMs = 0,
         });
-        for (var i = 0; i < 10; i++) fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
+        for (var i = 0; i < 10; i++)
+        {
+            fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
+        }
+
         var store = new InterruptedStore(new FaultyStore(fixture.Random));
 
         // All is in the store, and the first leader does not know it.
         var first = await OpenAsync(store, fixture, 0);
-        store.AfterPut = name => name.EndsWith(".index", StringComparison.Ordinal) ? new TimeoutException("the response is lost") : null;
-        await Assert.ThrowsAsync<TimeoutException>(() => first.CopyNextAsync(fixture.Log, fixture.Log.LogEndOffset, CancellationToken.None));
+        store.AfterPut = name =>
+            name.EndsWith(".index", StringComparison.Ordinal) ? new TimeoutException("the response is lost") : null;
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => first.CopyNextAsync(fixture.Log, fixture.Log.LogEndOffset, CancellationToken.None));
         store.AfterPut = _ => null;
 
         // The next one is elected while the first begins again, which ends with its node.
@@ -35,7 +41,8 @@ public sealed class UploadRetryTests
         var second = await OpenAsync(store, fixture, 1);
         Assert.True(second.CopiedTo > 0);
         store.BeforePut = _ => new OperationCanceledException("the node ends");
-        await Record.ExceptionAsync(() => first.CopyNextAsync(fixture.Log, fixture.Log.LogEndOffset, CancellationToken.None));
+        await Record.ExceptionAsync(
+            () => first.CopyNextAsync(fixture.Log, fixture.Log.LogEndOffset, CancellationToken.None));
         store.BeforePut = _ => null;
 
         fixture.Time.AdvanceMs(1000);
@@ -49,7 +56,8 @@ public sealed class UploadRetryTests
     {
         var cache = new TierCache(1 << 20, TimeProvider.System, NullLogger.Instance);
         return TieredPartition.OpenAsync(
-            new TierContext(store, cache, fixture.Time, NullLogger.Instance), Topic, 0, epoch, fixture.Log, () => { }, CancellationToken.None);
+            new TierContext(store, cache, fixture.Time, NullLogger.Instance), Topic, 0, epoch, fixture.Log, () => { },
+            CancellationToken.None);
     }
 
     private sealed class InterruptedStore(ITierStore store) : ITierStore
@@ -60,15 +68,24 @@ public sealed class UploadRetryTests
 
         public async Task PutAsync(string name, Stream content, CancellationToken cancellation)
         {
-            if (BeforePut(name) is { } rejected) throw rejected;
+            if (BeforePut(name) is { } rejected)
+            {
+                throw rejected;
+            }
+
             await store.PutAsync(name, content, cancellation);
-            if (AfterPut(name) is { } lost) throw lost;
+            if (AfterPut(name) is { } lost)
+            {
+                throw lost;
+            }
         }
 
-        public Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation) =>
+        public Task<int> ReadAsync(
+            string name, long position, Memory<byte> destination, CancellationToken cancellation) =>
             store.ReadAsync(name, position, destination, cancellation);
 
-        public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) => store.ListAsync(prefix, cancellation);
+        public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) =>
+            store.ListAsync(prefix, cancellation);
 
         public Task DeleteAsync(string name, CancellationToken cancellation) => store.DeleteAsync(name, cancellation);
 

@@ -21,7 +21,8 @@ public sealed class SalesDb(DbContextOptions<SalesDb> options) : DbContext(optio
 {
     public DbSet<Sale> Sales => Set<Sale>();
 
-    protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddMilenaOutbox().AddMilenaInbox();
+    protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+        modelBuilder.AddMilenaOutbox().AddMilenaInbox();
 }
 
 /// <summary>Makes empty databases.</summary>
@@ -30,13 +31,17 @@ public sealed class DatabaseFixture : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-outbox-").FullName;
     private readonly Lazy<PostgreSqlServer> _postgreSql = new(() => new PostgreSqlServer());
 
-    public Action<DbContextOptionsBuilder> Sqlite(string name) => options => options.UseSqlite($"Data Source={_folder}/{name}.db;Pooling=false");
+    public Action<DbContextOptionsBuilder> Sqlite(string name) =>
+        options => options.UseSqlite($"Data Source={_folder}/{name}.db;Pooling=false");
 
     public Action<DbContextOptionsBuilder> PostgreSql(string name) => options =>
     {
-        Skip.If(!PostgreSqlServer.IsInstalled && Environment.GetEnvironmentVariable("CI") is null, "the package postgresql is missing");
+        Skip.If(
+            !PostgreSqlServer.IsInstalled && Environment.GetEnvironmentVariable("CI") is null,
+            "the package postgresql is missing");
         options.UseNpgsql(
-            $"Host=127.0.0.1;Port={_postgreSql.Value.Port};Username=postgres;Database={name}", server => server.EnableRetryOnFailure());
+            $"Host=127.0.0.1;Port={_postgreSql.Value.Port};Username=postgres;Database={name}",
+            server => server.EnableRetryOnFailure());
     };
 
     public void Dispose()
@@ -53,7 +58,9 @@ public sealed class DatabaseFixture : IDisposable
 /// <summary>Instances of an application that share a database and a topic of the test's own.</summary>
 public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFixture<DatabaseFixture>
 {
-    /// <summary>A relay gives a record up after a third of it, and would then send it twice. No stall is that long.</summary>
+    /// <summary>
+    /// A relay gives a record up after a third of it, and would then send it twice. No stall is that long.
+    /// </summary>
     protected static readonly TimeSpan Lease = TimeSpan.FromHours(1);
 
     private readonly TestSignal _written = new();
@@ -75,12 +82,16 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
 
     /// <param name="before">Gets the text of each command of the instance before the database does.</param>
     protected async Task<IHost> StartInstanceAsync(
-        Action<IServiceCollection>? more = null, Func<string, Task>? before = null, TimeProvider? time = null, bool hasRelay = true)
+        Action<IServiceCollection>? more = null,
+        Func<string, Task>? before = null,
+        TimeProvider? time = null,
+        bool hasRelay = true)
     {
         await Open().DisposeAsync();
         return await StartAsync(services =>
         {
-            services.AddLogging(logs => logs.SetMinimumLevel(LogLevel.Warning)).AddSingleton(time ?? TimeProvider.System);
+            services.AddLogging(logs => logs.SetMinimumLevel(LogLevel.Warning))
+                .AddSingleton(time ?? TimeProvider.System);
             services.AddMilenaClient(Address, options => options with { Time = TimeProvider.System });
             services.AddDbContext<SalesDb>(options => Connect(options.AddInterceptors(new Commands(before, _written))));
             if (hasRelay)
@@ -107,22 +118,29 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
         await database.SaveChangesAsync();
     }
 
-    /// <summary>Checks a condition after each UPDATE or DELETE of an instance, and after each change of a group or its offsets.</summary>
+    /// <summary>
+    /// Checks a condition after each UPDATE or DELETE of an instance, and after each change of a group or its offsets.
+    /// </summary>
     protected async Task WhenAsync(Func<SalesDb, Task<bool>> condition, string what)
     {
         await using var database = Open();
-        await Wait.WhenAsync(() => Task.WhenAny(_written.Next(), Node.Broker.NextChangeAsync()), () => condition(database), expected: what);
+        await Wait.WhenAsync(
+            () => Task.WhenAny(_written.Next(), Node.Broker.NextChangeAsync()),
+            () => condition(database),
+            expected: what);
     }
 
     protected Task WhenRowsAreAsync(int count) =>
-        WhenAsync(async database => await database.Set<OutboxRecord>().CountAsync() == count, $"the outbox has {count} rows");
+        WhenAsync(
+            async database => await database.Set<OutboxRecord>().CountAsync() == count, $"the outbox has {count} rows");
 
     /// <summary>All that the topic holds.</summary>
     protected async Task<List<ConsumedRecord<string, string>>> ReadAsync()
     {
         await using var consumer = Observer.CreateConsumer<string, string>([Name], group: null);
         var partitions = Enumerable.Range(0, await Observer.Producer.CountPartitionsAsync(Name, Deadline));
-        var count = (await consumer.EndOffsetsAsync([.. partitions.Select(index => new Model.TopicPartition(Name, index))], Deadline)).Values.Sum();
+        var count = (await consumer.EndOffsetsAsync(
+            [.. partitions.Select(index => new Model.TopicPartition(Name, index))], Deadline)).Values.Sum();
         List<ConsumedRecord<string, string>> records = [];
         while (records.Count < count)
         {
@@ -144,14 +162,20 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
         }
 
         public override async ValueTask<InterceptionResult<int>> NonQueryExecutingAsync(
-            DbCommand command, CommandEventData eventData, InterceptionResult<int> result, CancellationToken cancellationToken)
+            DbCommand command,
+            CommandEventData eventData,
+            InterceptionResult<int> result,
+            CancellationToken cancellationToken)
         {
             await (before?.Invoke(command.CommandText) ?? Task.CompletedTask);
             return result;
         }
 
         public override async ValueTask<InterceptionResult<DbDataReader>> ReaderExecutingAsync(
-            DbCommand command, CommandEventData eventData, InterceptionResult<DbDataReader> result, CancellationToken cancellationToken)
+            DbCommand command,
+            CommandEventData eventData,
+            InterceptionResult<DbDataReader> result,
+            CancellationToken cancellationToken)
         {
             await (before?.Invoke(command.CommandText) ?? Task.CompletedTask);
             return result;

@@ -17,7 +17,8 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
     {
         // The relay does not poll within this test, so only commits wake it.
         using var host =
-            await StartInstanceAsync(services => services.Configure<OutboxOptions>(options => options.PollInterval = TimeSpan.FromDays(1)));
+            await StartInstanceAsync(
+                services => services.Configure<OutboxOptions>(options => options.PollInterval = TimeSpan.FromDays(1)));
         using var trace = new Activity("sale").Start();
         foreach (var outcome in new[] { "rolled back", "committed" })
         {
@@ -26,7 +27,8 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             await database.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
             {
                 await using var transaction = await database.Database.BeginTransactionAsync();
-                await database.AddToOutboxAsync(Name, "", outcome, headers: [new("empty", []), new("none", null), new("größe", [1, 2])]);
+                await database.AddToOutboxAsync(
+                    Name, "", outcome, headers: [new("empty", []), new("none", null), new("größe", [1, 2])]);
                 await database.SaveChangesAsync();
                 await (outcome == "committed" ? transaction.CommitAsync() : transaction.RollbackAsync());
             });
@@ -51,7 +53,9 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
     {
         await Observer.Admin.CreateTopicAsync(Name, partitions: 3);
         var hosts = new[] { await StartInstanceAsync(), await StartInstanceAsync(), await StartInstanceAsync() };
-        var records = Enumerable.Range(0, 900).Select(number => (Key: (string?)$"key {number % 7}", Value: $"{number}")).ToList();
+        var records = Enumerable.Range(0, 900)
+            .Select(number => (Key: (string?)$"key {number % 7}", Value: $"{number}"))
+            .ToList();
         foreach (var some in records.Chunk(300))
         {
             await StoreAsync(some);
@@ -71,7 +75,9 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         await StoreAsync(("alice", "apples"), ("alice", "pears"));
         TaskCompletionSource dead = new(), end = new();
         using var first = await StartInstanceAsync(
-            before: command => command.StartsWith("DELETE", StringComparison.Ordinal) && dead.TrySetResult() ? end.Task : Task.CompletedTask);
+            before: command => command.StartsWith("DELETE", StringComparison.Ordinal) && dead.TrySetResult()
+                ? end.Task
+                : Task.CompletedTask);
         await dead.Task.WaitAsync(Deadline);
         await StoreAsync(("alice", "plums"));
 
@@ -79,7 +85,8 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         var time = new SteppedClock(DateTimeOffset.UtcNow.AddYears(1));
         var tries = 0;
         using var second = await StartInstanceAsync(time: time, before: command =>
-            Task.FromResult(command.StartsWith("UPDATE", StringComparison.Ordinal) ? Interlocked.Increment(ref tries) : 0));
+            Task.FromResult(
+                command.StartsWith("UPDATE", StringComparison.Ordinal) ? Interlocked.Increment(ref tries) : 0));
         await WhenAsync(_ => Task.FromResult(Volatile.Read(ref tries) >= 3), "the second relay asks for the lease");
         Assert.Equal(["apples", "pears"], await ValuesAsync());
         time.Advance(Lease);
@@ -102,16 +109,20 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         await Observer.Admin.CreateTopicAsync(Name, partitions: 1);
         await Observer.Admin.AlterConfigAsync(ConfigResource.Topic(Name), "max.message.bytes", "2000");
         await Node.WhenAsync(
-            async () => (await Observer.Admin.DescribeConfigsAsync(ConfigResource.Topic(Name)))["max.message.bytes"].Value == "2000",
+            async () => (await Observer.Admin.DescribeConfigsAsync(
+                ConfigResource.Topic(Name)))["max.message.bytes"].Value
+                == "2000",
             expected: "the broker knows the limit");
         // More records wait than a round reads.
         var behind = Enumerable.Range(0, 300).Select(number => ((string?)"alice", $"{number}")).ToList();
         await StoreAsync([("alice", new string('x', 5000)), .. behind, ("bob", "pears")]);
-        using var host = await StartInstanceAsync(services => services.AddHealthChecks().AddMilenaOutbox<SalesDb>(maxWait: TimeSpan.Zero));
+        using var host = await StartInstanceAsync(
+            services => services.AddHealthChecks().AddMilenaOutbox<SalesDb>(maxWait: TimeSpan.Zero));
 
         await WhenRowsAreAsync(301);
         Assert.Equal(["pears"], await ValuesAsync());
-        var health = (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["milena-outbox"];
+        var health =
+            (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["milena-outbox"];
         await using var database = Open();
         var rejected = await database.Set<OutboxRecord>().SingleAsync(row => row.Failures > 0);
         Assert.Equal(HealthStatus.Degraded, health.Status);
@@ -120,7 +131,9 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         await database.Set<OutboxRecord>().Where(row => row.Id == rejected.Id).ExecuteDeleteAsync();
         await WhenRowsAreAsync(0);
         Assert.Equal(["pears", .. behind.Select(entry => entry.Item2)], await ValuesAsync());
-        Assert.Equal(HealthStatus.Healthy, (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status);
+        Assert.Equal(
+            HealthStatus.Healthy,
+            (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status);
         await host.StopAsync();
     }
 
@@ -131,9 +144,12 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         Assert.Equal([true, true, false, true, false], await offsets.ToAsyncEnumerable().Select(
             async (int offset, CancellationToken _) => await SellAsync(Record(offset))).ToListAsync());
         Assert.True(await SellAsync(Record(5), "another group"));
-        Assert.True(await SellAsync(Record(5) with { Timestamp = DateTimeOffset.UtcNow, Value = "5 of the topic made again" }));
+        Assert.True(
+            await SellAsync(Record(5) with { Timestamp = DateTimeOffset.UtcNow, Value = "5 of the topic made again" }));
         KeyValuePair<string, byte[]?>[] copied = [new("outbox.id", "elsewhere/1"u8.ToArray())];
-        Assert.True(await SellAsync(Record(6) with { Headers = copied }) && await SellAsync(Record(7) with { Headers = copied }));
+        Assert.True(
+            await SellAsync(Record(6) with { Headers = copied })
+                && await SellAsync(Record(7) with { Headers = copied }));
 
         Assert.Equal(["5", "3", "4", "5", "5 of the topic made again", "6", "7"], await SoldAsync());
     }
@@ -163,7 +179,8 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
     {
         await using var database = Open();
         await using var other = Open();
-        // The other consumer closes its connection after it has found no row for the record. The first one commits only then.
+        // The other consumer closes its connection after it has found no row for the record. The first one commits only
+        // then.
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         other.Database.GetDbConnection().StateChange += (_, change) =>
         {
@@ -175,7 +192,9 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         Task<bool> second = null!;
         Assert.True(await database.HandleOnceAsync(Record(1), Name, () =>
         {
-            second = Task.Run(() => other.HandleOnceAsync(Record(1), Name, () => throw new InvalidOperationException("Handled twice.")));
+            second = Task.Run(
+                () => other.HandleOnceAsync(
+                    Record(1), Name, () => throw new InvalidOperationException("Handled twice.")));
             return asked.Task.WaitAsync(Deadline);
         }));
 
@@ -214,17 +233,21 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             Consumer = new ConsumerOptions { AutoCommitInterval = TimeSpan.FromMilliseconds(50) },
             RetryBackoff = TimeSpan.FromMilliseconds(10),
         };
-        using var host = await StartInstanceAsync(hasRelay: false, more: services => services.AddSingleton(Serdes.Json())
-            .AddMilenaInbox<SalesDb>(group: Name).AddMilenaInbox<SalesDb>(group: "another group")
-            .AddMilenaConsumer<string, string>($"{Name}-other", "another group", (_, _, _) => Task.CompletedTask)
-            .AddMilenaBatchConsumer<string, Sale>([Name], Name, SellAllAsync, options));
+        using var host = await StartInstanceAsync(
+            hasRelay: false, more: services => services.AddSingleton(Serdes.Json())
+                .AddMilenaInbox<SalesDb>(group: Name).AddMilenaInbox<SalesDb>(group: "another group")
+                .AddMilenaConsumer<string, string>($"{Name}-other", "another group", (_, _, _) => Task.CompletedTask)
+                .AddMilenaBatchConsumer<string, Sale>([Name], Name, SellAllAsync, options));
 
-        await WhenAsync(async database => (await CommittedAsync(Name)).Contains(18) && await database.Sales.CountAsync() >= 12, "all are handled");
+        await WhenAsync(
+            async database => (await CommittedAsync(Name)).Contains(18) && await database.Sales.CountAsync() >= 12,
+            "all are handled");
         await host.StopAsync();
         Assert.Equal(Enumerable.Range(0, 12).Select(number => $"{number:00}"), (await SoldAsync()).Order());
 
         // One record fails after saving, in its batch and then alone, which sends it to the retry topic.
-        async Task SellAllAsync(IReadOnlyList<ConsumedRecord<string, Sale>> records, IServiceProvider scope, CancellationToken stopping)
+        async Task SellAllAsync(
+            IReadOnlyList<ConsumedRecord<string, Sale>> records, IServiceProvider scope, CancellationToken stopping)
         {
             scope.GetRequiredService<SalesDb>().Sales.AddRange(records.Select(record => record.Value!));
             if (records.Any(record => record.Value!.Item == "02") && Interlocked.Increment(ref failures) <= 2)
@@ -242,7 +265,9 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         await SellAsync(Record(2));
         await using var database = Open();
         var longAgo = DateTimeOffset.UtcNow.AddDays(-15).ToUnixTimeMilliseconds();
-        await database.Set<InboxRecord>().Where(row => row.Offset == 1).ExecuteUpdateAsync(set => set.SetProperty(row => row.HandledAtMs, longAgo));
+        await database.Set<InboxRecord>()
+            .Where(row => row.Offset == 1)
+            .ExecuteUpdateAsync(set => set.SetProperty(row => row.HandledAtMs, longAgo));
 
         using var host = await StartInstanceAsync(services => services.AddMilenaInbox<SalesDb>(), hasRelay: false);
 
@@ -251,12 +276,14 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         await host.StopAsync();
     }
 
-    protected ConsumedRecord<string, string> Record(int offset) => new(Name, 0, offset, DateTimeOffset.UnixEpoch, "alice", $"{offset}", []);
+    protected ConsumedRecord<string, string> Record(int offset) =>
+        new(Name, 0, offset, DateTimeOffset.UnixEpoch, "alice", $"{offset}", []);
 
     private async Task<bool> SellAsync(ConsumedRecord<string, string> record, string? group = null)
     {
         await using var database = Open();
-        return await database.HandleOnceAsync(record, group ?? Name, () => database.Sales.AddAsync(new Sale { Item = record.Value! }).AsTask());
+        return await database.HandleOnceAsync(
+            record, group ?? Name, () => database.Sales.AddAsync(new Sale { Item = record.Value! }).AsTask());
     }
 
     protected async Task<List<string>> SoldAsync()
@@ -271,10 +298,11 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
     [Fact]
     public async Task An_inbox_for_a_group_without_a_hosted_consumer_fails_the_start()
     {
-        var error = await Assert.ThrowsAsync<OptionsValidationException>(() => StartInstanceAsync(hasRelay: false, more: services => services
-            .AddMilenaInbox<SalesDb>(group: "biling")
-            .AddMilenaConsumer<string, string>(Name, "shipping", (_, _, _) => Task.CompletedTask)
-            .AddMilenaConsumer<string, string>(Name, "billing", (_, _, _) => Task.CompletedTask)));
+        var error = await Assert.ThrowsAsync<OptionsValidationException>(
+            () => StartInstanceAsync(hasRelay: false, more: services => services
+                .AddMilenaInbox<SalesDb>(group: "biling")
+                .AddMilenaConsumer<string, string>(Name, "shipping", (_, _, _) => Task.CompletedTask)
+                .AddMilenaConsumer<string, string>(Name, "billing", (_, _, _) => Task.CompletedTask)));
         Assert.Contains("'biling'", error.Message, StringComparison.Ordinal);
         Assert.Contains("'billing', 'shipping'", error.Message, StringComparison.Ordinal);
     }
@@ -289,11 +317,13 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
             Assert.Equal(1, await database.Set<OutboxLease>().ExecuteDeleteAsync());
         }
 
-        using (var cutOff = await StartInstanceAsync(time: new SteppedClock(DateTimeOffset.UtcNow.AddYears(1)), more: services => services
-            .Configure<MilenaOptions>(options => options.Addresses = $"127.0.0.1:{FreePorts.One()}")
-            .Configure<OutboxOptions>(options => options.Lease = TimeSpan.FromSeconds(1))))
+        using (var cutOff = await StartInstanceAsync(
+            time: new SteppedClock(DateTimeOffset.UtcNow.AddYears(1)), more: services => services
+                .Configure<MilenaOptions>(options => options.Addresses = $"127.0.0.1:{FreePorts.One()}")
+                .Configure<OutboxOptions>(options => options.Lease = TimeSpan.FromSeconds(1))))
         {
-            await WhenAsync(database => database.Set<OutboxRecord>().AnyAsync(row => row.Error != null), "sending fails");
+            await WhenAsync(
+                database => database.Set<OutboxRecord>().AnyAsync(row => row.Error != null), "sending fails");
             await cutOff.StopAsync();
         }
 
@@ -307,7 +337,8 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
     public async Task No_record_overtakes_one_of_its_key_that_the_broker_rejects_in_the_middle_of_a_batch()
     {
         await Observer.Admin.CreateTopicAsync(Name, partitions: 1);
-        await StoreAsync(("alice", "a1"), ("alice", "a2"), ("alice", "a3"), ("alice", "a4"), ("bob", "b1"), ("bob", "b2"));
+        await StoreAsync(
+            ("alice", "a1"), ("alice", "a2"), ("alice", "a3"), ("alice", "a4"), ("bob", "b1"), ("bob", "b2"));
         await using var database = Open();
         var third = await database.Set<OutboxRecord>().OrderBy(row => row.Id).Skip(2).FirstAsync();
         var farAhead = DateTimeOffset.UtcNow.AddYears(1).ToUnixTimeMilliseconds();
@@ -326,16 +357,20 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
     public async Task Mistakes_are_named_at_once()
     {
         await using var database = Open();
-        await Assert.ThrowsAsync<ArgumentException>("topic", () => database.AddToOutboxAsync("new orders", "alice", "apples"));
+        await Assert.ThrowsAsync<ArgumentException>(
+            "topic", () => database.AddToOutboxAsync("new orders", "alice", "apples"));
         database.Sales.Add(new Sale());
         await Assert.ThrowsAsync<InvalidOperationException>(() => database.HandleOnceAsync(
             new ConsumedRecord<string, string>(Name, 0, 0, default, null, null, []), Name, () => Task.CompletedTask));
 
         var option = await Assert.ThrowsAsync<OptionsValidationException>(
-            () => StartInstanceAsync(services => services.Configure<OutboxOptions>(options => options.Lease = TimeSpan.Zero)));
+            () => StartInstanceAsync(
+                services => services.Configure<OutboxOptions>(options => options.Lease = TimeSpan.Zero)));
         Assert.Contains("Lease", option.Message, StringComparison.Ordinal);
         var model = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => StartAsync(services => services.AddMilenaClient(Address).AddDbContext<DbContext>(Connect).AddMilenaOutbox<DbContext>()));
+            () => StartAsync(
+                services =>
+                    services.AddMilenaClient(Address).AddDbContext<DbContext>(Connect).AddMilenaOutbox<DbContext>()));
         Assert.Contains("modelBuilder.AddMilenaOutbox()", model.Message, StringComparison.Ordinal);
     }
 
@@ -343,7 +378,8 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
 }
 
 [Trait("Set", "Full")]
-public sealed class PostgreSqlOutboxAndInboxTests(NodeFixture node, DatabaseFixture databases) : OutboxAndInboxTests(node)
+public sealed class PostgreSqlOutboxAndInboxTests(NodeFixture node, DatabaseFixture databases)
+    : OutboxAndInboxTests(node)
 {
     [SkippableFact]
     public async Task A_transaction_that_commits_after_one_with_higher_ids_is_sent_too()

@@ -10,18 +10,21 @@ public sealed class InterceptingTransport(Action<IResponseMessage> intercept) : 
 
     public bool RespondsInOrder => _transport.RespondsInOrder;
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         new Connection(await _transport.ConnectAsync(host, port, clientId, timeout, cancellation), intercept);
 
     public ValueTask DisposeAsync() => _transport.DisposeAsync();
 
-    private sealed class Connection(IBrokerConnection connection, Action<IResponseMessage> intercept) : IBrokerConnection
+    private sealed class Connection(IBrokerConnection connection, Action<IResponseMessage> intercept)
+        : IBrokerConnection
     {
         public bool IsClosed => connection.IsClosed;
 
         public short VersionOf(ApiKey key) => connection.VersionOf(key);
 
-        public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<Answer<T>> AskAsync<T>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
             var response = await connection.AskAsync<T>(key, request, timeout, cancellation);

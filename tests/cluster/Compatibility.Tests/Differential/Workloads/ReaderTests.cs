@@ -26,7 +26,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     public async Task The_client_reads_everything_with_any_limits(int seed)
     {
         await using var client = MilenaClient.Connect(node.Process.Address);
-        ConsumerOptions[] limits = [new(), new() { MaxPartitionBytes = 64 << 10, ReadCommitted = true }, new() { MaxBytes = 1 << 20 }];
+        ConsumerOptions[] limits =
+            [new(), new() { MaxPartitionBytes = 64 << 10, ReadCommitted = true }, new() { MaxBytes = 1 << 20 }];
         foreach (var topic in node.Topics(seed))
         {
             foreach (var options in limits)
@@ -44,7 +45,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         var cuts = 0;
         await using var transport = new InterceptingTransport(response =>
         {
-            var served = (response as FetchResponse)?.Responses.SelectMany(topic => topic.Partitions).Where(data => !data.Records.IsEmpty);
+            var served = (response as FetchResponse)?.Responses.SelectMany(topic => topic.Partitions)
+                .Where(data => !data.Records.IsEmpty);
             foreach (var data in served?.Skip(1) ?? [])
             {
                 // Within the header, or right after it.
@@ -55,7 +57,9 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         await using var client = MilenaClient.Connect(transport, node.Process.Address);
         foreach (var topic in node.Topics(seed))
         {
-            Assert.Equal(topic.Records(committed: false), await ReadAsync(client, topic, new ConsumerOptions { MaxBytes = 2 << 20 }));
+            Assert.Equal(
+                topic.Records(committed: false),
+                await ReadAsync(client, topic, new ConsumerOptions { MaxBytes = 2 << 20 }));
         }
 
         Assert.NotEqual(0, cuts);
@@ -84,7 +88,10 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         });
         var largest = 0;
         await using var transport = new InterceptingTransport(response => largest = Math.Max(
-            largest, (response as ShareFetchResponse)?.Responses.SelectMany(topic => topic.Partitions).Sum(data => data.Records.Length) ?? 0));
+            largest,
+            (response as ShareFetchResponse)?.Responses.SelectMany(topic => topic.Partitions)
+                .Sum(data => data.Records.Length)
+                ?? 0));
         await using var client = MilenaClient.Connect(transport, node.Process.Address);
         await using var consumer = client.CreateShareConsumer<string, string>(
             [.. topics.Select(topic => topic.Name)], group, new ShareConsumerOptions { MaxBytes = maxBytes });
@@ -107,9 +114,14 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     {
         foreach (var topic in node.Topics(seed))
         {
-            var output = await RunCommandAsync(node.Process, "consume", topic.Name, "--from", "earliest", "--output", "json", "--value-format", "text");
-            var records = output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)
-                .Select(json => StoredRecord.Of((int)json["partition"]!, (long)json["offset"]!, (string)json["key"]!, (string)json["value"]!));
+            var output = await RunCommandAsync(
+                node.Process, "consume", topic.Name, "--from", "earliest", "--output", "json", "--value-format",
+                "text");
+            var records = output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(line => JsonNode.Parse(line)!)
+                .Select(
+                    json => StoredRecord.Of(
+                        (int)json["partition"]!, (long)json["offset"]!, (string)json["key"]!, (string)json["value"]!));
             Assert.Equal(topic.Records(committed: false), StoredRecord.ByPartition(records));
         }
     }
@@ -118,7 +130,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     public async Task A_damaged_batch_fails_the_readers_of_its_topic_and_no_others()
     {
         var postgres = $"127.0.0.1:{FreePorts.One()}";
-        using var server = node.StartNode("--sql-listen", $"127.0.0.1:{FreePorts.One()}", "--postgres-listen", postgres);
+        using var server = node.StartNode(
+            "--sql-listen", $"127.0.0.1:{FreePorts.One()}", "--postgres-listen", postgres);
         var topic = new WrittenTopic(new Workload(Shape.Limits, seed: 1), server.Port, server.Data, hasTier: true);
         var segment = Path.Combine(server.Data, $"{topic.Name}-1", $"{0:D20}.log");
         using (var file = File.OpenHandle(segment, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
@@ -132,7 +145,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         Assert.Equal((1, ""), (exitCode, output));
         Assert.Contains($"{topic.Name}-1", errors, StringComparison.Ordinal);
         await using var database = CreateDataSource(postgres);
-        await using var columns = database.CreateCommand("SELECT count(*) FROM information_schema.columns WHERE column_name = 'v'");
+        await using var columns = database.CreateCommand(
+            "SELECT count(*) FROM information_schema.columns WHERE column_name = 'v'");
         Assert.Equal(1L, await columns.ExecuteScalarAsync());
         await using var select = database.CreateCommand($"SELECT sum(length(v)) FROM topics.{topic.Name}");
         var failure = await Assert.ThrowsAsync<PostgresException>(() => select.ExecuteScalarAsync());
@@ -147,14 +161,16 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         await client.Admin.CreateTopicAsync("jobs", partitions: 1);
         await client.SendAsync("jobs", "first", new string('a', 1000));
         await client.SendAsync("jobs", "second", "b");
-        using (var file = File.OpenHandle(Path.Combine(server.Data, "jobs-0", $"{0:D20}.log"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+        using (var file = File.OpenHandle(
+            Path.Combine(server.Data, "jobs-0", $"{0:D20}.log"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
         {
             RandomAccess.Write(file, "DAMAGE"u8, fileOffset: 70);
         }
 
         await RunCommandAsync(server, "config", "set", "group", "workers", "share.auto.offset.reset=earliest");
         await using var consumer = client.CreateShareConsumer<string, string>(["jobs"], "workers");
-        var failure = await Assert.ThrowsAsync<ClientException>(async () => await consumer.NextBatchAsync(_timeout.Token));
+        var failure =
+            await Assert.ThrowsAsync<ClientException>(async () => await consumer.NextBatchAsync(_timeout.Token));
         Assert.Equal(ErrorCode.CorruptMessage, failure.Code);
     }
 
@@ -167,10 +183,19 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         {
             foreach (var start in (RecordStart[])[RecordStart.Oldest, RecordStart.Newest])
             {
-                var query = new RecordQuery(topic.Name) { Start = start, MaxRecords = 10_000, ValueFormat = PartFormat.Text };
-                var page = await new TopicReader(client, registry: null).SearchAsync(query, cancellation: _timeout.Token);
-                var records = page.Records.Select(record => StoredRecord.Of(record.Partition, record.Offset, record.Key!.Text, record.Value!.Text));
-                Assert.Equal(topic.Records(committed: false), StoredRecord.ByPartition(start == RecordStart.Newest ? records.Reverse() : records));
+                var query = new RecordQuery(topic.Name)
+                {
+                    Start = start,
+                    MaxRecords = 10_000,
+                    ValueFormat = PartFormat.Text,
+                };
+                var page =
+                    await new TopicReader(client, registry: null).SearchAsync(query, cancellation: _timeout.Token);
+                var records = page.Records.Select(
+                    record => StoredRecord.Of(record.Partition, record.Offset, record.Key!.Text, record.Value!.Text));
+                Assert.Equal(
+                    topic.Records(committed: false),
+                    StoredRecord.ByPartition(start == RecordStart.Newest ? records.Reverse() : records));
             }
         }
     }
@@ -201,11 +226,14 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         var topics = node.Topics(seed);
         // The copy has other segments than its source, so its own cleaner would remove more.
         using var target = node.StartNode("--set", "log.cleaner.enable=false");
-        await RunCommandAsync(target, "mirror", "start", "source", "--from", node.Process.Address, "--topics", $"s{seed}_.*");
+        await RunCommandAsync(
+            target, "mirror", "start", "source", "--from", node.Process.Address, "--topics", $"s{seed}_.*");
         await using var client = MilenaClient.Connect(target.Address, new ClientOptions { AllowTopicCreation = false });
         foreach (var topic in topics)
         {
-            Assert.Equal(topic.Records(committed: true), await ReadAsync(client, topic, new ConsumerOptions { ReadCommitted = true }));
+            Assert.Equal(
+                topic.Records(committed: true),
+                await ReadAsync(client, topic, new ConsumerOptions { ReadCommitted = true }));
         }
     }
 
@@ -230,8 +258,10 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         Assert.True(created.IsSuccessStatusCode, await created.Content.ReadAsStringAsync());
         var expected = topics.SelectMany(topic => topic.Records(committed: true)).ToList();
         var bytes = expected.Sum(record => record.Length + 1L);
-        Wait.Until(() => File.Exists(file) && new FileInfo(file).Length >= bytes, () => $"the sink has written {bytes} bytes");
-        Assert.Equal(expected.Select(record => record.Crc).Order(), File.ReadLines(file).Select(StoredRecord.CrcOf).Order());
+        Wait.Until(
+            () => File.Exists(file) && new FileInfo(file).Length >= bytes, () => $"the sink has written {bytes} bytes");
+        Assert.Equal(
+            expected.Select(record => record.Crc).Order(), File.ReadLines(file).Select(StoredRecord.CrcOf).Order());
     }
 
     [Theory]
@@ -248,7 +278,8 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         {
             await using var count = database.CreateCommand($"SELECT count(*) FROM topics.{topic.Name}");
             Assert.Equal((long)topic.Records(committed: true).Count, await count.ExecuteScalarAsync());
-            await using var select = database.CreateCommand($"SELECT _partition, _offset, _key, _value FROM topics.{topic.Name}");
+            await using var select = database.CreateCommand(
+                $"SELECT _partition, _offset, _key, _value FROM topics.{topic.Name}");
             await using var rows = await select.ExecuteReaderAsync();
             var records = new List<StoredRecord>();
             while (await rows.ReadAsync())
@@ -273,10 +304,15 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
             var events = await http.GetStringAsync(
                 $"v3/clusters/{cluster}/topics/{topic.Name}/records?from=beginning&limit={expected.Count}&key_format=STRING&value_format=STRING");
             // The last event marks the end.
-            var records = events.Split('\n').Where(line => line.StartsWith("data:", StringComparison.Ordinal)).SkipLast(1)
+            var records = events.Split('\n')
+                .Where(line => line.StartsWith("data:", StringComparison.Ordinal))
+                .SkipLast(1)
                 .Select(line => JsonNode.Parse(line["data:".Length..])!)
                 .Select(json => StoredRecord.Of(
-                    (int)json["partition_id"]!, (long)json["offset"]!, (string)json["key"]!["data"]!, (string)json["value"]!["data"]!));
+                    (int)json["partition_id"]!,
+                    (long)json["offset"]!,
+                    (string)json["key"]!["data"]!,
+                    (string)json["value"]!["data"]!));
             Assert.Equal(expected, StoredRecord.ByPartition(records));
         }
     }
@@ -287,10 +323,13 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     private static async Task<string> RunCommandAsync(NodeProcess server, params string[] arguments) =>
         (await NodeProcess.RunAsync([.. arguments, "--server", server.Address])).EnsureSuccess();
 
-    private static async Task<List<StoredRecord>> ReadAsync(MilenaClient client, WrittenTopic topic, ConsumerOptions options)
+    private static async Task<List<StoredRecord>> ReadAsync(
+        MilenaClient client, WrittenTopic topic, ConsumerOptions options)
     {
         await using var consumer = client.CreateConsumer<string, string>(options: options);
-        consumer.Assign(Enumerable.Range(0, topic.Workload.Partitions).ToDictionary(partition => new TopicPartition(topic.Name, partition), _ => 0L));
+        consumer.Assign(
+            Enumerable.Range(0, topic.Workload.Partitions)
+                .ToDictionary(partition => new TopicPartition(topic.Name, partition), _ => 0L));
         var records = new List<StoredRecord>();
         var count = topic.Records(options.ReadCommitted).Count;
         using var timeout = new CancellationTokenSource(Wait.Timeout);
@@ -299,7 +338,9 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
             while (records.Count < count)
             {
                 var batch = await consumer.NextBatchAsync(timeout.Token);
-                records.AddRange(batch.Select(record => StoredRecord.Of(record.Partition, record.Offset, record.Key!, record.Value!)));
+                records.AddRange(
+                    batch.Select(
+                        record => StoredRecord.Of(record.Partition, record.Offset, record.Key!, record.Value!)));
             }
         }
         catch (OperationCanceledException)

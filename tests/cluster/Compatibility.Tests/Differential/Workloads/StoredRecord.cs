@@ -3,13 +3,17 @@ using Milena.Model;
 
 namespace Milena.Compatibility.Tests.Differential.Workloads;
 
-/// <summary>A record as it was written or read. Length and CRC stand for its value, so that a failure's message stays short.</summary>
+/// <summary>
+/// A record as it was written or read. Length and CRC stand for its value, so that a failure's message stays short.
+/// </summary>
 public sealed record StoredRecord(int Partition, long Offset, string Key, int Length, uint Crc)
 {
-    public static StoredRecord Of(int partition, long offset, string key, string value) => new(partition, offset, key, value.Length, CrcOf(value));
+    public static StoredRecord Of(int partition, long offset, string key, string value) =>
+        new(partition, offset, key, value.Length, CrcOf(value));
 
     public static uint CrcOf(string value) => Crc32C.Compute(Encoding.UTF8.GetBytes(value));
 
     /// <summary>Groups by partition, and keeps the order within each.</summary>
-    public static List<StoredRecord> ByPartition(IEnumerable<StoredRecord> records) => [.. records.OrderBy(record => record.Partition)];
+    public static List<StoredRecord> ByPartition(IEnumerable<StoredRecord> records) =>
+        [.. records.OrderBy(record => record.Partition)];
 }

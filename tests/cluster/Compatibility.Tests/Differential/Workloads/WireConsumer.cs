@@ -6,7 +6,10 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential.Workloads;
 
-/// <summary>Reads a topic to its end with seeded limits near the sizes of its batches, and checks each response against the size rules.</summary>
+/// <summary>
+/// Reads a topic to its end with seeded limits near the sizes of its batches, and checks each response against the size
+/// rules.
+/// </summary>
 public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, bool inSession)
 {
     private readonly Random _random = new(seed);
@@ -37,12 +40,16 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
         var started = Stopwatch.StartNew();
         for (var epoch = 0; !_offsets.SequenceEqual(topic.EndOffsets); epoch++)
         {
-            Assert.True(started.Elapsed < Wait.Timeout, $"{topic.Name} stalls at offsets {string.Join(", ", _offsets)}");
+            Assert.True(
+                started.Elapsed < Wait.Timeout, $"{topic.Name} stalls at offsets {string.Join(", ", _offsets)}");
             _random.Shuffle(named);
             var request = CreateFetchRequest(named, sessionId, inSession ? epoch : -1);
             var response = (FetchResponse)client.Ask(ApiKey.Fetch, version, request)!;
             Assert.Equal((ErrorCode.None, inSession), (response.ErrorCode, response.SessionId != 0));
-            var served = CheckAndConsumeResponse(response, Math.Min(request.MaxBytes, maxBytes), $"version {version}, fetch {epoch} of {request.MaxBytes} bytes");
+            var served = CheckAndConsumeResponse(
+                response,
+                Math.Min(request.MaxBytes, maxBytes),
+                $"version {version}, fetch {epoch} of {request.MaxBytes} bytes");
             named = inSession ? served : all;
             sessionId = response.SessionId;
         }
@@ -73,7 +80,9 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
             MinBytes = 1,
             MaxBytes = Math.Max(1, maxBytes),
             IsolationLevel = isolationLevel,
-            Topics = partitions.Length == 0 ? [] : [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [.. wanted] }],
+            Topics = partitions.Length == 0
+                ? []
+                : [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [.. wanted] }],
         };
     }
 
@@ -92,13 +101,16 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
         {
             var partition = data.PartitionIndex;
             var bytes = data.Records.Length;
-            var place = $"{fetch}, partition {partition} from {_offsets[partition]} within {_partitionLimits[partition]}";
+            var place =
+                $"{fetch}, partition {partition} from {_offsets[partition]} within {_partitionLimits[partition]}";
             Assert.True(data.ErrorCode == ErrorCode.None, $"{place}: {data.ErrorCode}");
             if (bytes > 0)
             {
-                var isWhole = RecordBatchHeader.TryRead(data.Records.Memory.Span, out var first) == ErrorCode.None && first.SizeInBytes <= bytes;
+                var isWhole = RecordBatchHeader.TryRead(data.Records.Memory.Span, out var first) == ErrorCode.None
+                    && first.SizeInBytes <= bytes;
                 Assert.True(isWhole, $"{place}: the first batch is cut after {bytes} bytes");
-                var limit = Math.Max(Math.Min(maxBytes, _partitionLimits[partition]), served.Count == 0 ? first.SizeInBytes : 0);
+                var limit = Math.Max(
+                    Math.Min(maxBytes, _partitionLimits[partition]), served.Count == 0 ? first.SizeInBytes : 0);
                 Assert.True(bytes <= limit, $"{place}: {bytes} bytes exceed {limit}");
                 served.Add(partition);
                 maxBytes -= bytes;
@@ -130,7 +142,8 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
             }
             else if (header.RecordCount > 0 && !aborted.Exists(IsOfBatch))
             {
-                Batches.Add((data.PartitionIndex, header.BaseOffset, header.LastOffset, header.RecordCount, header.Codec));
+                Batches.Add(
+                    (data.PartitionIndex, header.BaseOffset, header.LastOffset, header.RecordCount, header.Codec));
                 TakeRecords(data.PartitionIndex, header, rest[RecordBatchHeader.Size..header.SizeInBytes]);
             }
 
@@ -142,14 +155,19 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
     private void TakeRecords(int partition, RecordBatchHeader header, ReadOnlySpan<byte> payload)
     {
         PooledBytes? unpacked = null;
-        Assert.True(header.Codec == CompressionCodec.None || Compression.TryDecompress(header.Codec, payload, 1 << 24, out unpacked, out _));
+        Assert.True(
+            header.Codec == CompressionCodec.None
+                || Compression.TryDecompress(header.Codec, payload, 1 << 24, out unpacked, out _));
         using (unpacked)
         {
             var reader = new RecordReader(unpacked is null ? payload : unpacked.Span);
             while (reader.TryRead(out var record))
             {
                 _records.Add(StoredRecord.Of(
-                    partition, header.BaseOffset + record.OffsetDelta, Encoding.ASCII.GetString(record.Key), Encoding.ASCII.GetString(record.Value)));
+                    partition,
+                    header.BaseOffset + record.OffsetDelta,
+                    Encoding.ASCII.GetString(record.Key),
+                    Encoding.ASCII.GetString(record.Value)));
             }
         }
     }

@@ -5,10 +5,15 @@ namespace Milena.Compatibility.Tests.Differential.Workloads;
 
 public enum Shape
 {
-    /// <summary>Many partitions with one large record each. Even seeds have 64 of 900 kB, more than Java's default fetch holds.</summary>
+    /// <summary>
+    /// Many partitions with one large record each. Even seeds have 64 of 900 kB, more than Java's default fetch holds.
+    /// </summary>
     Wide,
 
-    /// <summary>Batches within a byte of readers' limits, of the rest of a segment, and of the largest batch that a topic accepts.</summary>
+    /// <summary>
+    /// Batches within a byte of readers' limits, of the rest of a segment, and of the largest batch that a topic
+    /// accepts.
+    /// </summary>
     Limits,
 
     /// <summary>Interleaved transactions across segments, half of them aborted.</summary>
@@ -67,7 +72,8 @@ public sealed class Workload
     public abstract record Step;
 
     /// <param name="Producer">The number of a transactional producer, or <see cref="NoProducer"/>.</param>
-    public sealed record Append(int Partition, int Producer, CompressionCodec Codec, (string Key, string Value)[] Records) : Step
+    public sealed record Append(
+        int Partition, int Producer, CompressionCodec Codec, (string Key, string Value)[] Records) : Step
     {
         public byte[] Build(long producerId = -1, short epoch = -1, int sequence = -1)
         {
@@ -104,7 +110,8 @@ public sealed class Workload
     {
         for (var partition = 0; partition < Partitions; partition++)
         {
-            _steps.Add(CreateBatchOfSize(partition, Seed % 2 == 0 ? 900_000 : _random.Next(70_000, 900_000), records: 1));
+            _steps.Add(
+                CreateBatchOfSize(partition, Seed % 2 == 0 ? 900_000 : _random.Next(70_000, 900_000), records: 1));
         }
     }
 
@@ -139,7 +146,12 @@ public sealed class Workload
             var append = isLarge
                 ? CreateBatchOfSize(i % Partitions, _random.Next(200_000, 400_000), records: _random.Next(1, 6))
                 : CreateBatchOfSize(_random.Next(Partitions), _random.Next(1000, 40_000), records: _random.Next(1, 12));
-            _steps.Add(append with { Producer = producer, Codec = isLarge ? CompressionCodec.None : (CompressionCodec)_random.Next(5) });
+            _steps.Add(
+                append with
+                {
+                    Producer = producer,
+                    Codec = isLarge ? CompressionCodec.None : (CompressionCodec)_random.Next(5),
+                });
             if (producer == NoProducer)
             {
                 continue;
@@ -157,14 +169,19 @@ public sealed class Workload
         _steps.AddRange(open.Select(producer => new EndTransaction(producer, Commit: false)));
     }
 
-    /// <summary>An uncompressed batch of this size. It may miss by a byte where a length needs a longer varint.</summary>
+    /// <summary>
+    /// An uncompressed batch of this size. It may miss by a byte where a length needs a longer varint.
+    /// </summary>
     private Append CreateBatchOfSize(int partition, int bytes, int records)
     {
         var start = _random.Next(SegmentBytes / 2);
         string Value(int index, int length) => $$"""{"v":"{{_letters.AsSpan(start + index, length)}}"}""";
         var length = bytes / (records + 1);
         var append = new Append(
-            partition, NoProducer, CompressionCodec.None, [.. Enumerable.Range(0, records).Select(index => (NextKey(), Value(index, length)))]);
+            partition,
+            NoProducer,
+            CompressionCodec.None,
+            [.. Enumerable.Range(0, records).Select(index => (NextKey(), Value(index, length)))]);
         for (var attempt = 0; attempt < 3; attempt++)
         {
             length = Math.Max(0, length + bytes - append.Build().Length);

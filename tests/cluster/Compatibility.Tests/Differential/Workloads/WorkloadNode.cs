@@ -2,14 +2,17 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential.Workloads;
 
-/// <summary>A node with all services that read topics, and with the workloads of each seed that a test asks for.</summary>
+/// <summary>
+/// A node with all services that read topics, and with the workloads of each seed that a test asks for.
+/// </summary>
 public sealed class WorkloadNode : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-workloads-");
     private readonly Dictionary<int, WrittenTopic[]> _topics = [];
 
     public WorkloadNode() => Process = StartNode(
-        "--rest-listen", Rest, "--connect-listen", Connect, "--sql-listen", FreeAddress(), "--postgres-listen", Postgres);
+        "--rest-listen", Rest, "--connect-listen", Connect, "--sql-listen", FreeAddress(), "--postgres-listen",
+        Postgres);
 
     public NodeProcess Process { get; }
 
@@ -34,7 +37,8 @@ public sealed class WorkloadNode : IDisposable
     public string NewFolder() => _folder.CreateSubdirectory(Path.GetRandomFileName()).FullName;
 
     /// <summary>Starts the single node of a new cluster, with a tiered storage of its own.</summary>
-    public NodeProcess StartNode(params string[] arguments) => new NodeProcess().Start([.. WrittenTopic.NodeArguments(NewFolder()), .. arguments]);
+    public NodeProcess StartNode(params string[] arguments) =>
+        new NodeProcess().Start([.. WrittenTopic.NodeArguments(NewFolder()), .. arguments]);
 
     public void Dispose()
     {

@@ -4,7 +4,10 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential.Workloads;
 
-/// <summary>The same workloads on Kafka and on Milena. Kafka's distribution has no tiered storage, so its tiered workload stays local.</summary>
+/// <summary>
+/// The same workloads on Kafka and on Milena. Kafka's distribution has no tiered storage, so its tiered workload stays
+/// local.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture<WorkloadTests.Brokers>
 {
@@ -44,8 +47,11 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
             // The README says why the responses of these two shapes may be divided differently.
             if (shape is not (Shape.Tiered or Shape.Compacted))
             {
-                var difference = expected.Transcript.Zip(actual.Transcript).FirstOrDefault(lines => lines.First != lines.Second);
-                Assert.True(expected.Transcript.SequenceEqual(actual.Transcript), $"Kafka:  {difference.First}\nMilena: {difference.Second}");
+                var difference = expected.Transcript.Zip(actual.Transcript)
+                    .FirstOrDefault(lines => lines.First != lines.Second);
+                Assert.True(
+                    expected.Transcript.SequenceEqual(actual.Transcript),
+                    $"Kafka:  {difference.First}\nMilena: {difference.Second}");
             }
         }
     }
@@ -65,14 +71,17 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
     public void A_fetch_does_not_wait_at_the_end_of_a_closed_segment()
     {
         var (kafka, milena) = brokers.Write(new Workload(Shape.Limits, seed: 101));
-        Assert.Equal(FetchAtLeast(FetchMaxBytes, brokers.KafkaPort, kafka, 1), FetchAtLeast(FetchMaxBytes, brokers.MilenaPort, milena, 1));
+        Assert.Equal(
+            FetchAtLeast(FetchMaxBytes, brokers.KafkaPort, kafka, 1),
+            FetchAtLeast(FetchMaxBytes, brokers.MilenaPort, milena, 1));
     }
 
     /// <summary>Lets the broker wait longer than the client does, so a fetch that waits fails.</summary>
     private static int[] FetchAtLeast(int bytes, int port, WrittenTopic topic, params int[] partitions)
     {
         using var client = new WireClient("127.0.0.1", port);
-        var wanted = partitions.Select(partition => new FetchRequest.FetchPartition { Partition = partition, PartitionMaxBytes = bytes });
+        var wanted = partitions.Select(
+            partition => new FetchRequest.FetchPartition { Partition = partition, PartitionMaxBytes = bytes });
         var response = (FetchResponse)client.Ask(ApiKey.Fetch, 12, new FetchRequest
         {
             MaxWaitMs = 600_000,
@@ -95,9 +104,15 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
             if (KafkaProcess.Libraries is not null)
             {
                 _kafka = new KafkaProcess(
-                    $"fetch.max.bytes={FetchMaxBytes}", "log.cleaner.backoff.ms=200", "transaction.state.log.num.partitions=1",
-                    "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", KafkaProcess.LongSession);
-                _milena = new NodeProcess().Start([.. WrittenTopic.NodeArguments(_tier.FullName), "--set", $"fetch.max.bytes={FetchMaxBytes}"]);
+                    $"fetch.max.bytes={FetchMaxBytes}",
+                    "log.cleaner.backoff.ms=200",
+                    "transaction.state.log.num.partitions=1",
+                    "transaction.state.log.replication.factor=1",
+                    "transaction.state.log.min.isr=1",
+                    KafkaProcess.LongSession);
+                _milena = new NodeProcess()
+                    .Start(
+                        [.. WrittenTopic.NodeArguments(_tier.FullName), "--set", $"fetch.max.bytes={FetchMaxBytes}"]);
             }
         }
 

@@ -32,7 +32,12 @@ public sealed class WrittenTopic
         Id = session.Topic(
             Name,
             workload.Partitions,
-            [("segment.bytes", $"{Workload.SegmentBytes}"), ("retention.ms", "-1"), ("min.cleanable.dirty.ratio", "0.01"), .. tier]);
+            [
+                ("segment.bytes", $"{Workload.SegmentBytes}"),
+                ("retention.ms", "-1"),
+                ("min.cleanable.dirty.ratio", "0.01"),
+                .. tier,
+            ]);
         foreach (var step in workload.Steps)
         {
             if (step is Workload.Append append)
@@ -54,14 +59,17 @@ public sealed class WrittenTopic
         else if (isTiered)
         {
             Configure("local.retention.bytes", "1");
-            AwaitAll("only the active segment is local", partition => OffsetAt(partition, EarliestLocal) >= Segments[partition][^1]);
+            AwaitAll(
+                "only the active segment is local",
+                partition => OffsetAt(partition, EarliestLocal) >= Segments[partition][^1]);
         }
     }
 
     /// <summary>The settings that a node needs to compact and to tier without delay.</summary>
     public static string[] NodeArguments(string tierFolder) =>
     [
-        "--set", "log.cleaner.backoff.ms=200", "--set", "log.retention.check.interval.ms=200", "--set", "remote.log.manager.task.interval.ms=200",
+        "--set", "log.cleaner.backoff.ms=200", "--set", "log.retention.check.interval.ms=200", "--set",
+        "remote.log.manager.task.interval.ms=200",
         "--set", "remote.log.storage.system.enable=true", "--set", $"milena.tier.url={new Uri(tierFolder).AbsoluteUri}",
         "--set", "transaction.state.log.num.partitions=1", "--set", "offsets.topic.num.partitions=1",
         "--set", "share.coordinator.state.topic.num.partitions=1", "--set", "group.initial.rebalance.delay.ms=0",
@@ -87,13 +95,22 @@ public sealed class WrittenTopic
     private void Write(Workload.Append append)
     {
         var producer = append.Producer == Workload.NoProducer ? null : AddPartitionToTransaction(append);
-        var batch = producer is null ? append.Build() : append.Build(producer.Id, producer.Epoch, producer.Sequences[append.Partition]);
+        var batch = producer is null
+            ? append.Build()
+            : append.Build(producer.Id, producer.Epoch, producer.Sequences[append.Partition]);
         var response = _session.Prepare<ProduceResponse>(ApiKey.Produce, 11, new ProduceRequest
         {
             TransactionalId = producer?.Name,
             Acks = -1,
             TimeoutMs = 60_000,
-            TopicData = [new() { Name = Name, PartitionData = [new() { Index = append.Partition, Records = new Records(batch) }] }],
+            TopicData =
+            [
+                new()
+                {
+                    Name = Name,
+                    PartitionData = [new() { Index = append.Partition, Records = new Records(batch) }],
+                },
+            ],
         }).Responses[0].PartitionResponses[0];
         Responses.Add((batch.Length, response.ErrorCode, response.BaseOffset));
         if (batch.Length > Workload.SegmentBytes)
@@ -127,8 +144,10 @@ public sealed class WrittenTopic
             V3AndBelowProducerEpoch = producer.Epoch,
             V3AndBelowTopics = [new() { Name = Name, Partitions = [append.Partition] }],
         };
-        Await("the partition is in the transaction", () => _session.Prepare<AddPartitionsToTxnResponse>(ApiKey.AddPartitionsToTxn, 3, request)
-            .ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode == ErrorCode.None);
+        Await(
+            "the partition is in the transaction",
+            () => _session.Prepare<AddPartitionsToTxnResponse>(ApiKey.AddPartitionsToTxn, 3, request)
+                .ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode == ErrorCode.None);
         return producer;
     }
 
@@ -137,12 +156,16 @@ public sealed class WrittenTopic
         var response = new InitProducerIdResponse();
         Await($"{name} has a producer id", () =>
         {
-            _session.Ask(ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [name] });
+            _session.Ask(
+                ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [name] });
             response = _session.Prepare<InitProducerIdResponse>(
-                ApiKey.InitProducerId, 4, new InitProducerIdRequest { TransactionalId = name, TransactionTimeoutMs = 600_000 });
+                ApiKey.InitProducerId,
+                4,
+                new InitProducerIdRequest { TransactionalId = name, TransactionTimeoutMs = 600_000 });
             return response.ErrorCode == ErrorCode.None;
         });
-        return new TransactionalProducer(name, response.ProducerId, response.ProducerEpoch, new int[Workload.Partitions], []);
+        return new TransactionalProducer(
+            name, response.ProducerId, response.ProducerEpoch, new int[Workload.Partitions], []);
     }
 
     private void EndTransaction(Workload.EndTransaction end)
@@ -170,14 +193,17 @@ public sealed class WrittenTopic
         producer.Open.Clear();
     }
 
-    /// <summary>The cleaner keeps the last record of each key in the closed segments, and does not look at the active one.</summary>
+    /// <summary>
+    /// The cleaner keeps the last record of each key in the closed segments, and does not look at the active one.
+    /// </summary>
     private void Compact()
     {
         Configure("cleanup.policy", "compact");
         var checkpoint = Path.Combine(_data, OffsetCheckpoint.CleanedOffsets);
         AwaitAll(
             "the closed segments are compacted",
-            partition => File.Exists(checkpoint) && File.ReadLines(checkpoint).Contains($"{Name} {partition} {Segments[partition][^1]}"));
+            partition => File.Exists(checkpoint)
+                && File.ReadLines(checkpoint).Contains($"{Name} {partition} {Segments[partition][^1]}"));
         var replaced = _records.Where(record => record.Offset < Segments[record.Partition][^1])
             .GroupBy(record => (record.Partition, record.Key)).SelectMany(versions => versions.SkipLast(1)).ToHashSet();
         Assert.NotEqual(0, _records.RemoveAll(replaced.Contains));
@@ -185,18 +211,26 @@ public sealed class WrittenTopic
 
     private void Configure(string name, string value)
     {
-        var response = _session.Prepare<IncrementalAlterConfigsResponse>(ApiKey.IncrementalAlterConfigs, 1, new IncrementalAlterConfigsRequest
-        {
-            Resources = [new() { ResourceType = 2, ResourceName = Name, Configs = [new() { Name = name, Value = value }] }],
-        });
+        var response = _session.Prepare<IncrementalAlterConfigsResponse>(
+            ApiKey.IncrementalAlterConfigs, 1, new IncrementalAlterConfigsRequest
+            {
+                Resources =
+                [
+                    new() { ResourceType = 2, ResourceName = Name, Configs = [new() { Name = name, Value = value }] },
+                ],
+            });
         Assert.Equal(ErrorCode.None, response.Responses[0].ErrorCode);
     }
 
-    private long OffsetAt(int partition, long timestamp) => _session.Prepare<ListOffsetsResponse>(ApiKey.ListOffsets, 8, new ListOffsetsRequest
-    {
-        ReplicaId = -1,
-        Topics = [new() { Name = Name, Partitions = [new() { PartitionIndex = partition, Timestamp = timestamp }] }],
-    }).Topics[0].Partitions[0].Offset;
+    private long OffsetAt(int partition, long timestamp) =>
+        _session.Prepare<ListOffsetsResponse>(ApiKey.ListOffsets, 8, new ListOffsetsRequest
+        {
+            ReplicaId = -1,
+            Topics =
+            [
+                new() { Name = Name, Partitions = [new() { PartitionIndex = partition, Timestamp = timestamp }] },
+            ],
+        }).Topics[0].Partitions[0].Offset;
 
     private long[] SegmentsOf(int partition) =>
     [
@@ -204,9 +238,11 @@ public sealed class WrittenTopic
             .Select(file => long.Parse(Path.GetFileNameWithoutExtension(file), CultureInfo.InvariantCulture)).Order(),
     ];
 
-    private void AwaitAll(string what, Func<int, bool> holds) => Await(what, () => Enumerable.Range(0, Workload.Partitions).All(holds));
+    private void AwaitAll(string what, Func<int, bool> holds) =>
+        Await(what, () => Enumerable.Range(0, Workload.Partitions).All(holds));
 
     private void Await(string what, Func<bool> holds) => Wait.Until(holds, () => $"{Name}: {what}");
 
-    private sealed record TransactionalProducer(string Name, long Id, short Epoch, int[] Sequences, List<StoredRecord> Open);
+    private sealed record TransactionalProducer(
+        string Name, long Id, short Epoch, int[] Sequences, List<StoredRecord> Open);
 }

@@ -22,7 +22,8 @@ public sealed class BarrierCoordinatorTests
     public async Task A_role_that_enters_another_barrier_than_the_others_fails()
     {
         _ = _barriers.EnterAsync(First, "one", offset: 0);
-        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => _barriers.EnterAsync(Second, "two", offset: 0));
+        var error =
+            await Assert.ThrowsAsync<InvalidOperationException>(() => _barriers.EnterAsync(Second, "two", offset: 0));
         Assert.Contains("'one' waits for: second", error.Message);
     }
 }

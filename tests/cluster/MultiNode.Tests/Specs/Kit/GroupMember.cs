@@ -6,7 +6,9 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Specs.Kit;
 
-/// <summary>A member of a classic consumer group. It reads in the background, and reports its assignments and records to probes.</summary>
+/// <summary>
+/// A member of a classic consumer group. It reads in the background, and reports its assignments and records to probes.
+/// </summary>
 public sealed class GroupMember : IAsyncDisposable
 {
     public const string Group = "billing";
@@ -40,7 +42,9 @@ public sealed class GroupMember : IAsyncDisposable
             Revoked = _ => _holdsRebalance ? _released.Task : Task.CompletedTask,
             Shared = () =>
             {
-                _assignments.Ref.Tell(_consumer.Assignment.Select(partition => partition.Partition).Order().ToArray(), ActorRefs.NoSender);
+                _assignments.Ref.Tell(
+                    _consumer.Assignment.Select(partition => partition.Partition).Order().ToArray(),
+                    ActorRefs.NoSender);
                 return Task.CompletedTask;
             },
         });
@@ -53,12 +57,15 @@ public sealed class GroupMember : IAsyncDisposable
     public void ReleaseRebalance() => _released.TrySetResult();
 
     /// <summary>The partitions of this member after the next rebalance.</summary>
-    public async Task<int[]> ExpectAssignmentAsync() => await _assignments.ExpectMsgAsync<int[]>(Wait.Timeout, "an assignment", _stopping.Token);
+    public async Task<int[]> ExpectAssignmentAsync() =>
+        await _assignments.ExpectMsgAsync<int[]>(Wait.Timeout, "an assignment", _stopping.Token);
 
     /// <summary>The number in the next record that this member reads.</summary>
-    public async Task<int> ExpectRecordAsync() => await _records.ExpectMsgAsync<int>(Wait.Timeout, "a record", _stopping.Token);
+    public async Task<int> ExpectRecordAsync() =>
+        await _records.ExpectMsgAsync<int>(Wait.Timeout, "a record", _stopping.Token);
 
-    public async Task<long> CommittedOffsetAsync() => (await _consumer.CommittedAsync([FirstPartition], _stopping.Token))[FirstPartition].Offset;
+    public async Task<long> CommittedOffsetAsync() =>
+        (await _consumer.CommittedAsync([FirstPartition], _stopping.Token))[FirstPartition].Offset;
 
     public async ValueTask DisposeAsync()
     {

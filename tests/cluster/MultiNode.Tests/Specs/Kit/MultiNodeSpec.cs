@@ -8,11 +8,17 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Specs.Kit;
 
-/// <summary>A spec whose body runs once for each role, all roles at the same time. Each node role has a whole node.</summary>
-/// <remarks>The nodes with the ids 1 to 3 found the cluster. When one role fails, the others stop waiting, and the spec reports it.</remarks>
+/// <summary>
+/// A spec whose body runs once for each role, all roles at the same time. Each node role has a whole node.
+/// </summary>
+/// <remarks>
+/// The nodes with the ids 1 to 3 found the cluster. When one role fails, the others stop waiting, and the spec reports
+/// it.
+/// </remarks>
 public abstract class MultiNodeSpec : TestKit, INoImplicitSender
 {
-    protected static readonly RoleName First = new("first", 1), Second = new("second", 2), Third = new("third", 3), Fourth = new("fourth", 4);
+    protected static readonly RoleName First = new("first", 1), Second = new("second", 2), Third =
+        new("third", 3), Fourth = new("fourth", 4);
     protected static readonly RoleName[] InitialVoters = [First, Second, Third];
 
     private readonly RoleName[] _roles;
@@ -29,7 +35,8 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
     }
 
     /// <summary>The role that runs the calling code.</summary>
-    protected RoleName Myself => _myself.Value ?? throw new InvalidOperationException($"Only the body of {nameof(RunSpecAsync)} has a role.");
+    protected RoleName Myself =>
+        _myself.Value ?? throw new InvalidOperationException($"Only the body of {nameof(RunSpecAsync)} has a role.");
 
     /// <summary>The node of <see cref="Myself"/>.</summary>
     protected SpecNode Node => _nodes[Myself];
@@ -47,7 +54,10 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
         await using var cluster = new InProcessCluster([.. InitialVoters.Select(role => role.NodeId!.Value)]);
         string[] settings =
         [
-            "min.insync.replicas=2", "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0", "auto.leader.rebalance.enable=false",
+            "min.insync.replicas=2",
+            "offsets.topic.num.partitions=1",
+            "group.initial.rebalance.delay.ms=0",
+            "auto.leader.rebalance.enable=false",
             .. Settings,
         ];
         foreach (var role in _roles.Where(role => role.NodeId is not null))
@@ -90,15 +100,19 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
     }
 
     /// <inheritdoc cref="RunOn"/>
-    protected Task RunOnAsync(Func<Task> part, params RoleName[] roles) => roles.Contains(Myself) ? part() : Task.CompletedTask;
+    protected Task RunOnAsync(Func<Task> part, params RoleName[] roles) =>
+        roles.Contains(Myself) ? part() : Task.CompletedTask;
 
     /// <summary>
-    /// Waits until all roles have entered this barrier, and until this role's node has applied the metadata that any node had when it entered.
+    /// Waits until all roles have entered this barrier, and until this role's node has applied the metadata that any
+    /// node had when it entered.
     /// </summary>
     protected async Task EnterBarrierAsync(string name)
     {
         var node = _nodes.GetValueOrDefault(Myself) is { IsRunning: true } running ? running : null;
-        var offset = await _barriers.EnterAsync(Myself, name, node?.Metadata.Offset ?? -1).WaitAsync(Aborted).InTime($"the barrier '{name}'");
+        var offset = await _barriers.EnterAsync(Myself, name, node?.Metadata.Offset ?? -1)
+            .WaitAsync(Aborted)
+            .InTime($"the barrier '{name}'");
         if (node is not null)
         {
             await node.ExpectMetadataAsync(image => image.Offset >= offset);
@@ -112,14 +126,15 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
         {
             await Node.StartAsync();
             await ExpectMembersUpAsync(InitialVoters);
-            await Node.ExpectMetadataAsync(image => image.Brokers.Values.Count(broker => !broker.Fenced) == InitialVoters.Length);
+            await Node.ExpectMetadataAsync(
+                image => image.Brokers.Values.Count(broker => !broker.Fenced) == InitialVoters.Length);
         }, InitialVoters);
         await EnterBarrierAsync("cluster-up");
     }
 
     /// <summary>
-    /// Waits until exactly the running replicas of a topic's first partition are in sync, and returns its leader to all roles. No node may start or
-    /// stop between the last barrier and this call.
+    /// Waits until exactly the running replicas of a topic's first partition are in sync, and returns its leader to all
+    /// roles. No node may start or stop between the last barrier and this call.
     /// </summary>
     protected async Task<RoleName> AwaitLeaderAsync(string topic)
     {
@@ -127,7 +142,9 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
         await RunOnAsync(async () =>
         {
             var inSync = await Node.ExpectPartitionAsync(
-                topic, partition => partition.Leader > 0 && partition.Isr.Order().SequenceEqual(partition.Replicas.Intersect(running).Order()));
+                topic,
+                partition => partition.Leader > 0
+                    && partition.Isr.Order().SequenceEqual(partition.Replicas.Intersect(running).Order()));
             _leader = RoleOf(inSync.Leader);
         }, RoleOf(running[0]));
         await EnterBarrierAsync($"{topic}-in-sync");
@@ -140,12 +157,14 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
     protected Task ExpectMembersUpAsync(params RoleName[] roles)
     {
         var missing = roles.Select(AddressOf).ToHashSet();
-        return Node.ExpectClusterEventAsync<ClusterEvent.MemberUp>(up => missing.Remove(up.Member.Address) && missing.Count == 0);
+        return Node.ExpectClusterEventAsync<ClusterEvent.MemberUp>(
+            up => missing.Remove(up.Member.Address) && missing.Count == 0);
     }
 
     protected Address AddressOf(RoleName role) => _nodes[role].Address;
 
-    protected static RoleName[] InitialVotersExcept(RoleName role) => [.. InitialVoters.Where(initialVoter => initialVoter != role)];
+    protected static RoleName[] InitialVotersExcept(RoleName role) =>
+        [.. InitialVoters.Where(initialVoter => initialVoter != role)];
 
     /// <summary>A client that reaches the nodes over Akka remoting only.</summary>
     protected SpecClient ConnectClient() =>

@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.MultiNode.Tests.Specs.Kit;
 
 /// <summary>A client that writes the numbers from 0 on to the first partition of one topic.</summary>
-public sealed class SpecClient(MilenaClient client, Func<TestProbe> createProbe, CancellationToken aborted) : IAsyncDisposable
+public sealed class SpecClient(MilenaClient client, Func<TestProbe> createProbe, CancellationToken aborted)
+    : IAsyncDisposable
 {
     public const string Topic = "orders";
 

@@ -14,7 +14,8 @@ namespace Milena.MultiNode.Tests.Specs.Kit;
 
 /// <summary>The node of one role, and probes for its events. The only class of the specs that touches a node.</summary>
 /// <remarks>As in the program, a node that asks to be started again is started again. The probes outlive it.</remarks>
-public sealed class SpecNode(InProcessCluster cluster, int id, string[] settings, Func<TestProbe> createProbe, CancellationToken aborted)
+public sealed class SpecNode(
+    InProcessCluster cluster, int id, string[] settings, Func<TestProbe> createProbe, CancellationToken aborted)
 {
     private readonly TestProbe _clusterEvents = createProbe();
     private readonly TestProbe _metadataChanges = createProbe();
@@ -51,40 +52,58 @@ public sealed class SpecNode(InProcessCluster cluster, int id, string[] settings
     /// <summary>This node's replica of the first partition of a topic.</summary>
     public Replica ReplicaOf(string topic) => Running.Replicas.Find(new TopicPartition(topic, 0))!;
 
-    /// <summary>Expects an event of Akka.Cluster, and skips those before it. The first events describe the cluster as it was joined.</summary>
-    public Task<T> ExpectClusterEventAsync<T>(Predicate<T> isExpected, [CallerArgumentExpression(nameof(isExpected))] string hint = "")
+    /// <summary>
+    /// Expects an event of Akka.Cluster, and skips those before it. The first events describe the cluster as it was
+    /// joined.
+    /// </summary>
+    public Task<T> ExpectClusterEventAsync<T>(
+        Predicate<T> isExpected, [CallerArgumentExpression(nameof(isExpected))] string hint = "")
         where T : ClusterEvent.IClusterDomainEvent => FishAsync(_clusterEvents, isExpected, $"{typeof(T).Name} {hint}");
 
-    /// <summary>Expects the group coordinator of this node to publish a state, and skips the states before it.</summary>
+    /// <summary>
+    /// Expects the group coordinator of this node to publish a state, and skips the states before it.
+    /// </summary>
     public Task ExpectGroupStateAsync(string group, GroupState state) =>
-        FishAsync<GroupStateChanged>(_groupEvents, changed => changed == new GroupStateChanged(group, state), $"{group} is {state}");
+        FishAsync<GroupStateChanged>(
+            _groupEvents, changed => changed == new GroupStateChanged(group, state), $"{group} is {state}");
 
-    /// <summary>Returns the current metadata if it is as expected, and else expects a change that makes it so.</summary>
+    /// <summary>
+    /// Returns the current metadata if it is as expected, and else expects a change that makes it so.
+    /// </summary>
     public async Task<MetadataImage> ExpectMetadataAsync(
         Func<MetadataImage, bool> isExpected, [CallerArgumentExpression(nameof(isExpected))] string hint = "")
     {
         var current = Metadata;
         return isExpected(current)
             ? current
-            : await FishAsync<MetadataImage>(_metadataChanges, image => image.Offset > current.Offset && isExpected(image), hint);
+            : await FishAsync<MetadataImage>(
+                _metadataChanges, image => image.Offset > current.Offset && isExpected(image), hint);
     }
 
     /// <summary>As <see cref="ExpectMetadataAsync"/>, for the first partition of a topic.</summary>
     public async Task<PartitionRegistration> ExpectPartitionAsync(
-        string topic, Func<PartitionRegistration, bool> isExpected, [CallerArgumentExpression(nameof(isExpected))] string hint = "")
+        string topic,
+        Func<PartitionRegistration, bool> isExpected,
+        [CallerArgumentExpression(nameof(isExpected))] string hint = "")
     {
-        var found = await ExpectMetadataAsync(image => image.FindTopic(topic)?.Find(0) is { } partition && isExpected(partition), $"{topic}: {hint}");
+        var found = await ExpectMetadataAsync(
+            image => image.FindTopic(topic)?.Find(0) is { } partition && isExpected(partition), $"{topic}: {hint}");
         return found.FindTopic(topic)!.Partitions[0];
     }
 
     private async Task<T> FishAsync<T>(TestProbe probe, Predicate<T> isExpected, string hint) =>
-        (T)await probe.FishForMessageAsync(message => message is T typed && isExpected(typed), Wait.Timeout, $"node {id}: {hint}", aborted);
+        (T)await probe.FishForMessageAsync(
+            message => message is T typed && isExpected(typed), Wait.Timeout, $"node {id}: {hint}", aborted);
 
     private async Task StartOnceAsync()
     {
-        var node = await cluster.StartAsync(id, more: [.. settings.SelectMany(setting => (string[])["--set", setting])]);
+        var node =
+            await cluster.StartAsync(id, more: [.. settings.SelectMany(setting => (string[])["--set", setting])]);
         Cluster.Get(node.System).Subscribe(
-            _clusterEvents, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
+            _clusterEvents,
+            ClusterEvent.InitialStateAsEvents,
+            typeof(ClusterEvent.IMemberEvent),
+            typeof(ClusterEvent.IReachabilityEvent));
         node.System.EventStream.Subscribe(_groupEvents, typeof(GroupStateChanged));
         node.Metadata.ObserveAll(change => _metadataChanges.Ref.Tell(change.Image, ActorRefs.NoSender));
         _node = node;

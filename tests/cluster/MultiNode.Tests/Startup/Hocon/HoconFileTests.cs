@@ -31,7 +31,8 @@ public sealed class HoconFileTests
     [InlineData("a = ${file:/secret:key}", "line 1, column 5: This substitution is not closed.")]
     [InlineData("a = 1\ninclude \"secret.conf\"", "line 2, column 1: include is not supported.")]
     [InlineData("include required(file(\"secret.conf\"))", "line 1, column 1: include is not supported.")]
-    [InlineData("a = [{ b = secret }]", "line 1, column 1: Blocks, arrays and null are not supported within this array.")]
+    [InlineData(
+        "a = [{ b = secret }]", "line 1, column 1: Blocks, arrays and null are not supported within this array.")]
     public void A_slip_is_refused_with_its_place_and_without_a_value(string text, string message)
     {
         var error = Assert.Throws<FormatException>(() => Read(text));
@@ -54,17 +55,21 @@ public sealed class HoconFileTests
     {
         var file = new HoconFile(text, name => name == "RACK" ? "north" : null);
 
-        Assert.Equal(settings, string.Join(' ', file.Flatten(file.Root).Select(setting => $"{setting.Key}={setting.Value}")));
+        Assert.Equal(
+            settings, string.Join(' ', file.Flatten(file.Root).Select(setting => $"{setting.Key}={setting.Value}")));
         Assert.Empty(file.Warnings);
     }
 
     [Theory]
     [InlineData("a { b = 1 }\na { b = 2 }", "a.b", "line 1: This setting has no effect, because line 2 sets it too.")]
     [InlineData("\"a.b\" = 1\na.b = 2", "a.b", "line 1: This setting has no effect, because line 2 sets it too.")]
-    [InlineData("a = 1\na.b = 2", "a.b", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
+    [InlineData(
+        "a = 1\na.b = 2", "a.b", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
     [InlineData("a.b = 1\na = 2", "a", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
-    [InlineData("a.b = 1\na = ${TWO}", "a", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
-    [InlineData("a = 1\na.b = ${?TWO}", "a.b", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
+    [InlineData(
+        "a.b = 1\na = ${TWO}", "a", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
+    [InlineData(
+        "a = 1\na.b = ${?TWO}", "a.b", "line 1: This setting has no effect, because of line 2: a key cannot have both")]
     public void A_value_that_a_later_line_replaces_is_a_warning(string text, string key, string warning)
     {
         var file = new HoconFile(text, name => name == "TWO" ? "2" : null);
@@ -78,7 +83,8 @@ public sealed class HoconFileTests
     {
         Assert.Throws<FormatException>(() => Read($"a = {new string('[', 100_000)}"));
         Assert.Throws<FormatException>(() => Read($"{string.Join('.', Enumerable.Repeat('a', 100_000))} = 1"));
-        Assert.Throws<FormatException>(() => Read(string.Concat(Enumerable.Range(0, 1000).Select(n => $"k{n} = ${{?k{n + 1}}}\n"))));
+        Assert.Throws<FormatException>(
+            () => Read(string.Concat(Enumerable.Range(0, 1000).Select(n => $"k{n} = ${{?k{n + 1}}}\n"))));
     }
 
     /// <remarks>Released versions read files with Akka's parser, and it still gets the block <c>akka</c>.</remarks>
@@ -113,9 +119,13 @@ public sealed class HoconFileTests
                     continue;
                 }
 
-                // A slip in a block's name renames its keys, so the value is looked for under the last number of its key.
-                var lost = settings.Where(setting => at < text.LastIndexOf('\n', setting.Start) || at > text.IndexOf('\n', setting.End))
-                    .Where(setting => !read.Exists(found => found.Value == setting.Value && found.Key.EndsWith(NameOf(setting.Key))));
+                // A slip in a block's name renames its keys, so the value is looked for under the last number of its
+                // key.
+                var lost = settings.Where(
+                    setting => at < text.LastIndexOf('\n', setting.Start) || at > text.IndexOf('\n', setting.End))
+                    .Where(
+                        setting => !read.Exists(
+                            found => found.Value == setting.Value && found.Key.EndsWith(NameOf(setting.Key))));
                 var isWarned = new HoconFile(changed, _ => null).Warnings.Count > 0;
                 Assert.True(isWarned || !lost.Any(), $"Seed {seed} loses {string.Join(", ", lost)}:\n{changed}");
                 accepted++;
@@ -133,7 +143,8 @@ public sealed class HoconFileTests
         return [.. file.Flatten(file.Root)];
     }
 
-    private static IEnumerable<KeyValuePair<string, string>> ReadWithAkka(string text) => FlattenAkkaValue(ConfigurationFactory.ParseString(text).Root, "");
+    private static IEnumerable<KeyValuePair<string, string>> ReadWithAkka(string text) =>
+        FlattenAkkaValue(ConfigurationFactory.ParseString(text).Root, "");
 
     private static IEnumerable<KeyValuePair<string, string>> FlattenAkkaValue(HoconValue value, string key)
     {

@@ -5,7 +5,8 @@ namespace Milena.MultiNode.Tests.Startup.Hocon;
 /// <summary>Generates HOCON files, and typos in them.</summary>
 internal sealed class RandomHocon(int seed)
 {
-    private static readonly string[] Slips = ["{", "}", "[", "]", "\"", "\"\"\"", "=", ":", ",", ".", "$", "\\", "#", "/", " ", "\n", "\r", "x"];
+    private static readonly string[] Slips =
+        ["{", "}", "[", "]", "\"", "\"\"\"", "=", ":", ",", ".", "$", "\\", "#", "/", " ", "\n", "\r", "x"];
 
     private readonly Random _random = new(seed);
 
@@ -36,9 +37,15 @@ internal sealed class RandomHocon(int seed)
                 }
 
                 var (written, value) = Pick(
-                    ($"{number}", $"{number}"), ($"v{number}+1 MiB", $"v{number}+1 MiB"), ($"\" h:{number} \"", $"h:{number}"), ("\"\"", ""),
-                    ($"\"\\\"{{#{number}\\\\\\u00e9\"", $"\"{{#{number}\\é"), ($"[a, \"b{number}\"\n c]", $"a,b{number},c"), ("[]", ""),
-                    ($"\"\"\"C:\\new \"{number}\"\n}}\"\"\"", $"C:\\new \"{number}\"\n}}"), ($"\"a\" b{number}", $"a b{number}"));
+                    ($"{number}", $"{number}"),
+                    ($"v{number}+1 MiB", $"v{number}+1 MiB"),
+                    ($"\" h:{number} \"", $"h:{number}"),
+                    ("\"\"", ""),
+                    ($"\"\\\"{{#{number}\\\\\\u00e9\"", $"\"{{#{number}\\é"),
+                    ($"[a, \"b{number}\"\n c]", $"a,b{number},c"),
+                    ("[]", ""),
+                    ($"\"\"\"C:\\new \"{number}\"\n}}\"\"\"", $"C:\\new \"{number}\"\n}}"),
+                    ($"\"a\" b{number}", $"a b{number}"));
                 text.Append(Pick(" = ", "=", ": ")).Append(written);
                 settings.Add((prefix + key, value, start, text.Length));
                 text.Append(Pick("\n", ",\n", " # it's \"so }\n", "\n\n\t", "\n// a { b\n"));
@@ -48,37 +55,38 @@ internal sealed class RandomHocon(int seed)
 
     /// <summary>A file with few keys, which replace, extend and refer to each other. It may be invalid.</summary>
     /// <remarks>
-    /// A key refers only to itself or to later letters, because HOCON leaves other cycles undefined. Typesafe loses the earlier value of a key that
-    /// extends itself, if its block has replaced another value. So blocks have small letters, other values have capitals, and a file either
-    /// extends values or substitutes blocks.
+    /// A key refers only to itself or to later letters, because HOCON leaves other cycles undefined. Typesafe loses the
+    /// earlier value of a key that extends itself, if its block has replaced another value. So blocks have small
+    /// letters, other values have capitals, and a file either extends values or substitutes blocks.
     /// </remarks>
     /// <param name="root">The first letter of the block's path; null for the whole file.</param>
-    public string Tangled(char? root = null, int depth = 0) => string.Concat(Enumerable.Range(0, _random.Next(1, 5)).Select(_ =>
-    {
-        var isBlock = depth < 2 && _random.Next(3) == 0;
-        var extends = seed % 2 == 0;
-        var path = isBlock ? Pick("a", "b", "c", "a.b") : Pick("A", "B", "a.A", "b.A");
-        var first = root ?? path[0];
-        var other = (char)_random.Next(Math.Max(first + 1, 'a'), 'e');
-        string value;
-        if (isBlock)
+    public string Tangled(char? root = null, int depth = 0) =>
+        string.Concat(Enumerable.Range(0, _random.Next(1, 5)).Select(_ =>
         {
-            var substitution = extends ? "" : Pick("", $"${{?{other}}} ");
-            value = $"{substitution}{{ {Tangled(first, depth + 1)} }}";
-        }
-        else
-        {
-            value = _random.Next(4) switch
+            var isBlock = depth < 2 && _random.Next(3) == 0;
+            var extends = seed % 2 == 0;
+            var path = isBlock ? Pick("a", "b", "c", "a.b") : Pick("A", "B", "a.A", "b.A");
+            var first = root ?? path[0];
+            var other = (char)_random.Next(Math.Max(first + 1, 'a'), 'e');
+            string value;
+            if (isBlock)
             {
-                0 => Pick("${P}", "${?P}", "${?P}", "${?P} x", "${?P} [3]", "[${?P}]").Replace("P", $"{other}.A"),
-                1 when extends && depth == 0 => $"${{?{path}}}{Pick("x", "[4]")}",
-                _ => Pick("1", "x y", "null", "\"null\"", "[1, 2]", "[1] [2]", "\"\"\"q\"\"\"\""),
-            };
-        }
+                var substitution = extends ? "" : Pick("", $"${{?{other}}} ");
+                value = $"{substitution}{{ {Tangled(first, depth + 1)} }}";
+            }
+            else
+            {
+                value = _random.Next(4) switch
+                {
+                    0 => Pick("${P}", "${?P}", "${?P}", "${?P} x", "${?P} [3]", "[${?P}]").Replace("P", $"{other}.A"),
+                    1 when extends && depth == 0 => $"${{?{path}}}{Pick("x", "[4]")}",
+                    _ => Pick("1", "x y", "null", "\"null\"", "[1, 2]", "[1] [2]", "\"\"\"q\"\"\"\""),
+                };
+            }
 
-        var appends = extends && value[0] is not ('$' or '{') && _random.Next(4) == 0;
-        return $"{path} {(appends ? "+=" : Pick("=", ":"))} {value}{Pick("\n", ",")}";
-    }));
+            var appends = extends && value[0] is not ('$' or '{') && _random.Next(4) == 0;
+            return $"{path} {(appends ? "+=" : Pick("=", ":"))} {value}{Pick("\n", ",")}";
+        }));
 
     /// <summary>Removes, adds or replaces one character.</summary>
     public (string Text, int Position) Slip(string text)

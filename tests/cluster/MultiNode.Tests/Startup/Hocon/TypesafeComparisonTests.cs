@@ -12,9 +12,13 @@ public sealed class TypesafeComparisonTests
 {
     private const string Rejected = "refused";
 
-    private static readonly string Library = Environment.GetEnvironmentVariable("TYPESAFE_CONFIG") ?? "/usr/share/java/typesafe-config.jar";
+    private static readonly string Library = Environment.GetEnvironmentVariable("TYPESAFE_CONFIG")
+        ?? "/usr/share/java/typesafe-config.jar";
 
-    /// <remarks>Milena also takes a plus as text and a carriage return as the end of a line. Typesafe drops text behind an array.</remarks>
+    /// <remarks>
+    /// Milena also takes a plus as text and a carriage return as the end of a line. Typesafe drops text behind an
+    /// array.
+    /// </remarks>
     [SkippableFact]
     public async Task Files_with_a_slip_are_read_and_refused_alike() => Assert.Empty(await FindDifferencesAsync(
         from seed in Enumerable.Range(0, 20_000)
@@ -29,17 +33,29 @@ public sealed class TypesafeComparisonTests
         await FindDifferencesAsync(Enumerable.Range(0, 20_000).Select(seed => new RandomHocon(seed).Tangled())),
         difference => difference.Ours != Rejected && difference.Theirs != Rejected);
 
-    private static async Task<List<(string Text, string Ours, string Theirs)>> FindDifferencesAsync(IEnumerable<string> files)
+    private static async Task<List<(string Text, string Ours, string Theirs)>> FindDifferencesAsync(
+        IEnumerable<string> files)
     {
-        Skip.IfNot(TestProfile.IsNightly && File.Exists(Library), "it needs PROFILE=nightly, and Debian's libtypesafe-config-java");
+        Skip.IfNot(
+            TestProfile.IsNightly && File.Exists(Library),
+            "it needs PROFILE=nightly, and Debian's libtypesafe-config-java");
         var texts = files.ToList();
         var judge = Checkout.PathOf("tests", "cluster", "MultiNode.Tests", "Startup", "Hocon", "Judge.java");
         var input = string.Concat(texts.Select(text => $"{Convert.ToBase64String(Encoding.UTF8.GetBytes(text))}\n"));
-        var result = await ExternalProgram.RunAsync(new ProcessStartInfo("java", ["-cp", Library, judge]), Encoding.ASCII.GetBytes(input));
-        var theirs = result.EnsureSuccess().TrimEnd().Split('\n').Select(line => Encoding.UTF8.GetString(Convert.FromBase64String(line))).ToList();
+        var result = await ExternalProgram.RunAsync(
+            new ProcessStartInfo("java", ["-cp", Library, judge]), Encoding.ASCII.GetBytes(input));
+        var theirs = result.EnsureSuccess()
+            .TrimEnd()
+            .Split('\n')
+            .Select(line => Encoding.UTF8.GetString(Convert.FromBase64String(line)))
+            .ToList();
         Assert.Equal(texts.Count, theirs.Count);
         Assert.InRange(theirs.Count(meaning => meaning == Rejected), texts.Count / 100, texts.Count * 9 / 10);
-        return [.. texts.Zip(texts.Select(ParseAndFormat), theirs).Where(file => file.Third != "broken" && file.Second != file.Third)];
+        return
+        [
+            .. texts.Zip(texts.Select(ParseAndFormat), theirs)
+                .Where(file => file.Third != "broken" && file.Second != file.Third),
+        ];
     }
 
     private static string ParseAndFormat(string text)

@@ -18,7 +18,8 @@ public sealed class AvroConverterTests
             new Field("name", Schema.String.Optional()),
             new Field("age", Schema.Int16.WithDefault((short)18)),
             new Field("price", LogicalTypes.DecimalSchema(2)));
-        await _registry.Start<AvroConverter>().WriteAsync(user, new Struct(user) { ["id"] = 1, ["price"] = BigDecimal.Parse("1.5") });
+        await _registry.Start<AvroConverter>()
+            .WriteAsync(user, new Struct(user) { ["id"] = 1, ["price"] = BigDecimal.Parse("1.5") });
 
         Assert.Equal(
             """{"type":"record","name":"User","namespace":"com.example","fields":[{"name":"id","type":"int"},{"name":"name","type":["null","string"],"default":null},"""
@@ -40,10 +41,13 @@ public sealed class AvroConverterTests
         var user = Schema.OfStruct("User", new Field("name", Schema.String));
         var converter = _registry.Start<AvroConverter>();
         Assert.Equal(
-            "***", ((Struct)(await converter.ReadAsync(await converter.WriteAsync(user, new Struct(user) { ["name"] = "Alice" }))).Value!)["name"]);
+            "***",
+            ((Struct)(await converter.ReadAsync(
+                await converter.WriteAsync(user, new Struct(user) { ["name"] = "Alice" }))).Value!)["name"]);
         Assert.Contains(
             "Rule failed: named",
-            (await Assert.ThrowsAsync<DataException>(() => converter.WriteAsync(user, new Struct(user) { ["name"] = "" }))).Message,
+            (await Assert.ThrowsAsync<DataException>(
+                () => converter.WriteAsync(user, new Struct(user) { ["name"] = "" }))).Message,
             StringComparison.Ordinal);
     }
 
@@ -67,7 +71,9 @@ public sealed class AvroConverterTests
     {
         var money = Schema.OfStruct("Money", new Field("cents", Schema.Int32));
         var order = Schema.OfStruct(
-            "Order", new Field("total", money.WithDefault(new Struct(money) { ["cents"] = 0 })), new Field("discount", money.Optional()));
+            "Order",
+            new Field("total", money.WithDefault(new Struct(money) { ["cents"] = 0 })),
+            new Field("discount", money.Optional()));
         await _registry.Start<AvroConverter>().WriteAsync(order, new Struct(order));
 
         Assert.Contains("\"default\":{\"cents\":0}", _registry.All[0].Schema.CanonicalText, StringComparison.Ordinal);
@@ -88,7 +94,8 @@ public sealed class AvroConverterTests
 
         // The default of a field is not that of others with the same enum.
         var size = read.Schema!.Fields[0].Schema;
-        var order = Schema.OfStruct("Order", new Field("wanted", size.WithDefault("S")), new Field("sent", size.Optional()));
+        var order = Schema.OfStruct(
+            "Order", new Field("wanted", size.WithDefault("S")), new Field("sent", size.Optional()));
         await converter.WriteAsync(order, new Struct(order), "orders");
         Assert.DoesNotContain("connect.default", _registry.All[^1].Schema.CanonicalText, StringComparison.Ordinal);
     }
@@ -96,7 +103,8 @@ public sealed class AvroConverterTests
     [Fact]
     public async Task A_union_is_a_struct_with_one_value()
     {
-        var id = await RegisterAsync("""{"type":"record","name":"Any","fields":[{"name":"value","type":["null","int","string"]}]}""");
+        var id = await RegisterAsync(
+            """{"type":"record","name":"Any","fields":[{"name":"value","type":["null","int","string"]}]}""");
         var converter = _registry.Start<AvroConverter>();
         var read = await converter.ReadAsync([0, 0, 0, 0, id, 4, 2, (byte)'a']);
         Assert.Equal("Struct{value=Struct{string=a}}", JavaText.Of(read.Value));
@@ -108,10 +116,12 @@ public sealed class AvroConverterTests
     [Fact]
     public async Task Types_that_hold_themselves_are_refused()
     {
-        var id = await RegisterAsync("""{"type":"record","name":"Node","fields":[{"name":"next","type":["null","Node"]}]}""");
+        var id = await RegisterAsync(
+            """{"type":"record","name":"Node","fields":[{"name":"next","type":["null","Node"]}]}""");
         Assert.Contains(
             "holds itself",
-            (await Assert.ThrowsAsync<DataException>(() => _registry.Start<AvroConverter>().ReadAsync([0, 0, 0, 0, id, 0]))).Message,
+            (await Assert.ThrowsAsync<DataException>(
+                () => _registry.Start<AvroConverter>().ReadAsync([0, 0, 0, 0, id, 0]))).Message,
             StringComparison.Ordinal);
     }
 
@@ -128,7 +138,8 @@ public sealed class AvroConverterTests
             ["second"] = new Struct(schema.Fields[1].Schema) { ["b"] = 2 },
         };
         var converter = _registry.Start<AvroConverter>();
-        Assert.Equal(new SchemaAndValue(schema, value), await converter.ReadAsync(await converter.WriteAsync(schema, value)));
+        Assert.Equal(
+            new SchemaAndValue(schema, value), await converter.ReadAsync(await converter.WriteAsync(schema, value)));
     }
 
     private async Task<byte> RegisterAsync(string schema) =>

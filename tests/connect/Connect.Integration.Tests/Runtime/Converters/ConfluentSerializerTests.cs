@@ -13,7 +13,8 @@ namespace Milena.Connect.Integration.Tests.Runtime.Converters;
 public sealed class ConfluentSerializerTests(ConfluentSerializerTests.Registry milena)
     : IClassFixture<ConfluentSerializerTests.Registry>, IDisposable
 {
-    private readonly CachedSchemaRegistryClient _registry = new(new SchemaRegistryConfig { Url = milena.Broker.SchemaRegistryUrl });
+    private readonly CachedSchemaRegistryClient _registry =
+        new(new SchemaRegistryConfig { Url = milena.Broker.SchemaRegistryUrl });
 
     public void Dispose() => _registry.Dispose();
 
@@ -33,7 +34,10 @@ public sealed class ConfluentSerializerTests(ConfluentSerializerTests.Registry m
         Assert.Equal("Struct{name=Alice,age=30}", JavaText.Of(read.Value));
 
         var written = await converter.WriteAsync(read.Schema, read.Value, "avro-others");
-        Assert.Equal(30, (await new AvroDeserializer<GenericRecord>(_registry).DeserializeAsync(written, isNull: false, context))["age"]);
+        Assert.Equal(
+            30,
+            (await new AvroDeserializer<GenericRecord>(_registry)
+                .DeserializeAsync(written, isNull: false, context))["age"]);
     }
 
     [Fact]
@@ -41,14 +45,18 @@ public sealed class ConfluentSerializerTests(ConfluentSerializerTests.Registry m
     {
         var context = new SerializationContext(MessageComponentType.Value, "json-users", []);
         var bytes = await new JsonSerializer<JsonUser>(_registry)
-            .SerializeAsync(new JsonUser { Name = "Alice", Tags = ["a"], Address = new JsonAddress { Zip = 3000 } }, context);
+            .SerializeAsync(
+                new JsonUser { Name = "Alice", Tags = ["a"], Address = new JsonAddress { Zip = 3000 } }, context);
 
         using var converter = Start<JsonSchemaConverter>();
         var read = await converter.ReadAsync(bytes);
         Assert.Equal("Struct{Name=Alice,Tags=[a],Address=Struct{Zip=3000}}", JavaText.Of(read.Value));
 
         var written = await converter.WriteAsync(read.Schema, read.Value, "json-others");
-        Assert.Equal(3000, (await new JsonDeserializer<JsonUser>(_registry).DeserializeAsync(written, isNull: false, context)).Address!.Zip);
+        Assert.Equal(
+            3000,
+            (await new JsonDeserializer<JsonUser>(_registry).DeserializeAsync(written, isNull: false, context))
+                .Address!.Zip);
     }
 
     private T Start<T>()
@@ -56,7 +64,9 @@ public sealed class ConfluentSerializerTests(ConfluentSerializerTests.Registry m
     {
         var converter = new T();
         converter.Start(
-            converter.Config.Parse(new Dictionary<string, string?> { ["schema.registry.url"] = milena.Broker.SchemaRegistryUrl }), isKey: false);
+            converter.Config.Parse(
+                new Dictionary<string, string?> { ["schema.registry.url"] = milena.Broker.SchemaRegistryUrl }),
+            isKey: false);
         return converter;
     }
 

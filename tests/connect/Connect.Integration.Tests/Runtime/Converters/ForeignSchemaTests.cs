@@ -16,26 +16,37 @@ public sealed class ForeignSchemaTests
     public async Task Json_schemas_that_hold_themselves_are_refused(string schema) =>
         Assert.Contains(
             "holds itself",
-            (await Assert.ThrowsAsync<DataException>(() => ReadAsync<JsonSchemaConverter>(SchemaFormat.Json, schema, "{}"u8.ToArray()))).Message,
+            (await Assert.ThrowsAsync<DataException>(
+                () => ReadAsync<JsonSchemaConverter>(SchemaFormat.Json, schema, "{}"u8.ToArray()))).Message,
             StringComparison.Ordinal);
 
     [Fact]
     public async Task Messages_that_hold_themselves_are_refused() =>
-        Assert.Contains("holds itself", (await Assert.ThrowsAsync<DataException>(() => ReadAsync<ProtobufConverter>(SchemaFormat.Protobuf, "syntax = \"proto3\"; message A { repeated A a = 1; }", [0]))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "holds itself",
+            (await Assert.ThrowsAsync<DataException>(
+                () => ReadAsync<ProtobufConverter>(
+                    SchemaFormat.Protobuf, "syntax = \"proto3\"; message A { repeated A a = 1; }", [0]))).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public async Task Types_that_hold_two_of_the_next_cost_no_more_than_one()
     {
         // Written out, the last message would stand there 2^100 times.
-        var messages = string.Concat(Enumerable.Range(0, 100).Select(i => $"message M{i} {{ M{i + 1} a = 1; M{i + 1} b = 2; }}\n"));
-        var read = await ReadAsync<ProtobufConverter>(SchemaFormat.Protobuf, $"syntax = \"proto3\";\n{messages}message M100 {{ int32 i = 1; }}", [0]);
+        var messages = string.Concat(
+            Enumerable.Range(0, 100).Select(i => $"message M{i} {{ M{i + 1} a = 1; M{i + 1} b = 2; }}\n"));
+        var read = await ReadAsync<ProtobufConverter>(
+            SchemaFormat.Protobuf, $"syntax = \"proto3\";\n{messages}message M100 {{ int32 i = 1; }}", [0]);
         Assert.Equal("Struct{}", JavaText.Of(read.Value));
     }
 
     [Theory]
     [InlineData("""{"type":"object","properties":{"a":{"type":["integer","null"]}}}""", """{"a":5}""", "Struct{a=5}")]
     [InlineData("""{"type":"object","additionalProperties":{"type":"number"}}""", """{"a":5}""", "{a=5.0}")]
-    [InlineData("""{"definitions":{"B":{"type":"object","properties":{"b":{"type":"string"}}}},"allOf":[{"$ref":"#/definitions/B"},{"type":"object","properties":{"c":{"type":"boolean"}}}]}""", """{"b":"x","c":true}""", "Struct{b=x,c=true}")]
+    [InlineData(
+        """{"definitions":{"B":{"type":"object","properties":{"b":{"type":"string"}}}},"allOf":[{"$ref":"#/definitions/B"},{"type":"object","properties":{"c":{"type":"boolean"}}}]}""",
+        """{"b":"x","c":true}""",
+        "Struct{b=x,c=true}")]
     [InlineData("""{"type":"string","enum":["S","M"]}""", "\"M\"", "M")]
     [InlineData(
         """{"type":"object","properties":{"a":{"anyOf":[{"type":"integer"},{"type":"string"}]}}}""",
@@ -43,7 +54,10 @@ public sealed class ForeignSchemaTests
         "Struct{a=Struct{io.confluent.connect.json.OneOf.field.1=x}}")]
     public async Task Json_schemas_of_other_programs_are_read(string schema, string json, string expected) =>
         Assert.Equal(
-            expected, JavaText.Of((await ReadAsync<JsonSchemaConverter>(SchemaFormat.Json, schema, System.Text.Encoding.UTF8.GetBytes(json))).Value));
+            expected,
+            JavaText.Of(
+                (await ReadAsync<JsonSchemaConverter>(
+                    SchemaFormat.Json, schema, System.Text.Encoding.UTF8.GetBytes(json))).Value));
 
     [Fact]
     public async Task A_oneof_is_a_struct_with_one_value()
@@ -56,7 +70,8 @@ public sealed class ForeignSchemaTests
         Assert.Equal([0, 0x10, 5, 0x18, 1], (await converter.WriteAsync(read.Schema, read.Value, "others"))[5..]);
         Assert.Equal(
             "Struct{how_0=Struct{cash=5},kind=GIFT}",
-            JavaText.Of((await converter.ReadAsync(await converter.WriteAsync(read.Schema, read.Value, "others"))).Value));
+            JavaText.Of(
+                (await converter.ReadAsync(await converter.WriteAsync(read.Schema, read.Value, "others"))).Value));
     }
 
     private async Task<SchemaAndValue> ReadAsync<T>(SchemaFormat format, string schema, byte[] data)

@@ -94,7 +94,8 @@ public sealed class JsonConverterTests
     [Fact]
     public void Without_schemas_numbers_are_int64_or_float64()
     {
-        var read = Create(("schemas.enable", "false")).Read("""{"a":1,"b":1.0,"c":[true,null,"x"],"d":{"e":1e2}}"""u8.ToArray());
+        var read = Create(("schemas.enable", "false"))
+            .Read("""{"a":1,"b":1.0,"c":[true,null,"x"],"d":{"e":1e2}}"""u8.ToArray());
 
         Assert.Null(read.Schema);
         var map = Assert.IsAssignableFrom<IReadOnlyDictionary<object, object?>>(read.Value);
@@ -121,7 +122,9 @@ public sealed class JsonConverterTests
     public void Null_is_a_tombstone_without_a_schema_and_an_envelope_with_one()
     {
         Assert.Null(Create().Write(default));
-        Assert.Equal("""{"schema":{"type":"string","optional":true},"payload":null}""", Write(Create(), Schema.String.Optional(), null));
+        Assert.Equal(
+            """{"schema":{"type":"string","optional":true},"payload":null}""",
+            Write(Create(), Schema.String.Optional(), null));
         Assert.Equal("null", Write(Create(("schemas.enable", "false")), Schema.String.Optional(), null));
         Assert.Equal(default, Create().Read(null));
         Assert.Throws<DataException>(() => Create().Write(new SchemaAndValue(Schema.String, null)));
@@ -134,13 +137,15 @@ public sealed class JsonConverterTests
 
         Assert.Equal("""{"id":1,"name":null,"age":18}""", Write(Create(("schemas.enable", "false")), User, nobody));
         Assert.Equal(
-            """{"id":1,"name":null,"age":null}""", Write(Create(("schemas.enable", "false"), ("replace.null.with.default", "false")), User, nobody));
+            """{"id":1,"name":null,"age":null}""",
+            Write(Create(("schemas.enable", "false"), ("replace.null.with.default", "false")), User, nobody));
     }
 
     [Fact]
     public void A_fixed_schema_reads_values_that_bring_none()
     {
-        var read = Create(("schema.content", """{"type":"struct","fields":[{"type":"int32","field":"a"}]}""")).Read("""{"a":1}"""u8.ToArray());
+        var read = Create(("schema.content", """{"type":"struct","fields":[{"type":"int32","field":"a"}]}"""))
+            .Read("""{"a":1}"""u8.ToArray());
 
         Assert.Equal(1, Assert.IsType<Struct>(read.Value)["a"]);
     }
@@ -153,9 +158,13 @@ public sealed class JsonConverterTests
     [InlineData("""{"schema":{"type":"int8"},"payload":300}""", "300")]
     [InlineData("""{"schema":{"type":"int8"},"payload":null}""", "INT8 is null")]
     [InlineData("""{"schema":{"type":"struct","fields":[{"type":"int8"}]},"payload":{}}""", "needs its name")]
-    [InlineData("""{"schema":{"type":"int32","name":"org.apache.kafka.connect.data.Time"},"payload":86400001}""", "Time")]
+    [InlineData(
+        """{"schema":{"type":"int32","name":"org.apache.kafka.connect.data.Time"},"payload":86400001}""", "Time")]
     public void What_cannot_be_read_says_why(string json, string reason) =>
-        Assert.Contains(reason, Assert.Throws<DataException>(() => Create().Read(Encoding.UTF8.GetBytes(json))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            reason,
+            Assert.Throws<DataException>(() => Create().Read(Encoding.UTF8.GetBytes(json))).Message,
+            StringComparison.Ordinal);
 
     [Theory]
     [InlineData("{\"text\":\"cut \\ud83d\"}", "{text=cut \uFFFD}")]
@@ -167,7 +176,9 @@ public sealed class JsonConverterTests
         var converter = Create(("schemas.enable", "false"));
 
         Assert.Equal(expected, JavaText.Of(converter.Read(Encoding.UTF8.GetBytes(json)).Value));
-        Assert.Equal(expected, JavaText.Of(converter.Read(Encoding.Unicode.GetBytes("\uFEFF" + json.TrimStart('\uFEFF'))).Value));
+        Assert.Equal(
+            expected,
+            JavaText.Of(converter.Read(Encoding.Unicode.GetBytes("\uFEFF" + json.TrimStart('\uFEFF'))).Value));
     }
 
     [Theory]
@@ -182,7 +193,8 @@ public sealed class JsonConverterTests
 
         if (expected is null)
         {
-            Assert.Contains(number, Assert.Throws<DataException>(() => Create().Read(json)).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                number, Assert.Throws<DataException>(() => Create().Read(json)).Message, StringComparison.Ordinal);
         }
         else
         {
@@ -205,7 +217,9 @@ public sealed class JsonConverterTests
     private static JsonConverter Create(params (string Name, string Value)[] settings)
     {
         var converter = new JsonConverter();
-        converter.Start(converter.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value)), isKey: false);
+        converter.Start(
+            converter.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value)),
+            isKey: false);
         return converter;
     }
 

@@ -36,7 +36,10 @@ public sealed class PlainConverterTests
 
     [Fact]
     public void Bytes_of_another_length_are_refused() =>
-        Assert.Contains("8 bytes", Assert.Throws<DataException>(() => new LongConverter().Read([1])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "8 bytes",
+            Assert.Throws<DataException>(() => new LongConverter().Read([1])).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public void A_text_converter_writes_any_value()

@@ -7,7 +7,8 @@ namespace Milena.Connect.Integration.Tests.Runtime.Converters;
 /// <summary>What holds for every converter that asks a schema registry.</summary>
 public sealed class RegistryConverterTests
 {
-    private static readonly Schema Address = Schema.OfStruct("Address", new Field("city", Schema.String), new Field("zip", Schema.Int32.Optional()));
+    private static readonly Schema Address = Schema.OfStruct(
+        "Address", new Field("city", Schema.String), new Field("zip", Schema.Int32.Optional()));
 
     private static readonly Schema Everything = Schema.OfStruct(
         "Everything",
@@ -78,7 +79,8 @@ public sealed class RegistryConverterTests
     public async Task Subjects_are_called_after_the_topic_the_record_or_both(string strategy, string subject)
     {
         var registry = new RegistryInMemory();
-        await registry.Start<AvroConverter>(("value.subject.name.strategy", $"io.confluent.kafka.serializers.subject.{strategy}"))
+        await registry.Start<AvroConverter>(
+            ("value.subject.name.strategy", $"io.confluent.kafka.serializers.subject.{strategy}"))
             .WriteAsync(Everything, Sample());
         Assert.Equal(subject, Assert.Single(registry.All).Subject);
     }
@@ -106,7 +108,9 @@ public sealed class RegistryConverterTests
             StringComparison.Ordinal);
         bytes[4] = 9;
         Assert.Contains(
-            "Schema not found", (await Assert.ThrowsAsync<DataException>(() => converter.ReadAsync(bytes))).Message, StringComparison.Ordinal);
+            "Schema not found",
+            (await Assert.ThrowsAsync<DataException>(() => converter.ReadAsync(bytes))).Message,
+            StringComparison.Ordinal);
     }
 
     /// <remarks>The command line, the REST proxy and validating brokers check records against that schema.</remarks>
@@ -116,7 +120,8 @@ public sealed class RegistryConverterTests
     public async Task Json_fits_the_schema_that_is_registered_with_it(string decimals)
     {
         var registry = new RegistryInMemory();
-        var bytes = await registry.Start<JsonSchemaConverter>(("decimal.format", decimals), ("json.fail.invalid.schema", "true"))
+        var bytes = await registry.Start<JsonSchemaConverter>(
+            ("decimal.format", decimals), ("json.fail.invalid.schema", "true"))
             .WriteAsync(Everything, Sample());
         Assert.True(Assert.Single(registry.All).Schema.IsData(bytes.AsSpan(5)));
     }
@@ -140,7 +145,8 @@ public sealed class RegistryConverterTests
         await registry.RegisterAsync("orders-value", new(SchemaFormat.Json, $$"""
             {"oneOf":[{"type":"string"},{"type":"boolean"}],"default":{{otherwise}}}
             """));
-        var read = await registry.Start<JsonSchemaConverter>().ReadAsync([0, 0, 0, 0, 1, .. System.Text.Encoding.UTF8.GetBytes(json)]);
+        var read = await registry.Start<JsonSchemaConverter>()
+            .ReadAsync([0, 0, 0, 0, 1, .. System.Text.Encoding.UTF8.GetBytes(json)]);
         Assert.Equal(expected, Assert.IsType<Struct>(read.Value)[0]);
     }
 
@@ -168,12 +174,21 @@ public sealed class RegistryConverterTests
         var converter = registry.Start<AvroConverter>(("use.latest.version", "true"));
         await registry.RegisterAsync(
             "orders-value",
-            new SchemaDefinition(SchemaFormat.Avro, """{"type":"record","name":"Address","fields":[{"name":"zip","type":"long"}]}"""));
+            new SchemaDefinition(
+                SchemaFormat.Avro, """{"type":"record","name":"Address","fields":[{"name":"zip","type":"long"}]}"""));
         var address = new Struct(Address) { ["city"] = "Bern", ["zip"] = 3000 };
-        Assert.Equal("Struct{zip=3000}", (await converter.ReadAsync(await converter.WriteAsync(Address, address))).Value!.ToString());
+        Assert.Equal(
+            "Struct{zip=3000}",
+            (await converter.ReadAsync(await converter.WriteAsync(Address, address))).Value!.ToString());
 
-        await registry.RegisterAsync("orders-value", new SchemaDefinition(SchemaFormat.Avro, """{"type":"record","name":"Address","fields":[{"name":"country","type":"string","default":"CH"},{"name":"city","type":"string"}]}"""));
-        Assert.Equal("Struct{country=CH,city=Bern}", (await converter.ReadAsync(await converter.WriteAsync(Address, address))).Value!.ToString());
+        await registry.RegisterAsync(
+            "orders-value",
+            new SchemaDefinition(
+                SchemaFormat.Avro,
+                """{"type":"record","name":"Address","fields":[{"name":"country","type":"string","default":"CH"},{"name":"city","type":"string"}]}"""));
+        Assert.Equal(
+            "Struct{country=CH,city=Bern}",
+            (await converter.ReadAsync(await converter.WriteAsync(Address, address))).Value!.ToString());
     }
 
     [Fact]
@@ -182,7 +197,9 @@ public sealed class RegistryConverterTests
         var converter = new AvroConverter();
         var settings = converter.Config.Parse(new Dictionary<string, string?>());
         Assert.Contains(
-            "schema.registry.url", Assert.Throws<ConfigException>(() => converter.Start(settings, isKey: true)).Message, StringComparison.Ordinal);
+            "schema.registry.url",
+            Assert.Throws<ConfigException>(() => converter.Start(settings, isKey: true)).Message,
+            StringComparison.Ordinal);
     }
 
     private static Converter Start(string format, RegistryInMemory registry) => format switch

@@ -22,24 +22,31 @@ internal sealed class RegistryInMemory : ISchemaRegistry
     {
         var converter = new T();
         ((IUsesSchemaRegistry)converter).WorkersRegistry = this;
-        converter.Start(converter.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value)), isKey: false);
+        converter.Start(
+            converter.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value)),
+            isKey: false);
         return converter;
     }
 
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetAsync(
+        int id, string? subject = null, CancellationToken cancellation = default) =>
         Respond(_all.Find(schema => schema.Id == id));
 
     public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
         Respond(_all.Find(schema => schema.Guid == guid));
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version = null, CancellationToken cancellation = default) =>
         Respond(_all.FindLast(schema => schema.Subject == subject && (version is null || schema.Version == version)));
 
     public ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
         var text = ParsedSchema.Parse(schema.Format, schema.Text).CanonicalText;
-        return Respond(_all.Find(registeredSchema => registeredSchema.Subject == subject && registeredSchema.Schema.CanonicalText == text));
+        return Respond(
+            _all.Find(
+                registeredSchema =>
+                    registeredSchema.Subject == subject && registeredSchema.Schema.CanonicalText == text));
     }
 
     public ValueTask<RegisteredSchema> RegisterAsync(
@@ -65,7 +72,8 @@ internal sealed class RegistryInMemory : ISchemaRegistry
 
 internal static class ConvertersInTest
 {
-    public static async Task<byte[]> WriteAsync(this Converter converter, Schema? schema, object? value, string topic = "orders") =>
+    public static async Task<byte[]> WriteAsync(
+        this Converter converter, Schema? schema, object? value, string topic = "orders") =>
         (await converter.WriteAsync(topic, [], new SchemaAndValue(schema, value), default))!;
 
     public static async Task<SchemaAndValue> ReadAsync(this Converter converter, byte[]? bytes) =>

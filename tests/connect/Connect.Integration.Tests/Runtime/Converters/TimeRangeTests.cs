@@ -9,10 +9,17 @@ public sealed class TimeRangeTests
 {
     private static readonly Schema Times = Schema.OfStruct(
         "Times",
-        new Field("day", LogicalTypes.DateSchema), new Field("hour", LogicalTypes.TimeSchema), new Field("at", LogicalTypes.TimestampSchema));
+        new Field("day", LogicalTypes.DateSchema),
+        new Field("hour", LogicalTypes.TimeSchema),
+        new Field("at", LogicalTypes.TimestampSchema));
 
     /// <summary>Its timestamp is what Java's calendar writes for 0001-01-01.</summary>
-    private static readonly Struct Far = new(Times) { ["day"] = 6_585_322, ["hour"] = LogicalTypes.EndOfDay, ["at"] = -62_135_769_600_000L };
+    private static readonly Struct Far = new(Times)
+    {
+        ["day"] = 6_585_322,
+        ["hour"] = LogicalTypes.EndOfDay,
+        ["at"] = -62_135_769_600_000L,
+    };
 
     [Fact]
     public async Task Converters_read_them_as_they_were_written()
@@ -21,9 +28,16 @@ public sealed class TimeRangeTests
         json.Start(json.Config.Parse(new Dictionary<string, string?>()), isKey: false);
         var registry = new RegistryInMemory();
 
-        foreach (var converter in new Converter[] { json, registry.Start<AvroConverter>(), new RegistryInMemory().Start<JsonSchemaConverter>() })
+        foreach (var converter in new Converter[]
         {
-            Assert.Equal(JavaText.Of(Far), JavaText.Of((await converter.ReadAsync(await converter.WriteAsync(Times, Far))).Value));
+            json,
+            registry.Start<AvroConverter>(),
+            new RegistryInMemory().Start<JsonSchemaConverter>(),
+        })
+        {
+            Assert.Equal(
+                JavaText.Of(Far),
+                JavaText.Of((await converter.ReadAsync(await converter.WriteAsync(Times, Far))).Value));
         }
     }
 
@@ -33,7 +47,9 @@ public sealed class TimeRangeTests
         var converter = new RegistryInMemory().Start<ProtobufConverter>();
         var value = new Struct(Times) { ["day"] = DateOnly.MaxValue, ["hour"] = Far["hour"], ["at"] = Far["at"] };
 
-        Assert.Equal(JavaText.Of(value), JavaText.Of((await converter.ReadAsync(await converter.WriteAsync(Times, value))).Value));
+        Assert.Equal(
+            JavaText.Of(value),
+            JavaText.Of((await converter.ReadAsync(await converter.WriteAsync(Times, value))).Value));
 
         var rejected = await Assert.ThrowsAsync<DataException>(async () => await converter.WriteAsync(Times, Far));
         Assert.Matches("6585322.*Avro", rejected.Message);
@@ -46,19 +62,27 @@ public sealed class TimeRangeTests
             "Struct{day=+20000-01-01,hour=24:00:00.000Z,at=0000-12-30T00:00:00.000Z}",
             Apply(new CastValue(), ("spec", "day:string,hour:string,at:string")));
         Assert.Equal(
-            "Struct{day=1970-01-01,hour=00:00:00.000Z,at=1970-01-01T00:00:00.000Z}", Apply(new MaskFieldValue(), ("fields", "day,hour,at")));
+            "Struct{day=1970-01-01,hour=00:00:00.000Z,at=1970-01-01T00:00:00.000Z}",
+            Apply(new MaskFieldValue(), ("fields", "day,hour,at")));
         Assert.EndsWith(
             "at=-62135769600000000}",
-            Apply(new TimestampConverterValue(), ("field", "at"), ("target.type", "unix"), ("unix.precision", "microseconds")),
+            Apply(
+                new TimestampConverterValue(),
+                ("field", "at"),
+                ("target.type", "unix"),
+                ("unix.precision", "microseconds")),
             StringComparison.Ordinal);
         var rejected = Assert.Throws<DataException>(
-            () => Apply(new TimestampConverterValue(), ("field", "day"), ("target.type", "string"), ("format", "yyyy")));
+            () => Apply(
+                new TimestampConverterValue(), ("field", "day"), ("target.type", "string"), ("format", "yyyy")));
         Assert.Contains("+20000-01-01", rejected.Message, StringComparison.Ordinal);
     }
 
     private static string Apply(Transform transform, params (string Name, string Value)[] settings)
     {
-        transform.Start(transform.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value)));
-        return JavaText.Of(transform.Apply(new SinkRecord(new RecordOrigin("times", 0, 0), null, null, Times, Far))!.Value);
+        transform.Start(
+            transform.Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value)));
+        return JavaText.Of(
+            transform.Apply(new SinkRecord(new RecordOrigin("times", 0, 0), null, null, Times, Far))!.Value);
     }
 }

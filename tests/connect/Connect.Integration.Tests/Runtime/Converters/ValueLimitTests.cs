@@ -16,12 +16,14 @@ public sealed class ValueLimitTests
     [InlineData("timestamp-nanos", -1234500)]
     public async Task A_timestamp_is_written_in_the_unit_of_the_registered_schema(string logicalType, long expected)
     {
-        await _registry.RegisterAsync("orders-value", new(SchemaFormat.Avro, $$"""{"type":"long","logicalType":"{{logicalType}}"}"""));
+        await _registry.RegisterAsync(
+            "orders-value", new(SchemaFormat.Avro, $$"""{"type":"long","logicalType":"{{logicalType}}"}"""));
         var converter = _registry.Start<AvroConverter>(("use.latest.version", "true"));
 
         var written = await converter.WriteAsync(LogicalTypes.TimestampSchema, DateTime.UnixEpoch.AddTicks(-12345));
 
-        Assert.Equal((await _registry.Start<AvroConverter>().WriteAsync(Schema.Int64, expected, "numbers"))[5..], written[5..]);
+        Assert.Equal(
+            (await _registry.Start<AvroConverter>().WriteAsync(Schema.Int64, expected, "numbers"))[5..], written[5..]);
     }
 
     [Fact]
@@ -29,11 +31,13 @@ public sealed class ValueLimitTests
     {
         const long milliseconds = 300_000_000_000_000;
         await _registry.RegisterAsync("orders-value", new(
-            SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"at","type":{"type":"long","logicalType":"timestamp-micros"}}]}"""));
+            SchemaFormat.Avro,
+            """{"type":"record","name":"R","fields":[{"name":"at","type":{"type":"long","logicalType":"timestamp-micros"}}]}"""));
         var converter = _registry.Start<AvroConverter>(("use.latest.version", "true"));
         var schema = Schema.OfStruct("R", new Field("at", LogicalTypes.TimestampSchema));
 
-        var read = await converter.ReadAsync(await converter.WriteAsync(schema, new Struct(schema) { ["at"] = milliseconds }));
+        var read =
+            await converter.ReadAsync(await converter.WriteAsync(schema, new Struct(schema) { ["at"] = milliseconds }));
 
         Assert.Equal(milliseconds * 1000, ((Struct)read.Value!)["at"]);
     }
@@ -57,10 +61,12 @@ public sealed class ValueLimitTests
     [Fact]
     public async Task A_date_is_not_written_as_a_timestamp()
     {
-        await _registry.RegisterAsync("orders-value", new(SchemaFormat.Avro, """{"type":"long","logicalType":"timestamp-millis"}"""));
+        await _registry.RegisterAsync(
+            "orders-value", new(SchemaFormat.Avro, """{"type":"long","logicalType":"timestamp-millis"}"""));
         var converter = _registry.Start<AvroConverter>(("use.latest.version", "true"));
 
-        var rejected = await Assert.ThrowsAsync<DataException>(() => converter.WriteAsync(LogicalTypes.DateSchema, new DateOnly(2026, 1, 2)));
+        var rejected = await Assert.ThrowsAsync<DataException>(
+            () => converter.WriteAsync(LogicalTypes.DateSchema, new DateOnly(2026, 1, 2)));
 
         Assert.Contains("2026-01-02", rejected.Message, StringComparison.Ordinal);
     }
@@ -77,7 +83,8 @@ public sealed class ValueLimitTests
             message M { google.protobuf.Timestamp at = 1; google.protobuf.StringValue note = 2; N inner = 3; message N { int32 x = 1; } }
             """));
 
-        var read = await _registry.Start<ProtobufConverter>((setting, "true")).ReadAsync([0, 0, 0, 0, (byte)registered.Id, 0]);
+        var read =
+            await _registry.Start<ProtobufConverter>((setting, "true")).ReadAsync([0, 0, 0, 0, (byte)registered.Id, 0]);
 
         Assert.Equal("Struct{}", JavaText.Of(read.Value));
         ((Struct)read.Value!).Validate();
@@ -90,7 +97,8 @@ public sealed class ValueLimitTests
         var schema = Schema.OfStruct("M", new Field("n", Schema.Int8));
         var written = await converter.WriteAsync(schema, new Struct(schema) { ["n"] = (sbyte)1 });
 
-        var rejected = await Assert.ThrowsAsync<DataException>(() => converter.ReadAsync([.. written[..^1], 0xAC, 0x02]));
+        var rejected =
+            await Assert.ThrowsAsync<DataException>(() => converter.ReadAsync([.. written[..^1], 0xAC, 0x02]));
 
         Assert.Contains("300", rejected.Message, StringComparison.Ordinal);
     }
@@ -101,7 +109,8 @@ public sealed class ValueLimitTests
     public async Task Readers_learn_the_digits_of_a_long_decimal(SchemaFormat format, string precision, string expected)
     {
         var parameters = new Dictionary<string, string> { ["scale"] = "30", ["connect.decimal.precision"] = precision };
-        var schema = Schema.OfStruct("M", new Field("n", LogicalTypes.DecimalSchema(30) with { Parameters = parameters }));
+        var schema = Schema.OfStruct(
+            "M", new Field("n", LogicalTypes.DecimalSchema(30) with { Parameters = parameters }));
 
         await Start(format).WriteAsync(schema, new Struct(schema) { ["n"] = (BigDecimal)1.1m });
 
@@ -115,7 +124,8 @@ public sealed class ValueLimitTests
     {
         var schema = Schema.OfStruct("M", new Field("Order Date", Schema.Int32));
 
-        var rejected = await Assert.ThrowsAsync<DataException>(() => Start(format).WriteAsync(schema, new Struct(schema) { ["Order Date"] = 1 }));
+        var rejected = await Assert.ThrowsAsync<DataException>(
+            () => Start(format).WriteAsync(schema, new Struct(schema) { ["Order Date"] = 1 }));
 
         Assert.Matches("no field 'Order Date'.*ReplaceField", rejected.Message);
     }
@@ -125,10 +135,12 @@ public sealed class ValueLimitTests
     [InlineData("true", "false", "x")]
     [InlineData("false", "true", "x")]
     [InlineData("true", "true", null)]
-    public async Task Null_stays_null_where_both_converters_ignore_defaults(string writer, string reader, string? expected)
+    public async Task Null_stays_null_where_both_converters_ignore_defaults(
+        string writer, string reader, string? expected)
     {
         var schema = Schema.OfStruct("M", new Field("n", Schema.String.Optional().WithDefault("x")));
-        var written = await _registry.Start<AvroConverter>(("ignore.default.for.nullables", writer)).WriteAsync(schema, new Struct(schema));
+        var written = await _registry.Start<AvroConverter>(("ignore.default.for.nullables", writer))
+            .WriteAsync(schema, new Struct(schema));
 
         var read = await _registry.Start<AvroConverter>(("ignore.default.for.nullables", reader)).ReadAsync(written);
 
@@ -139,7 +151,8 @@ public sealed class ValueLimitTests
     public async Task Decimals_in_a_Protobuf_map_keep_their_scale()
     {
         var converter = _registry.Start<ProtobufConverter>();
-        var schema = Schema.OfStruct("M", new Field("prices", Schema.OfMap(Schema.String, LogicalTypes.DecimalSchema(2))));
+        var schema = Schema.OfStruct(
+            "M", new Field("prices", Schema.OfMap(Schema.String, LogicalTypes.DecimalSchema(2))));
         var value = new Struct(schema) { ["prices"] = new Dictionary<object, object?> { ["tea"] = (BigDecimal)3.50m } };
 
         var read = await converter.ReadAsync(await converter.WriteAsync(schema, value));

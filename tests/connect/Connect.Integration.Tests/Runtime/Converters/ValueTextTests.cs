@@ -26,7 +26,11 @@ public sealed class ValueTextTests
         { "2026-01-31", LogicalTypes.DateSchema, new DateOnly(2026, 1, 31) },
         { "2026-01-32", Schema.String, "2026-01-32" },
         { "12:34:56.789Z", LogicalTypes.TimeSchema, new TimeOnly(12, 34, 56, 789) },
-        { "2026-01-31T12:34:56.789Z", LogicalTypes.TimestampSchema, new DateTime(2026, 1, 31, 12, 34, 56, 789, DateTimeKind.Utc) },
+        {
+            "2026-01-31T12:34:56.789Z",
+            LogicalTypes.TimestampSchema,
+            new DateTime(2026, 1, 31, 12, 34, 56, 789, DateTimeKind.Utc)
+        },
         { "[1, 300, 2.5]", Schema.OfArray(Schema.Float32), new List<object?> { 1f, 300f, 2.5f } },
         { "[1, null]", Schema.OfArray(Schema.Int8.Optional()), new List<object?> { (sbyte)1, null } },
         { "[1, \"a\"]", new Schema(SchemaType.Array), new List<object?> { (sbyte)1, "a" } },
@@ -34,7 +38,11 @@ public sealed class ValueTextTests
         { "[hello]", Schema.String, "[hello]" },
         { "[1] and more", Schema.String, "[1] and more" },
         { """{"a":1,"b":{"c":[12:34:56.789Z]}}""", new Schema(SchemaType.Map) { KeySchema = Schema.String }, null },
-        { """{"a\"":true}""", Schema.OfMap(Schema.String, Schema.Boolean), new Dictionary<object, object?> { ["a\""] = true } },
+        {
+            """{"a\"":true}""",
+            Schema.OfMap(Schema.String, Schema.Boolean),
+            new Dictionary<object, object?> { ["a\""] = true }
+        },
     };
 
     [Theory]
@@ -45,7 +53,8 @@ public sealed class ValueTextTests
 
         Assert.Equal(schema, read.Schema);
         Assert.True(
-            value is null ? schema is null == read.Value is null : DataValues.AreEqual(value, read.Value), $"{text} was read as {read.Value}");
+            value is null ? schema is null == read.Value is null : DataValues.AreEqual(value, read.Value),
+            $"{text} was read as {read.Value}");
     }
 
     [Fact]
@@ -64,7 +73,9 @@ public sealed class ValueTextTests
         ];
 
         Assert.All(
-            values, value => Assert.True(DataValues.AreEqual(value, ValueText.Read(ValueText.Write(value)).Value), $"{ValueText.Write(value)}"));
+            values,
+            value => Assert.True(
+                DataValues.AreEqual(value, ValueText.Read(ValueText.Write(value)).Value), $"{ValueText.Write(value)}"));
     }
 
     [Fact]

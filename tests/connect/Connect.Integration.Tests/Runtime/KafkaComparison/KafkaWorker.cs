@@ -30,7 +30,12 @@ internal sealed class KafkaWorker : IDisposable
             new ProcessStartInfo(
                 "java",
                 [
-                    .. QuickJava.Options, "-Xmx512M", "-cp", $"{Libraries}/*", "org.apache.kafka.connect.cli.ConnectDistributed", file
+                    .. QuickJava.Options,
+                    "-Xmx512M",
+                    "-cp",
+                    $"{Libraries}/*",
+                    "org.apache.kafka.connect.cli.ConnectDistributed",
+                    file
                 ])
             {
                 RedirectStandardOutput = true,
@@ -43,7 +48,8 @@ internal sealed class KafkaWorker : IDisposable
         _process.BeginErrorReadLine();
     }
 
-    public static string? Libraries => Environment.GetEnvironmentVariable("KAFKA_LIBS") is { Length: > 0 } path ? path : null;
+    public static string? Libraries =>
+        Environment.GetEnvironmentVariable("KAFKA_LIBS") is { Length: > 0 } path ? path : null;
 
     public Uri Address { get; }
 

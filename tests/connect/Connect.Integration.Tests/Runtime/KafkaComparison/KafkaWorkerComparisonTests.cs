@@ -3,13 +3,19 @@ namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 [Trait("Set", "Full")]
 public sealed class KafkaWorkerComparisonTests(TwoWorkers workers) : IClassFixture<TwoWorkers>
 {
-    /// <remarks>One test, because the start of Kafka's worker costs most, and the calls need workers without connectors.</remarks>
+    /// <remarks>
+    /// One test, because the start of Kafka's worker costs most, and the calls need workers without connectors.
+    /// </remarks>
     [SkippableFact]
     public async Task Responses_and_records_are_those_of_Kafkas_worker()
     {
         Skip.If(KafkaWorker.Libraries is null, "KAFKA_LIBS names no folder of Kafka's jars");
 
-        List<string> differences = [.. await RestComparison.FindDifferencesAsync(workers), .. await RecordComparison.FindDifferencesAsync(workers)];
+        List<string> differences =
+        [
+            .. await RestComparison.FindDifferencesAsync(workers),
+            .. await RecordComparison.FindDifferencesAsync(workers),
+        ];
 
         Assert.True(differences.Count == 0, string.Join('\n', differences));
     }

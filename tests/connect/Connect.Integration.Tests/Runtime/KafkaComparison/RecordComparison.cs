@@ -11,20 +11,24 @@ internal static class RecordComparison
     /// <summary>Stack traces and the wording of errors differ between the workers.</summary>
     private static readonly string[] IgnoredHeaders =
     [
-        "__connect.errors.exception.stacktrace", "__connect.errors.exception.message", "__connect.errors.exception.class.name"
+        "__connect.errors.exception.stacktrace",
+        "__connect.errors.exception.message",
+        "__connect.errors.exception.class.name"
     ];
 
     public static async Task<List<string>> FindDifferencesAsync(TwoWorkers workers)
     {
         var pipelines = RestCalls.Read("pipelines.jsonl").Select(line => JsonNode.Parse(line)!).ToList();
         var results = await Task.WhenAll(
-            new[] { workers.Kafka, workers.Milena }.Select(worker => RunAsync(worker.Broker, worker.Folder, worker.Calls, pipelines)));
+            new[] { workers.Kafka, workers.Milena }.Select(
+                worker => RunAsync(worker.Broker, worker.Folder, worker.Calls, pipelines)));
         return results[0].Zip(results[1]).Where(pair => pair.First != pair.Second)
             .Select(pair => $"Kafka's worker:\n{pair.First}\nMilena's:\n{pair.Second}").ToList();
     }
 
     /// <returns>What each pipeline has written.</returns>
-    private static async Task<List<string>> RunAsync(string broker, string folder, RestCalls rest, List<JsonNode> pipelines)
+    private static async Task<List<string>> RunAsync(
+        string broker, string folder, RestCalls rest, List<JsonNode> pipelines)
     {
         await using var client = MilenaClient.Connect(broker);
         foreach (var pipeline in pipelines)
@@ -40,7 +44,8 @@ internal static class RecordComparison
             config["connector.class"] = isSource ? "FileStreamSource" : "FileStreamSink";
             config["file"] = isSource ? "DIR/in.txt" : $"DIR/{name}.txt";
             config[isSource ? "topic" : "topics"] = name;
-            var created = await rest.SendAsync("POST", "/connectors", new JsonObject { ["name"] = name, ["config"] = config }.ToJsonString());
+            var created = await rest.SendAsync(
+                "POST", "/connectors", new JsonObject { ["name"] = name, ["config"] = config }.ToJsonString());
             Assert.True(created.Status == 201, $"{name}: {created}");
         }
 
@@ -74,7 +79,9 @@ internal static class RecordComparison
             foreach (var record in await consumer.NextBatchAsync(timeout))
             {
                 var headers = record.Headers.Where(header => !IgnoredHeaders.Contains(header.Key))
-                    .Select(header => $"{header.Key}={(header.Value is null ? "null" : Encoding.UTF8.GetString(header.Value))}");
+                    .Select(
+                        header =>
+                            $"{header.Key}={(header.Value is null ? "null" : Encoding.UTF8.GetString(header.Value))}");
                 text.AppendLine($"{record.Key ?? "null"} | {record.Value ?? "null"} | {string.Join(", ", headers)}");
                 read++;
             }

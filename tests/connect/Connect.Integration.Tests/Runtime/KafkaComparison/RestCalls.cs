@@ -21,7 +21,9 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
             .Where(line => line.Length > 0 && line[0] != '#'),
     ];
 
-    /// <returns>What it responded, with the same words for what differs between workers; null for a line that only waits.</returns>
+    /// <returns>
+    /// What it responded, with the same words for what differs between workers; null for a line that only waits.
+    /// </returns>
     public async Task<RestResponse?> RunAsync(string line)
     {
         var words = line.Split(' ', 4, StringSplitOptions.RemoveEmptyEntries);
@@ -50,10 +52,14 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
         using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(path, UriKind.Relative));
         request.Content = json is null
             ? null
-            : new StringContent(json.Replace("DIR", folder, StringComparison.Ordinal), Encoding.UTF8, "application/json");
+            : new StringContent(
+                json.Replace("DIR", folder, StringComparison.Ordinal), Encoding.UTF8, "application/json");
         using var response = await _http.SendAsync(request);
         var headers = $"{response.Content.Headers.ContentType?.MediaType} {response.Headers.Location}";
-        return new RestResponse((int)response.StatusCode, InsertPlaceholders(headers), InsertPlaceholders(await response.Content.ReadAsStringAsync()));
+        return new RestResponse(
+            (int)response.StatusCode,
+            InsertPlaceholders(headers),
+            InsertPlaceholders(await response.Content.ReadAsStringAsync()));
     }
 
     /// <summary>Waits until the worker responds.</summary>
@@ -84,5 +90,6 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
     }
 
     private string InsertPlaceholders(string text) =>
-        text.Replace(folder, "DIR", StringComparison.Ordinal).Replace(worker.Authority, "WORKER", StringComparison.Ordinal);
+        text.Replace(folder, "DIR", StringComparison.Ordinal)
+            .Replace(worker.Authority, "WORKER", StringComparison.Ordinal);
 }

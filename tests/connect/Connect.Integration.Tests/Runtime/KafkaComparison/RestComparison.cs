@@ -14,9 +14,11 @@ internal static class RestComparison
         var differences = new List<string>();
         foreach (var line in RestCalls.Read("calls.txt"))
         {
-            // Both workers carry out changes in the background, and show them only when they have read them back from their topics.
+            // Both workers carry out changes in the background, and show them only when they have read them back from
+            // their topics.
             var mayLag = line.Contains(" GET /connectors", StringComparison.Ordinal);
-            var difference = await Wait.UntilAsync(() => DifferenceAsync(line), found => found is null || !mayLag, expected: line);
+            var difference =
+                await Wait.UntilAsync(() => DifferenceAsync(line), found => found is null || !mayLag, expected: line);
 
             if (difference is not null)
             {
@@ -38,17 +40,24 @@ internal static class RestComparison
     {
         "status" => DescribeDifference(kafkas.Status, ours.Status),
         "400" => DescribeDifference(400, ours.Status),
-        "form" => DescribeDifference(kafkas.Status, ours.Status) ?? CompareForms(JsonNode.Parse(kafkas.Body)!, JsonNode.Parse(ours.Body)!),
-        _ => DescribeDifference((kafkas.Status, kafkas.Headers, NormalizeBody(kafkas.Body)), (ours.Status, ours.Headers, NormalizeBody(ours.Body))),
+        "form" => DescribeDifference(kafkas.Status, ours.Status)
+            ?? CompareForms(JsonNode.Parse(kafkas.Body)!, JsonNode.Parse(ours.Body)!),
+        _ => DescribeDifference(
+            (kafkas.Status, kafkas.Headers, NormalizeBody(kafkas.Body)),
+            (ours.Status, ours.Headers, NormalizeBody(ours.Body))),
     };
 
-    private static string? DescribeDifference<T>(T kafkas, T ours) => Equals(kafkas, ours) ? null : $"Kafka's worker: {kafkas}\n  Milena's: {ours}";
+    private static string? DescribeDifference<T>(T kafkas, T ours) =>
+        Equals(kafkas, ours) ? null : $"Kafka's worker: {kafkas}\n  Milena's: {ours}";
 
     private static string? CompareForms(JsonNode kafkas, JsonNode ours)
     {
         return DescribeDifference((string?)kafkas["name"], (string?)ours["name"])
             ?? DescribeDifference((int)kafkas["error_count"]!, (int)ours["error_count"]!)
-            ?? SettingsWithErrors(kafkas).Except(SettingsWithErrors(ours)).Select(name => $"Only Kafka's worker refuses {name}.").FirstOrDefault();
+            ?? SettingsWithErrors(kafkas)
+                .Except(SettingsWithErrors(ours))
+                .Select(name => $"Only Kafka's worker refuses {name}.")
+                .FirstOrDefault();
     }
 
     private static IEnumerable<string> SettingsWithErrors(JsonNode form) =>
@@ -71,8 +80,11 @@ internal static class RestComparison
     private static JsonNode? NormalizeJson(JsonNode? node) => node switch
     {
         JsonObject members => new JsonObject(
-            members.Where(member => !IgnoredMembers.Contains(member.Key)).OrderBy(member => member.Key, StringComparer.Ordinal)
-                .Select(member => KeyValuePair.Create(member.Key, member.Key == "message" ? (JsonNode?)"any text" : NormalizeJson(member.Value)))),
+            members.Where(member => !IgnoredMembers.Contains(member.Key))
+                .OrderBy(member => member.Key, StringComparer.Ordinal)
+                .Select(
+                    member => KeyValuePair.Create(
+                        member.Key, member.Key == "message" ? (JsonNode?)"any text" : NormalizeJson(member.Value)))),
         JsonArray items => new JsonArray([.. items.Select(NormalizeJson)]),
         _ => node?.DeepClone(),
     };

@@ -19,7 +19,8 @@ public sealed class TwoWorkers : IAsyncLifetime
         ["task.shutdown.graceful.timeout.ms"] = "60000",
     };
 
-    private static readonly string[] BrokerArguments = ["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1"];
+    private static readonly string[] BrokerArguments =
+        ["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1"];
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-two-workers-").FullName;
     private InProcessCluster? _kafkasBroker;
@@ -42,8 +43,11 @@ public sealed class TwoWorkers : IAsyncLifetime
         Kafka = (_kafkasBroker.BootstrapServers, FolderOf("kafka"), new RestCalls(_kafka.Address, FolderOf("kafka")));
         var settings = Settings.SelectMany(setting => new[] { "--set", $"connect.{setting.Key}={setting.Value}" });
         _milena = await InProcessCluster.StartedAsync(
-            [new SchemasModule(), new ConnectModule("Files")], nodes: 1, [.. BrokerArguments, "--connect-listen", "127.0.0.1:0", .. settings]);
-        Milena = (_milena.BootstrapServers, FolderOf("milena"), new RestCalls(_milena[1].AddressOf(ConnectModule.Port)!, FolderOf("milena")));
+            [new SchemasModule(), new ConnectModule("Files")],
+            nodes: 1,
+            [.. BrokerArguments, "--connect-listen", "127.0.0.1:0", .. settings]);
+        Milena = (_milena.BootstrapServers, FolderOf("milena"),
+            new RestCalls(_milena[1].AddressOf(ConnectModule.Port)!, FolderOf("milena")));
         await Kafka.Calls.ReadyAsync();
     }
 

@@ -36,7 +36,11 @@ public sealed class CountingSource : SourceConnector
 
     public override ConfigDefinition Config { get; } =
     [
-        new("topic", ConfigType.String, "Where the numbers go.") { IsRequired = true, Importance = ConfigImportance.High },
+        new("topic", ConfigType.String, "Where the numbers go.")
+        {
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+        },
         new("count", ConfigType.Long, "The last number.")
         {
             Default = "10", FindProblem = value => (long)value < 0 ? "Write a number of at least 0" : null
@@ -46,23 +50,32 @@ public sealed class CountingSource : SourceConnector
     ];
 
     /// <summary>Completes when a task knows that a number above this one has arrived.</summary>
-    public static Task WhenArrivedAfterAsync(string task, long number) => Arrivals.WhenAsync(() => Arrived.GetValueOrDefault(task) > number);
+    public static Task WhenArrivedAfterAsync(string task, long number) =>
+        Arrivals.WhenAsync(() => Arrived.GetValueOrDefault(task) > number);
 
     /// <summary>Completes when a task knows that its last offset is stored.</summary>
-    public static Task WhenStoredAsync(string task, long number) => Arrivals.WhenAsync(() => Stored.GetValueOrDefault(task) == number);
+    public static Task WhenStoredAsync(string task, long number) =>
+        Arrivals.WhenAsync(() => Stored.GetValueOrDefault(task) == number);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        return Faults.GetValueOrDefault(context.ConnectorName) == Hangs ? HangAsync(context.ConnectorName) : Task.CompletedTask;
+        return Faults.GetValueOrDefault(context.ConnectorName) == Hangs
+            ? HangAsync(context.ConnectorName)
+            : Task.CompletedTask;
     }
 
     /// <summary>As most connectors do, it copies its own settings.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new(
             [
                 .. Enumerable.Range(0, max)
-                    .Select(task => new Dictionary<string, string?>(_settings) { ["task"] = task.ToString(CultureInfo.InvariantCulture) })
+                    .Select(
+                        task => new Dictionary<string, string?>(_settings)
+                        {
+                            ["task"] = task.ToString(CultureInfo.InvariantCulture),
+                        })
             ]);
 
     public override SourceTask CreateTask() => new CountingTask();
@@ -83,7 +96,8 @@ public sealed class CountingSource : SourceConnector
         private bool _hasEnded;
         private Dictionary<string, object?> _partition = [];
 
-        public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+        public override async Task StartAsync(
+            ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
         {
             _topic = config.GetString("topic");
             _count = config.GetLong("count");
@@ -119,12 +133,15 @@ public sealed class CountingSource : SourceConnector
             }
 
             // Some at once, so that their order shows.
-            var numbers = Enumerable.Range(1, (int)Math.Min(AtOnce, _count - _last)).Select(step => _last + step).ToList();
+            var numbers = Enumerable.Range(1, (int)Math.Min(AtOnce, _count - _last))
+                .Select(step => _last + step)
+                .ToList();
             _last = numbers[^1];
             return
             [
                 .. numbers.Select(number => new SourceRecord(
-                    _partition, new Dictionary<string, object?> { ["number"] = number }, _topic, Schema.Int64, number, Schema.String, _name,
+                    _partition, new Dictionary<string, object?> { ["number"] = number }, _topic, Schema.Int64, number,
+                    Schema.String, _name,
                     Timestamp: DateTimeOffset.FromUnixTimeMilliseconds(1_700_000_000_000 + number))
                 {
                     Headers = [new Header("square", Schema.Int64, number * number)],

@@ -25,7 +25,8 @@ public sealed class PickySink : SinkConnector
 
     public override ConfigDefinition Config { get; } = [];
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([new Dictionary<string, string?>()]);
 
     public override SinkTask CreateTask() => new PickyTask();

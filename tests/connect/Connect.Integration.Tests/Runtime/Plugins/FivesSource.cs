@@ -3,7 +3,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
 
-/// <summary>Counts, and ends its transactions itself: five numbers are in each. It gives up the one with the numbers from 6 to 10.</summary>
+/// <summary>
+/// Counts, and ends its transactions itself: five numbers are in each. It gives up the one with the numbers from 6 to
+/// 10.
+/// </summary>
 [DisplayName("Fives")]
 [Description("Counts in fives.")]
 public sealed class FivesSource : SourceConnector
@@ -26,7 +29,8 @@ public sealed class FivesSource : SourceConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([_settings]);
 
     public override SourceTask CreateTask() => new FivesTask();
@@ -43,9 +47,11 @@ public sealed class FivesSource : SourceConnector
         private long _count;
         private long _last;
 
-        public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+        public override async Task StartAsync(
+            ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
         {
-            _transactions = context.Transactions ?? throw new ConnectException("The worker decides about transactions.");
+            _transactions = context.Transactions
+                ?? throw new ConnectException("The worker decides about transactions.");
             _topic = config.GetString("topic");
             _count = config.GetLong("count");
             _last = (await context.FindOffsetAsync(Partition, cancellation))?["number"] as long? ?? 0;
@@ -63,7 +69,13 @@ public sealed class FivesSource : SourceConnector
             while (records.Count < AtOnce && _last < _count)
             {
                 _last++;
-                records.Add(new SourceRecord(Partition, new Dictionary<string, object?> { ["number"] = _last }, _topic, Schema.Int64, _last));
+                records.Add(
+                    new SourceRecord(
+                        Partition,
+                        new Dictionary<string, object?> { ["number"] = _last },
+                        _topic,
+                        Schema.Int64,
+                        _last));
                 if (_last == 2 * Together)
                 {
                     _transactions.Abort(records[^1]);

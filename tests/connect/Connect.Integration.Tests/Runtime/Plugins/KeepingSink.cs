@@ -5,7 +5,9 @@ using Milena.Support;
 namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
 
 /// <summary>Keeps what it gets, by connector.</summary>
-/// <remarks>All test classes share its records and hooks, so no two tests may give their connectors the same name.</remarks>
+/// <remarks>
+/// All test classes share its records and hooks, so no two tests may give their connectors the same name.
+/// </remarks>
 public sealed class KeepingSink : SinkConnector
 {
     private static readonly ConcurrentDictionary<string, Recorded<SinkRecord>> Kept = [];
@@ -26,7 +28,8 @@ public sealed class KeepingSink : SinkConnector
 
     public static Recorded<SinkRecord> RecordsOf(string connector) => Kept.GetOrAdd(connector, _ => []);
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([.. Enumerable.Range(0, max).Select(_ => new Dictionary<string, string?>())]);
 
     public override SinkTask CreateTask() => new KeepingTask();
@@ -41,7 +44,8 @@ public sealed class KeepingSink : SinkConnector
             return Task.CompletedTask;
         }
 
-        public override ValueTask OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
+        public override ValueTask OpenAsync(
+            IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
         {
             Events.Enqueue($"{_context.ConnectorName} open {partitions.Count}");
             if (StoredOffsets.TryGetValue(_context.ConnectorName, out var offset))
@@ -71,7 +75,8 @@ public sealed class KeepingSink : SinkConnector
             return ValueTask.CompletedTask;
         }
 
-        public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
+        public override ValueTask CloseAsync(
+            IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
         {
             Events.Enqueue($"{_context.ConnectorName} close {partitions.Count}");
             return ValueTask.CompletedTask;

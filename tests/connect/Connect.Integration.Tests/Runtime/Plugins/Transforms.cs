@@ -44,7 +44,8 @@ public sealed class Redirect : Transform
 {
     private string _topic = "";
 
-    public override ConfigDefinition Config { get; } = [new("to", ConfigType.String, "The topic.") { IsRequired = true }];
+    public override ConfigDefinition Config { get; } =
+        [new("to", ConfigType.String, "The topic.") { IsRequired = true }];
 
     public override void Start(ConfigValues config) => _topic = config.GetString("to");
 

@@ -9,8 +9,9 @@ using Milena.Support;
 namespace Milena.Connect.Integration.Tests.Runtime.SqlServer;
 
 /// <summary>
-/// The part of SQL Server's protocol (MS-TDS 7.4) with which Microsoft's driver inserts into a table with the text column <c>name</c>. Names are
-/// <c>good7</c> or <c>bad7</c>. Each error rolls the transaction back and ends the request, as a failed conversion does.
+/// The part of SQL Server's protocol (MS-TDS 7.4) with which Microsoft's driver inserts into a table with the text
+/// column <c>name</c>. Names are <c>good7</c> or <c>bad7</c>. Each error rolls the transaction back and ends the
+/// request, as a failed conversion does.
 /// </summary>
 internal sealed partial class MockSqlServer : IDisposable
 {
@@ -40,7 +41,8 @@ internal sealed partial class MockSqlServer : IDisposable
         _ = AcceptAsync();
     }
 
-    public string Url => $"jdbc:sqlserver://{_listener.LocalEndpoint};databaseName=shop;encrypt=false;user=sink;password=secret;loginTimeout=600";
+    public string Url =>
+        $"jdbc:sqlserver://{_listener.LocalEndpoint};databaseName=shop;encrypt=false;user=sink;password=secret;loginTimeout=600";
 
     /// <summary>The numbers of the rows that are committed.</summary>
     public Recorded<int> Rows { get; } = [];
@@ -58,11 +60,13 @@ internal sealed partial class MockSqlServer : IDisposable
 
     private static byte[] EncodeNumber(long value, int bytes) => BitConverter.GetBytes(value)[..bytes];
 
-    private static byte[] EncodeText(string text, int lengthBytes = 1) => [.. EncodeNumber(text.Length, lengthBytes), .. Encoding.Unicode.GetBytes(text)];
+    private static byte[] EncodeText(string text, int lengthBytes = 1) =>
+        [.. EncodeNumber(text.Length, lengthBytes), .. Encoding.Unicode.GetBytes(text)];
 
     private static byte[] EncodeToken(byte type, byte[] body) => [type, .. EncodeNumber(body.Length, 2), .. body];
 
-    private static byte[] EncodeDone(byte type = Done, int status = 0) => [type, .. EncodeNumber(status, 4), .. EncodeNumber(0, 8)];
+    private static byte[] EncodeDone(byte type = Done, int status = 0) =>
+        [type, .. EncodeNumber(status, 4), .. EncodeNumber(0, 8)];
 
     private static byte[] EncodeEnvChange(byte[] body) => EncodeToken(0xE3, body);
 
@@ -74,7 +78,8 @@ internal sealed partial class MockSqlServer : IDisposable
         return
         [
             0x81, 6, 0, .. text, .. text, .. flag, .. flag, .. flag, .. flag,
-            0xD1, 8, 0, .. Encoding.Unicode.GetBytes("name"), 16, 0, .. Encoding.Unicode.GetBytes("nvarchar"), 1, 1, 1, 0, 1, 0, 1, 0,
+            0xD1, 8, 0, .. Encoding.Unicode.GetBytes("name"), 16, 0, .. Encoding.Unicode.GetBytes("nvarchar"), 1, 1, 1,
+            0, 1, 0, 1, 0,
             .. EncodeDone(0xFF, More), .. EncodeDone(DoneProcedure),
         ];
     }
@@ -123,9 +128,15 @@ internal sealed partial class MockSqlServer : IDisposable
     {
         // Pre-login: version 16, without encryption.
         0x12 => [0, 0, 11, 0, 6, 1, 0, 17, 0, 1, 0xFF, 16, 0, 0, 0, 0, 0, 2],
-        0x10 => [.. EncodeEnvChange([7, 5, .. Collation, 0]), .. EncodeToken(0xAD, [1, 0x74, 0, 0, 4, .. EncodeText("mock"), 16, 0, 0, 0]), .. EncodeDone()],
+        0x10 =>
+        [
+            .. EncodeEnvChange([7, 5, .. Collation, 0]),
+            .. EncodeToken(0xAD, [1, 0x74, 0, 0, 4, .. EncodeText("mock"), 16, 0, 0, 0]),
+            .. EncodeDone(),
+        ],
         0x0E => HandleTransactionRequest(request[BitConverter.ToInt32(request)], uncommitted),
-        0x03 => HandleRpcRequest(Encoding.Latin1.GetString(request).Replace("\0", "", StringComparison.Ordinal), uncommitted),
+        0x03 => HandleRpcRequest(
+            Encoding.Latin1.GetString(request).Replace("\0", "", StringComparison.Ordinal), uncommitted),
         _ => EncodeDone(),
     };
 
@@ -177,7 +188,10 @@ internal sealed partial class MockSqlServer : IDisposable
 
         uncommitted.Clear();
         Errors.Add(error);
-        var message = EncodeToken(0xAA, [.. EncodeNumber(error, 4), 1, 16, .. EncodeText($"Error {error}.", 2), 0, 0, .. EncodeNumber(1, 4)]);
-        return error == Disconnect ? null : [.. message, .. EncodeEnvChange([TransactionRolledBack, 0, .. TransactionId]), .. ends];
+        var message = EncodeToken(
+            0xAA, [.. EncodeNumber(error, 4), 1, 16, .. EncodeText($"Error {error}.", 2), 0, 0, .. EncodeNumber(1, 4)]);
+        return error == Disconnect
+            ? null
+            : [.. message, .. EncodeEnvChange([TransactionRolledBack, 0, .. TransactionId]), .. ends];
     }
 }

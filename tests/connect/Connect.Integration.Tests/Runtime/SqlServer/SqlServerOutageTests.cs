@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.SqlServer;
 
-/// <summary>The JDBC sink with Microsoft's driver and a mock. The driver needs cultures, which only a node of its own can have.</summary>
+/// <summary>
+/// The JDBC sink with Microsoft's driver and a mock. The driver needs cultures, which only a node of its own can have.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class SqlServerOutageTests
 {
@@ -30,7 +32,8 @@ public sealed class SqlServerOutageTests
             ["errors.tolerance"] = "all",
             ["errors.deadletterqueue.topic.name"] = "dead",
         };
-        await Wait.UntilAsync(async () => (await http.PutAsJsonAsync("/connectors/out/config", config)).IsSuccessStatusCode);
+        await Wait.UntilAsync(
+            async () => (await http.PutAsJsonAsync("/connectors/out/config", config)).IsSuccessStatusCode);
 
         foreach (var (index, error) in outages.Index())
         {

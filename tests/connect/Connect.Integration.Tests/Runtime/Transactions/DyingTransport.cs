@@ -4,8 +4,8 @@ using Milena.Wire;
 namespace Milena.Connect.Integration.Tests.Runtime.Transactions;
 
 /// <summary>
-/// The connections of a program that is killed at one of the requests that its transactions are made of. From then on, the brokers hear nothing of
-/// it.
+/// The connections of a program that is killed at one of the requests that its transactions are made of. From then on,
+/// the brokers hear nothing of it.
 /// </summary>
 /// <param name="steps">How many such requests there are before that one.</param>
 /// <param name="arrives">Whether the broker still gets it, and responds in vain.</param>
@@ -24,7 +24,8 @@ internal sealed class DyingTransport(int steps, bool arrives) : ITransport
     /// <summary>Releases the calls that wait, so that the objects of the program can be disposed.</summary>
     public void Bury() => _buried.TrySetResult();
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         await HangIfDeadAsync(cancellation);
         return new Connection(this, await _transport.ConnectAsync(host, port, clientId, timeout, cancellation));
@@ -47,11 +48,13 @@ internal sealed class DyingTransport(int steps, bool arrives) : ITransport
 
         public short VersionOf(ApiKey key) => connection.VersionOf(key);
 
-        public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<Answer<T>> AskAsync<T>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
             await transport.HangIfDeadAsync(cancellation);
-            if (key is ApiKey.InitProducerId or ApiKey.Produce or ApiKey.EndTxn && Interlocked.Decrement(ref transport._left) < 0)
+            if (key is ApiKey.InitProducerId or ApiKey.Produce or ApiKey.EndTxn
+                && Interlocked.Decrement(ref transport._left) < 0)
             {
                 if (transport._arrives)
                 {

@@ -71,21 +71,30 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
         // It goes on where the topic of the workers says.
         Assert.Equal(Numbers(1, 9), await ReadAsync("alone", 9));
         await connect.WhenCommittedAsync("alone", 9);
-        Assert.Equal("compact", (await connect.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("alone-offsets")))["cleanup.policy"].Value);
+        Assert.Equal(
+            "compact",
+            (await connect.Client.Admin.DescribeConfigsAsync(
+                ConfigResource.Topic("alone-offsets")))["cleanup.policy"].Value);
 
         await connect.DoAsync("PUT", "/connectors/alone/stop");
         await connect.WhenStateAsync("alone", "STOPPED", tasks: 0);
         await connect.DoAsync("DELETE", "/connectors/alone/offsets");
-        Assert.Equal(0, (await connect.DoAsync("GET", "/connectors/alone/offsets")).GetProperty("offsets").GetArrayLength());
+        Assert.Equal(
+            0, (await connect.DoAsync("GET", "/connectors/alone/offsets")).GetProperty("offsets").GetArrayLength());
     }
 
     [Fact]
     public async Task A_connector_goes_on_where_it_was_without_the_topic_of_its_own()
     {
         await connect.CreateAsync(
-            "back", ("connector.class", Counting), ("topic", "back"), ("count", "5"), ("offsets.storage.topic", "back-offsets"));
+            "back",
+            ("connector.class", Counting),
+            ("topic", "back"),
+            ("count", "5"),
+            ("offsets.storage.topic", "back-offsets"));
         await ReadAsync("back", 5);
-        await connect.DoAsync("PUT", "/connectors/back/config", """{"connector.class":"CountingSource","topic":"back","count":"9"}""");
+        await connect.DoAsync(
+            "PUT", "/connectors/back/config", """{"connector.class":"CountingSource","topic":"back","count":"9"}""");
 
         Assert.Equal(Numbers(1, 9), await ReadAsync("back", 9));
     }
@@ -93,19 +102,23 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
     [Fact]
     public async Task Tasks_of_an_earlier_division_can_write_no_more()
     {
-        await connect.CreateAsync("split", ("connector.class", Counting), ("topic", "split"), ("count", "5"), ("tasks.max", "2"));
+        await connect.CreateAsync(
+            "split", ("connector.class", Counting), ("topic", "split"), ("count", "5"), ("tasks.max", "2"));
         await ReadAsync("split", 10);
-        // Behind its numbers, each stores an offset in one more transaction. Fenced within that, it would restart, and take its id back from the
-        // zombie.
+        // Behind its numbers, each stores an offset in one more transaction. Fenced within that, it would restart, and
+        // take its id back from the zombie.
         await CountingSource.WhenStoredAsync("split-0", 5);
         await CountingSource.WhenStoredAsync("split-1", 5);
 
         // As a task of a worker that the others take for dead.
-        await using var zombie = connect.Client.CreateProducer(new ProducerOptions { TransactionalId = "connect-cluster-split-1" });
+        await using var zombie = connect.Client.CreateProducer(
+            new ProducerOptions { TransactionalId = "connect-cluster-split-1" });
         await using var transaction = await zombie.BeginTransactionAsync();
         await zombie.SendAsync("split", null, "0"u8.ToArray());
         await connect.DoAsync(
-            "PUT", "/connectors/split/config", """{"connector.class":"CountingSource","topic":"split","count":"6","tasks.max":"1"}""");
+            "PUT",
+            "/connectors/split/config",
+            """{"connector.class":"CountingSource","topic":"split","count":"6","tasks.max":"1"}""");
         await ReadAsync("split", 11);
 
         await Assert.ThrowsAsync<ClientException>(() => transaction.CommitAsync());
@@ -125,21 +138,30 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
         "",
         "The value '' is not valid for transaction.boundary: Write one of INTERVAL, POLL, CONNECTOR")]
     [InlineData(
-        "transaction.boundary.interval.ms", "-1", "'-1' is not valid for transaction.boundary.interval.ms: Write a number of at least 0")]
+        "transaction.boundary.interval.ms",
+        "-1",
+        "'-1' is not valid for transaction.boundary.interval.ms: Write a number of at least 0")]
     [InlineData("offsets.storage.topic", " ", "not valid for offsets.storage.topic: It cannot be empty")]
     public async Task What_a_connector_cannot_do_is_refused(string name, string value, string problem)
     {
         var form = await connect.DoAsync(
             "PUT", "/connector-plugins/CountingSource/config/validate",
             JsonSerializer.Serialize(
-                new Dictionary<string, string> { ["name"] = "checked", ["connector.class"] = Counting, ["topic"] = "checked", [name] = value }));
+                new Dictionary<string, string>
+                {
+                    ["name"] = "checked",
+                    ["connector.class"] = Counting,
+                    ["topic"] = "checked",
+                    [name] = value,
+                }));
         var errors = form.GetProperty("configs").EnumerateArray().Select(element => element.GetProperty("value"))
             .Single(element => element.GetProperty("name").GetString() == name).GetProperty("errors");
         Assert.Contains(problem, Assert.Single(errors.EnumerateArray()).GetString(), StringComparison.Ordinal);
         Assert.Equal(1, form.GetProperty("error_count").GetInt32());
     }
 
-    private static IEnumerable<string?> Numbers(int first, int last) => Enumerable.Range(first, last - first + 1).Select(number => $"{number}");
+    private static IEnumerable<string?> Numbers(int first, int last) =>
+        Enumerable.Range(first, last - first + 1).Select(number => $"{number}");
 
     private async Task<IEnumerable<string?>> ReadAsync(string topic, int count) =>
         (await connect.ReadAsync(topic, count, readCommitted: true)).Select(record => record.Value);

@@ -8,7 +8,8 @@ using Milena.Testing;
 namespace Milena.Connect.Integration.Tests.Runtime.Transactions;
 
 /// <summary>
-/// A source's task is killed at each request that its transactions are made of, before the broker has it and after. Another one goes on each time.
+/// A source's task is killed at each request that its transactions are made of, before the broker has it and after.
+/// Another one goes on each time.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class TaskKillTests : IAsyncLifetime
@@ -92,7 +93,11 @@ public sealed class TaskKillTests : IAsyncLifetime
             ["count"] = $"{count}"
         };
         await _store.WriteConfigsAsync(
-            [ConfigReplay.CreateConnectorRecord(Connector, settings), .. ConfigReplay.CreateTaskRecords(Connector, [settings])], CancellationToken.None);
+            [
+                ConfigReplay.CreateConnectorRecord(Connector, settings),
+                .. ConfigReplay.CreateTaskRecords(Connector, [settings]),
+            ],
+            CancellationToken.None);
         await Fence(_client).FenceAsync(Connector, always: false, CancellationToken.None);
     }
 
@@ -101,7 +106,8 @@ public sealed class TaskKillTests : IAsyncLifetime
     {
         var transport = new DyingTransport(steps, arrives);
         await using var client =
-            MilenaClient.Connect(transport, _broker.BootstrapServers, new ClientOptions { CallTimeout = TimeSpan.FromSeconds(1) });
+            MilenaClient.Connect(
+                transport, _broker.BootstrapServers, new ClientOptions { CallTimeout = TimeSpan.FromSeconds(1) });
         var running = RunAsync(client, count);
         var hasDied = await Task.WhenAny(running, transport.Died) != running;
         if (hasDied)
@@ -132,7 +138,8 @@ public sealed class TaskKillTests : IAsyncLifetime
     {
         var config = _store.Connectors[Connector];
         var parts = new WorkerDependencies(
-            client, new ConnectInTest.NoRegistry(), new PluginCatalog(typeof(TaskKillTests).Assembly), _store, _worker, settings => settings,
+            client, new ConnectInTest.NoRegistry(), new PluginCatalog(typeof(TaskKillTests).Assembly), _store, _worker,
+            settings => settings,
             (_, _, _, _) => { }, (_, _) => { }, NullLoggerFactory.Instance, TimeProvider.System)
         {
             Fence = Fence(client),
@@ -142,7 +149,9 @@ public sealed class TaskKillTests : IAsyncLifetime
             new TaskSetup(Connector, 0, config.Settings, config.Tasks[0], parts) { Version = config.TasksVersion });
         Assert.IsType<ExactlyOnceRunner>(task);
         var running = task.RunAsync(() => { }, stopping.Token);
-        await Wait.WhenAsync(() => Task.WhenAny(running, _store.NextCommit()), async () => running.IsCompleted || await ReadStoredOffsetAsync() >= count);
+        await Wait.WhenAsync(
+            () => Task.WhenAny(running, _store.NextCommit()),
+            async () => running.IsCompleted || await ReadStoredOffsetAsync() >= count);
         await stopping.CancelAsync();
         try
         {
@@ -157,12 +166,16 @@ public sealed class TaskKillTests : IAsyncLifetime
     private TaskFence Fence(MilenaClient client) => new(client, _store, "killed");
 
     private async Task<long> ReadStoredOffsetAsync() =>
-        (await _store.FindAsync(Connector, new Dictionary<string, object?> { ["task"] = 0L }, CancellationToken.None))?["number"] as long? ?? 0;
+        (await _store.FindAsync(
+            Connector, new Dictionary<string, object?> { ["task"] = 0L }, CancellationToken.None))?["number"]
+            as long?
+        ?? 0;
 
     private async Task<List<string?>> ReadAsync(int count)
     {
         var timeout = Wait.Token();
-        await using var consumer = _client.CreateConsumer<string, string>([Connector], group: null, new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = _client.CreateConsumer<string, string>(
+            [Connector], group: null, new ConsumerOptions { ReadCommitted = true });
         var numbers = new List<string?>();
         while (numbers.Count < count)
         {

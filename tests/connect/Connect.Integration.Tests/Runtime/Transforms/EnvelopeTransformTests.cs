@@ -7,9 +7,14 @@ public sealed class EnvelopeTransformTests
 {
     private static readonly Schema Row = Schema.OfStruct(
         "shop.orders.Value", new Field("id", Schema.Int32), new Field("item", Schema.String.Optional())).Optional();
-    private static readonly Schema Source = Schema.OfStruct("Source", new Field("table", Schema.String), new Field("lsn", Schema.Int64.Optional()));
+    private static readonly Schema Source = Schema.OfStruct(
+        "Source", new Field("table", Schema.String), new Field("lsn", Schema.Int64.Optional()));
     private static readonly Schema Envelope = Schema.OfStruct(
-        "shop.orders.Envelope", new Field("before", Row), new Field("after", Row), new Field("source", Source), new Field("op", Schema.String));
+        "shop.orders.Envelope",
+        new Field("before", Row),
+        new Field("after", Row),
+        new Field("source", Source),
+        new Field("op", Schema.String));
     private static readonly Dictionary<string, object?> Nothing = [];
 
     /// <summary>An inserted row, a deleted one, and the tombstone behind it.</summary>
@@ -26,18 +31,23 @@ public sealed class EnvelopeTransformTests
     {
         using var transform = Create((name, value));
 
-        Assert.Equal(expected, new[] { Change("c", null, "apple"), Change("d", "pear", null), Tombstone() }.Select(record => transform.Apply(record) switch
-        {
-            null => "nothing",
-            { Value: Struct row } => string.Join(' ', row.Schema.Fields.Skip(1).Select(field => row[field.Name])),
-            _ => "empty",
-        }));
+        Assert.Equal(
+            expected,
+            new[] { Change("c", null, "apple"), Change("d", "pear", null), Tombstone() }.Select(
+                record => transform.Apply(record) switch
+                {
+                    null => "nothing",
+                    { Value: Struct row } =>
+                        string.Join(' ', row.Schema.Fields.Skip(1).Select(field => row[field.Name])),
+                    _ => "empty",
+                }));
     }
 
     [Fact]
     public void Fields_of_the_envelope_become_fields_and_headers()
     {
-        using var transform = Create(("add.fields", "op,source.table,lsn:Position,unknown"), ("add.headers", "op,table"));
+        using var transform = Create(
+            ("add.fields", "op,source.table,lsn:Position,unknown"), ("add.headers", "op,table"));
 
         var record = transform.Apply(Change("c", null, "apple"))!;
 
@@ -45,7 +55,9 @@ public sealed class EnvelopeTransformTests
             ["id 1", "item apple", "__op c", "__source_table orders", "__Position 7"],
             record.ValueSchema!.Fields.Select(field => $"{field.Name} {((Struct)record.Value!)[field.Name]}"));
         Assert.Equal(["__op c", "__table orders"], record.Headers.Select(header => $"{header.Name} {header.Value}"));
-        Assert.Equal("__op d", Assert.Single(transform.Apply(Tombstone())!.Headers.Select(header => $"{header.Name} {header.Value}")));
+        Assert.Equal(
+            "__op d",
+            Assert.Single(transform.Apply(Tombstone())!.Headers.Select(header => $"{header.Name} {header.Value}")));
         var other = new SourceRecord(Nothing, Nothing, "heartbeats", Row, new Struct(Row) { ["id"] = 1 });
         Assert.Same(other, transform.Apply(other));
     }
@@ -58,13 +70,14 @@ public sealed class EnvelopeTransformTests
         return transform;
     }
 
-    private static SourceRecord Change(string operation, string? before, string? after) => new(Nothing, Nothing, "orders", Envelope, new Struct(Envelope)
-    {
-        ["before"] = RowOf(before),
-        ["after"] = RowOf(after),
-        ["source"] = new Struct(Source) { ["table"] = "orders", ["lsn"] = 7L },
-        ["op"] = operation,
-    });
+    private static SourceRecord Change(string operation, string? before, string? after) =>
+        new(Nothing, Nothing, "orders", Envelope, new Struct(Envelope)
+        {
+            ["before"] = RowOf(before),
+            ["after"] = RowOf(after),
+            ["source"] = new Struct(Source) { ["table"] = "orders", ["lsn"] = 7L },
+            ["op"] = operation,
+        });
 
     private static SourceRecord Tombstone() => new(Nothing, Nothing, "orders", null, null);
 

@@ -4,14 +4,19 @@ using Milena.Connect.Runtime;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Transforms;
 
-/// <summary>Holds transforms and predicates against the responses of Kafka's own, which <c>RecordTransforms.java</c> has recorded.</summary>
+/// <summary>
+/// Holds transforms and predicates against the responses of Kafka's own, which <c>RecordTransforms.java</c> has
+/// recorded.
+/// </summary>
 public sealed class KafkaTransformTests
 {
     private static readonly PluginCatalog Catalog = new();
     private static readonly JsonNode Cases = JsonNode.Parse(File.ReadAllText(PathOf("cases.json")))!;
 
     private static readonly ILookup<string, (JsonNode Run, JsonObject Response)> Recorded = Cases["runs"]!.AsArray()
-        .SelectMany(run => (run!["records"] is JsonValue group ? Cases[group.GetValue<string>()]! : run["records"]!).AsArray(), (run, _) => run!)
+        .SelectMany(
+            run => (run!["records"] is JsonValue group ? Cases[group.GetValue<string>()]! : run["records"]!).AsArray(),
+            (run, _) => run!)
         .Zip(File.ReadLines(PathOf("answers.jsonl")), (run, line) => (run, JsonNode.Parse(line)!.AsObject()))
         .ToLookup(entry => entry.run["plugin"]!.GetValue<string>());
 
@@ -21,7 +26,9 @@ public sealed class KafkaTransformTests
     [MemberData(nameof(Plugins))]
     public void Have_the_same_results(string plugin)
     {
-        var differences = Recorded[plugin].Select(entry => FindDifference(entry.Run, entry.Response)).OfType<string>().ToList();
+        var differences = Recorded[plugin].Select(entry => FindDifference(entry.Run, entry.Response))
+            .OfType<string>()
+            .ToList();
         Assert.True(differences.Count == 0, string.Join('\n', differences));
     }
 
@@ -54,7 +61,8 @@ public sealed class KafkaTransformTests
     private static JsonObject Respond(JsonNode run, JsonNode data)
     {
         var name = $"org.apache.kafka.connect.transforms.{run["plugin"]}";
-        var config = run["config"]!.AsObject().ToDictionary(pair => pair.Key, pair => (string?)pair.Value!.GetValue<string>());
+        var config = run["config"]!.AsObject()
+            .ToDictionary(pair => pair.Key, pair => (string?)pair.Value!.GetValue<string>());
         var record = RecordedRecord.Read(run, data);
         try
         {

@@ -8,8 +8,8 @@ using Milena.Connect.Runtime;
 namespace Milena.Connect.Integration.Tests.Runtime.Transforms;
 
 /// <summary>
-/// Records as they stand in the recorded cases: each value with its type, as in <c>{"$int8": "5"}</c>. <c>RecordTransforms.java</c> writes and reads
-/// the same.
+/// Records as they stand in the recorded cases: each value with its type, as in <c>{"$int8": "5"}</c>.
+/// <c>RecordTransforms.java</c> writes and reads the same.
 /// </summary>
 internal static class RecordedRecord
 {
@@ -24,14 +24,20 @@ internal static class RecordedRecord
         var (keySchema, valueSchema) = isKey ? (schema, Schema.String) : (Schema.String, schema);
         object? key = isKey ? value : "other";
         object? other = isKey ? "other" : value;
-        var milliseconds = run.AsObject().TryGetPropertyValue("timestamp", out var time) ? time?.GetValue<long>() : 1700000000123;
+        var milliseconds = run.AsObject().TryGetPropertyValue("timestamp", out var time)
+            ? time?.GetValue<long>()
+            : 1700000000123;
         DateTimeOffset? timestamp = milliseconds is { } known ? DateTimeOffset.FromUnixTimeMilliseconds(known) : null;
         var topic = run["topic"]?.GetValue<string>() ?? "orders";
         ConnectRecord record = run["source"] is null
             ? new SinkRecord(new RecordOrigin(topic, 3, 42), keySchema, key, valueSchema, other, timestamp)
             : new SourceRecord(
-                new Dictionary<string, object?>(), new Dictionary<string, object?>(), topic, valueSchema, other, keySchema, key, null, timestamp);
-        return record with { Headers = [new("a", Schema.String, "1"), new("b", Schema.Int32, 2), new("a", Schema.String, "3")] };
+                new Dictionary<string, object?>(), new Dictionary<string, object?>(), topic, valueSchema, other,
+                keySchema, key, null, timestamp);
+        return record with
+        {
+            Headers = [new("a", Schema.String, "1"), new("b", Schema.Int32, 2), new("a", Schema.String, "3")],
+        };
     }
 
     public static JsonObject Describe(ConnectRecord record) => new()
@@ -67,7 +73,8 @@ internal static class RecordedRecord
 
         if (schema?.Type != SchemaType.Struct)
         {
-            return members.ToDictionary(member => (object)member.Key, member => Read(schema?.ValueSchema, member.Value));
+            return members.ToDictionary(
+                member => (object)member.Key, member => Read(schema?.ValueSchema, member.Value));
         }
 
         var fields = new Struct(schema);
@@ -142,10 +149,13 @@ internal static class RecordedRecord
         DateTime time => WriteTyped("$date", (long)Math.Floor((time - DateTime.UnixEpoch).TotalMilliseconds)),
         DateOnly day => Write(day.ToDateTime(default)),
         TimeOnly time => Write(DateTime.UnixEpoch + time.ToTimeSpan()),
-        IReadOnlyDictionary<object, object?> map => new JsonObject(map.Select(pair => KeyValuePair.Create(JavaText.Of(pair.Key), Write(pair.Value)))),
+        IReadOnlyDictionary<object, object?> map =>
+            new JsonObject(map.Select(pair => KeyValuePair.Create(JavaText.Of(pair.Key), Write(pair.Value)))),
         IReadOnlyList<object?> list => new JsonArray([.. list.Select(Write)]),
         Struct fields =>
-            new JsonObject(fields.Schema.Fields.Select(field => KeyValuePair.Create(field.Name, Write(fields.WithoutDefault(field.Name))))),
+            new JsonObject(
+                fields.Schema.Fields.Select(
+                    field => KeyValuePair.Create(field.Name, Write(fields.WithoutDefault(field.Name))))),
         _ => throw new ArgumentException($"{value.GetType()} is no type of Connect.", nameof(value)),
     };
 

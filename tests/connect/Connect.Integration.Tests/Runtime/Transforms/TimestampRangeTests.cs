@@ -13,11 +13,18 @@ public sealed class TimestampRangeTests
     public void A_time_without_end_stays_one_as_a_number(string precision, long expected)
     {
         using var transform = new TimestampConverterValue();
-        transform.Start(transform.Config.Parse(new Dictionary<string, string?> { ["target.type"] = "unix", ["unix.precision"] = precision }));
+        transform.Start(
+            transform.Config.Parse(
+                new Dictionary<string, string?> { ["target.type"] = "unix", ["unix.precision"] = precision }));
         var nothing = new Dictionary<string, object?>();
 
         var record = transform.Apply(
-            new SourceRecord(nothing, nothing, "orders", LogicalTypes.TimestampSchema, new DateTime(9999, 12, 31, 0, 0, 0, DateTimeKind.Utc)));
+            new SourceRecord(
+                nothing,
+                nothing,
+                "orders",
+                LogicalTypes.TimestampSchema,
+                new DateTime(9999, 12, 31, 0, 0, 0, DateTimeKind.Utc)));
 
         Assert.Equal(expected, record.Value);
     }

@@ -15,9 +15,13 @@ public sealed class TransformErrorTests
     public void The_error_about_a_value_names_its_field_with_and_without_a_schema(string name, params string[] settings)
     {
         using var transform = Catalog.Create<Transform>(PluginKind.Transformation, name);
-        var config = settings.Select(setting => setting.Split('=')).ToDictionary(pair => pair[0], string? (pair) => pair[1]);
+        var config = settings.Select(setting => setting.Split('='))
+            .ToDictionary(pair => pair[0], string? (pair) => pair[1]);
         transform.Start(transform.Config.Parse(config));
-        var schema = new Schema(SchemaType.Struct) { Fields = [new("weight", new(SchemaType.String)), new("count", new(SchemaType.Int32))] };
+        var schema = new Schema(SchemaType.Struct)
+        {
+            Fields = [new("weight", new(SchemaType.String)), new("count", new(SchemaType.Int32))],
+        };
         var map = new Dictionary<object, object?> { ["weight"] = "heavy", ["count"] = 1 };
         SourceRecord[] records =
         [

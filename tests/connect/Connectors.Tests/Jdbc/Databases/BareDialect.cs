@@ -4,7 +4,10 @@ using Npgsql;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>PostgreSQL as if it were not built in. The description says next to nothing, so the provider and standard SQL decide.</summary>
+/// <summary>
+/// PostgreSQL as if it were not built in. The description says next to nothing, so the provider and standard SQL
+/// decide.
+/// </summary>
 internal sealed class BareDialect : DatabaseDialect
 {
     public override string Name => "Bare";

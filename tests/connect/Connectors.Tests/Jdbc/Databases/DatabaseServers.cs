@@ -13,7 +13,8 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
     private readonly Lazy<MySqlServer> _mariaDb = new(() => new MySqlServer("mariadb"));
     private readonly Lazy<MySqlServer> _mySql = new(() => new MySqlServer("mysql"));
     private readonly Lazy<PostgreSqlServer> _postgreSql =
-        new(() => new PostgreSqlServer(ServerProcess.FindInstalled("postgresql") is { } installed ? Path.Combine(installed, "bin") : null));
+        new(() => new PostgreSqlServer(
+            ServerProcess.FindInstalled("postgresql") is { } installed ? Path.Combine(installed, "bin") : null));
     private readonly Lazy<FirebirdServer> _firebird = new(() => new FirebirdServer());
     private TestDatabase? _oracle;
     private int _count;
@@ -32,9 +33,11 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
             case "mysql":
                 return _mySql.Value.Create(name);
             case "postgresql":
-                return new TestDatabase(kind, $"jdbc:postgresql://{CreateInPostgreSql(name)}&connectTimeout={Wait.Timeout.TotalSeconds}");
+                return new TestDatabase(
+                    kind, $"jdbc:postgresql://{CreateInPostgreSql(name)}&connectTimeout={Wait.Timeout.TotalSeconds}");
             case "bare":
-                return new TestDatabase(kind, $"jdbc:bare://{CreateInPostgreSql(name)}&Timeout={Wait.Timeout.TotalSeconds}");
+                return new TestDatabase(
+                    kind, $"jdbc:bare://{CreateInPostgreSql(name)}&Timeout={Wait.Timeout.TotalSeconds}");
             case "duckdb":
                 var file = new TestDatabase(kind, $"jdbc:duckdb:{Path.Combine(_folder, name)}.duckdb");
                 file.Run("CREATE SEQUENCE numbers");
@@ -88,12 +91,16 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
     {
         RequirePackage(PostgreSqlServer.IsInstalled, "postgresql");
         var server = $"127.0.0.1:{_postgreSql.Value.Port}";
-        new TestDatabase("postgresql", $"jdbc:postgresql://{server}/postgres?user=postgres&connectTimeout={Wait.Timeout.TotalSeconds}")
+        new TestDatabase(
+            "postgresql",
+            $"jdbc:postgresql://{server}/postgres?user=postgres&connectTimeout={Wait.Timeout.TotalSeconds}")
             .Run($"CREATE DATABASE {name}");
         return $"{server}/{name}?user=postgres";
     }
 
-    /// <summary>All tests share one schema. It must be empty at first, so that only their own tables are ever dropped.</summary>
+    /// <summary>
+    /// All tests share one schema. It must be empty at first, so that only their own tables are ever dropped.
+    /// </summary>
     private TestDatabase EmptyOracle()
     {
         var url = Environment.GetEnvironmentVariable("MILENA_ORACLE_URL");

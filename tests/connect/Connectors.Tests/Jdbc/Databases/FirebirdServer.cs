@@ -15,7 +15,9 @@ internal sealed class FirebirdServer : IDisposable
 
     public FirebirdServer()
     {
-        var installed = Directory.GetDirectories("/usr/lib").Select(folder => Path.Combine(folder, "firebird")).Where(Directory.Exists)
+        var installed = Directory.GetDirectories("/usr/lib")
+            .Select(folder => Path.Combine(folder, "firebird"))
+            .Where(Directory.Exists)
             .SelectMany(Directory.GetDirectories).First();
         foreach (var name in new[] { "plugins", "plugins.conf", "intl", "firebird.msg" })
         {
@@ -23,8 +25,11 @@ internal sealed class FirebirdServer : IDisposable
         }
 
         File.WriteAllLines(
-            $"{_root}/firebird.conf", [$"RemoteServicePort = {_port}", "RemoteBindAddress = 127.0.0.1", $"SecurityDatabase = {_root}/users.fdb"]);
-        File.WriteAllText($"{_root}/users.sql", $"CREATE DATABASE '{_root}/users.fdb'; CREATE USER SYSDBA PASSWORD 'hammer'; COMMIT;\n");
+            $"{_root}/firebird.conf",
+            [$"RemoteServicePort = {_port}", "RemoteBindAddress = 127.0.0.1", $"SecurityDatabase = {_root}/users.fdb"]);
+        File.WriteAllText(
+            $"{_root}/users.sql",
+            $"CREATE DATABASE '{_root}/users.fdb'; CREATE USER SYSDBA PASSWORD 'hammer'; COMMIT;\n");
         using var setup = Run("isql-fb", "-quiet", "-bail", "-user", "SYSDBA", "-input", $"{_root}/users.sql");
         setup.WaitForExit();
         Assert.Equal(0, setup.ExitCode);
@@ -34,7 +39,8 @@ internal sealed class FirebirdServer : IDisposable
     public TestDatabase Create(string name)
     {
         FbConnection.CreateDatabase(ConnectionTo(name), pageSize: 8192, forcedWrites: false);
-        return new TestDatabase("firebird", $"jdbc:firebirdsql://127.0.0.1:{_port}/{_root}/{name}.fdb?user=SYSDBA&password=hammer");
+        return new TestDatabase(
+            "firebird", $"jdbc:firebirdsql://127.0.0.1:{_port}/{_root}/{name}.fdb?user=SYSDBA&password=hammer");
     }
 
     public void Start()
@@ -61,9 +67,10 @@ internal sealed class FirebirdServer : IDisposable
         $"DataSource=127.0.0.1;Port={_port};Database={_root}/{name}.fdb;User=SYSDBA;Password=hammer;Charset=UTF8;Pooling=false";
 
     /// <remarks>The server would take a socket on its standard input for a client.</remarks>
-    private Process Run(string program, params string[] arguments) => Process.Start(new ProcessStartInfo(program, arguments)
-    {
-        RedirectStandardInput = true,
-        Environment = { ["FIREBIRD"] = _root, ["FIREBIRD_LOCK"] = $"{_root}/locks" },
-    })!;
+    private Process Run(string program, params string[] arguments) =>
+        Process.Start(new ProcessStartInfo(program, arguments)
+        {
+            RedirectStandardInput = true,
+            Environment = { ["FIREBIRD"] = _root, ["FIREBIRD_LOCK"] = $"{_root}/locks" },
+        })!;
 }

@@ -24,8 +24,10 @@ internal sealed class MySqlServer : IDisposable
         Skip.IfNot(File.Exists(program), skipReason);
         _kind = kind;
         _data = Directory.CreateTempSubdirectory("milena-mysql-").FullName;
-        // A server that starts deletes the temporary tables in its tmpdir. Another server whose tables those are crashes.
-        string[] common = ["--no-defaults", $"--datadir={_data}/data", $"--tmpdir={_data}", $"--user={Environment.UserName}"];
+        // A server that starts deletes the temporary tables in its tmpdir. Another server whose tables those are
+        // crashes.
+        string[] common =
+            ["--no-defaults", $"--datadir={_data}/data", $"--tmpdir={_data}", $"--user={Environment.UserName}"];
         if (kind == "mysql")
         {
             PostgreSqlServer.Run(MySql!, [.. common, "--initialize-insecure"]);
@@ -37,11 +39,15 @@ internal sealed class MySqlServer : IDisposable
                 [.. common, "--auth-root-authentication-method=normal", "--skip-test-db"]);
         }
 
-        string[] own = kind == "mysql" ? ["--mysqlx=OFF", "--gtid-mode=ON", "--enforce-gtid-consistency=ON"] : ["--log-slave-updates"];
+        string[] own = kind == "mysql"
+            ? ["--mysqlx=OFF", "--gtid-mode=ON", "--enforce-gtid-consistency=ON"]
+            : ["--log-slave-updates"];
         _options =
         [
-            .. common, $"--port={Port}", "--bind-address=127.0.0.1", $"--socket={_data}/socket", $"--log-error={_data}/log.err", "--sql-mode=",
-            "--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--log-bin=binlog", "--binlog-format=ROW", $"--server-id={Port}",
+            .. common, $"--port={Port}", "--bind-address=127.0.0.1", $"--socket={_data}/socket",
+            $"--log-error={_data}/log.err", "--sql-mode=",
+            "--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--log-bin=binlog", "--binlog-format=ROW",
+            $"--server-id={Port}",
             "--max-allowed-packet=16M", .. own, .. options,
         ];
         Start();

@@ -36,7 +36,10 @@ public sealed class TestDatabase(string kind, string url)
 
     public string Time => IsMySql ? "DATETIME(6)" : "TIMESTAMP";
 
-    /// <summary>Puts the files of a database's package into a folder of plug-ins, as an installation does. A built-in database has none.</summary>
+    /// <summary>
+    /// Puts the files of a database's package into a folder of plug-ins, as an installation does. A built-in database
+    /// has none.
+    /// </summary>
     public static void Install(string kind, string plugins)
     {
         string[] patterns = kind switch
@@ -46,7 +49,8 @@ public sealed class TestDatabase(string kind, string url)
             _ => [],
         };
         var folder = Directory.CreateDirectory(Path.Combine(plugins, kind)).FullName;
-        foreach (var file in patterns.SelectMany(pattern => Directory.GetFiles(AppContext.BaseDirectory, pattern, SearchOption.AllDirectories)))
+        foreach (var file in patterns.SelectMany(
+            pattern => Directory.GetFiles(AppContext.BaseDirectory, pattern, SearchOption.AllDirectories)))
         {
             File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
         }
@@ -86,7 +90,9 @@ public sealed class TestDatabase(string kind, string url)
                 string.Join(
                     ",",
                     Enumerable.Range(0, reader.FieldCount).Select(
-                        column => reader.IsDBNull(column) ? "null" : Convert.ToString(reader.GetValue(column), CultureInfo.InvariantCulture))));
+                        column => reader.IsDBNull(column)
+                            ? "null"
+                            : Convert.ToString(reader.GetValue(column), CultureInfo.InvariantCulture))));
         }
 
         return rows;
@@ -106,7 +112,9 @@ public sealed class TestDatabase(string kind, string url)
 
     private DbConnection Open()
     {
-        var database = Database.From(new JdbcSourceConnector().Config.Parse(new Dictionary<string, string?> { [Database.Url] = url }), Installed);
+        var database = Database.From(
+            new JdbcSourceConnector().Config.Parse(new Dictionary<string, string?> { [Database.Url] = url }),
+            Installed);
         var connection = database.Dialect.Factory.CreateConnection()!;
         connection.ConnectionString = database.ConnectionString;
         Wait.Until(TryOpen, () => $"{database.Where} is free");

@@ -34,7 +34,9 @@ public sealed class RecordDecodingTests
     [InlineData("\"\xFF\"")]
     public async Task What_is_no_json_is_refused(string latin) =>
         Assert.Equal(
-            40801, (await Assert.ThrowsAsync<RejectedException>(() => ReadAsync(EmbeddedFormat.Json, Encoding.Latin1.GetBytes(latin)))).ErrorCode);
+            40801,
+            (await Assert.ThrowsAsync<RejectedException>(
+                () => ReadAsync(EmbeddedFormat.Json, Encoding.Latin1.GetBytes(latin)))).ErrorCode);
 
     [Fact]
     public async Task The_data_tells_its_schema()
@@ -43,7 +45,12 @@ public sealed class RecordDecodingTests
         await _registry.RegisterAsync("b", new SchemaDefinition(SchemaFormat.Avro, "\"string\""));
         Assert.Equal("-1", await ReadAsync(EmbeddedFormat.Avro, [0, 0, 0, 0, 1, 1]));
         Assert.Equal("\"a\"", await ReadAsync(EmbeddedFormat.Avro, [0, 0, 0, 0, 2, 2, (byte)'a']));
-        Assert.Equal("-1", await ReadAsync(EmbeddedFormat.Avro, [1], KeyValuePair.Create<string, byte[]?>(SchemaFrame.ValueHeader, [0, 0, 0, 0, 1])));
+        Assert.Equal(
+            "-1",
+            await ReadAsync(
+                EmbeddedFormat.Avro,
+                [1],
+                KeyValuePair.Create<string, byte[]?>(SchemaFrame.ValueHeader, [0, 0, 0, 0, 1])));
     }
 
     [Theory]
@@ -58,10 +65,12 @@ public sealed class RecordDecodingTests
         Assert.Contains(reason, error.Message, StringComparison.Ordinal);
     }
 
-    private async Task<string> ReadAsync(EmbeddedFormat format, byte[]? data, params KeyValuePair<string, byte[]?>[] headers)
+    private async Task<string> ReadAsync(
+        EmbeddedFormat format, byte[]? data, params KeyValuePair<string, byte[]?>[] headers)
     {
         var bytes = new ArrayBufferWriter<byte>();
-        await using var json = new Utf8JsonWriter(bytes, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+        await using var json =
+            new Utf8JsonWriter(bytes, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
         await _codecs.WriteJsonAsync(json, format, KeyOrValue.Value, data, headers);
         await json.FlushAsync();
         return Encoding.UTF8.GetString(bytes.WrittenSpan);

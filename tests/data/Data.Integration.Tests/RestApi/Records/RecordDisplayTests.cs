@@ -33,7 +33,9 @@ public sealed class RecordDisplayTests
         {
             var json = new ArrayBufferWriter<byte>();
             await text.WriteAsync(
-                new ConsumedRecord<byte[], byte[]>("t", 0, 0, DateTimeOffset.UnixEpoch, null, [0, 0, 0, 0, 1, 2], []), json, CancellationToken.None);
+                new ConsumedRecord<byte[], byte[]>("t", 0, 0, DateTimeOffset.UnixEpoch, null, [0, 0, 0, 0, 1, 2], []),
+                json,
+                CancellationToken.None);
             return (string?)JsonNode.Parse(Encoding.UTF8.GetString(json.WrittenSpan))!["value"]!["type"];
         }
     }
@@ -47,7 +49,8 @@ public sealed class RecordDisplayTests
         var choice = new SchemaChoice { Format = EmbeddedFormat.Avro, Text = "\"long\"" };
         await using var json = new Utf8JsonWriter(Stream.Null);
 
-        var ofWrite = await Assert.ThrowsAsync<RejectedException>(() => codecs.FindWriterAsync("t", KeyOrValue.Value, choice).AsTask());
+        var ofWrite = await Assert.ThrowsAsync<RejectedException>(
+            () => codecs.FindWriterAsync("t", KeyOrValue.Value, choice).AsTask());
         var ofRead = await Assert.ThrowsAsync<RejectedException>(
             () => codecs.WriteJsonAsync(json, EmbeddedFormat.Avro, KeyOrValue.Value, [0, 0, 0, 0, 1, 2], []).AsTask());
 
@@ -61,20 +64,29 @@ public sealed class RecordDisplayTests
 
         public int? Error { get; set; }
 
-        public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
+        public ValueTask<RegisteredSchema> GetAsync(
+            int id, string? subject = null, CancellationToken cancellation = default) =>
             GetInnerOrThrow().GetAsync(id, subject, cancellation);
 
-        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => GetInnerOrThrow().GetAsync(guid, cancellation);
+        public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
+            GetInnerOrThrow().GetAsync(guid, cancellation);
 
-        public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+        public ValueTask<RegisteredSchema> GetVersionAsync(
+            string subject, int? version = null, CancellationToken cancellation = default) =>
             GetInnerOrThrow().GetVersionAsync(subject, version, cancellation);
 
         public ValueTask<RegisteredSchema> FindAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+            string subject,
+            SchemaDefinition schema,
+            bool normalize = false,
+            CancellationToken cancellation = default) =>
             GetInnerOrThrow().FindAsync(subject, schema, normalize, cancellation);
 
         public ValueTask<RegisteredSchema> RegisterAsync(
-            string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
+            string subject,
+            SchemaDefinition schema,
+            bool normalize = false,
+            CancellationToken cancellation = default) =>
             GetInnerOrThrow().RegisterAsync(subject, schema, normalize, cancellation);
 
         private MemoryRegistry GetInnerOrThrow()

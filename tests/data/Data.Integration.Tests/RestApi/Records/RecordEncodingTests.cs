@@ -76,7 +76,8 @@ public sealed class RecordEncodingTests
         Assert.True(writer.Write(users.RootElement[0], bytes));
         Assert.Equal([0, 0, 0, 0, 1, 2, (byte)'A'], bytes.WrittenSpan.ToArray());
         Assert.Contains(
-            "Rule failed: named", Assert.Throws<RejectedException>(() => writer.Write(users.RootElement[1], bytes)).Message,
+            "Rule failed: named",
+            Assert.Throws<RejectedException>(() => writer.Write(users.RootElement[1], bytes)).Message,
             StringComparison.Ordinal);
     }
 
@@ -87,7 +88,8 @@ public sealed class RecordEncodingTests
     [InlineData("true", "not a boolean")]
     public async Task What_is_no_base64_is_refused(string json, string reason)
     {
-        var error = await Assert.ThrowsAsync<RejectedException>(() => WriteTextAsync(new SchemaChoice { Format = EmbeddedFormat.Binary }, json));
+        var error = await Assert.ThrowsAsync<RejectedException>(
+            () => WriteTextAsync(new SchemaChoice { Format = EmbeddedFormat.Binary }, json));
         Assert.Equal(400, error.ErrorCode);
         Assert.Contains("the record's value", error.Message, StringComparison.Ordinal);
         Assert.Contains(reason, error.Message, StringComparison.Ordinal);
@@ -107,7 +109,8 @@ public sealed class RecordEncodingTests
     [InlineData(EmbeddedFormat.Binary)]
     [InlineData(EmbeddedFormat.Json)]
     [InlineData(EmbeddedFormat.String)]
-    internal async Task Null_has_no_bytes(EmbeddedFormat format) => Assert.Null(await WriteAsync(new SchemaChoice { Format = format }, "null"));
+    internal async Task Null_has_no_bytes(EmbeddedFormat format) =>
+        Assert.Null(await WriteAsync(new SchemaChoice { Format = format }, "null"));
 
     [Fact]
     public async Task The_text_of_a_schema_is_registered_under_the_subject_of_the_topic()
@@ -116,7 +119,8 @@ public sealed class RecordEncodingTests
         Assert.Equal("\0\0\0\0\u0001\u0006Ann", await WriteTextAsync(choice, """{"name":"Ann"}"""));
         Assert.Equal(1, (await _registry.GetVersionAsync("users-value")).Id);
         Assert.Same(
-            await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice), await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice));
+            await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice),
+            await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice));
     }
 
     [Fact]
@@ -153,7 +157,9 @@ public sealed class RecordEncodingTests
             })
         {
             var writer = await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice);
-            Assert.Equal((EmbeddedFormat.Avro, user.Id, "users-value"), (writer.Format, writer.Schema!.Id, writer.Schema.Subject));
+            Assert.Equal(
+                (EmbeddedFormat.Avro, user.Id, "users-value"),
+                (writer.Format, writer.Schema!.Id, writer.Schema.Subject));
         }
 
         await _registry.RegisterAsync("users-value", new SchemaDefinition(SchemaFormat.Avro, "\"string\""));
@@ -166,10 +172,14 @@ public sealed class RecordEncodingTests
     internal async Task A_subject_may_be_named_after_the_schema(SubjectNameStrategy strategy, string subject)
     {
         var writer = await _codecs.FindWriterAsync(
-            "users", KeyOrValue.Key, new SchemaChoice { Format = EmbeddedFormat.Avro, Text = User, Strategy = strategy });
+            "users",
+            KeyOrValue.Key,
+            new SchemaChoice { Format = EmbeddedFormat.Avro, Text = User, Strategy = strategy });
         Assert.Equal(subject, writer.Schema!.Subject);
         Assert.Equal(
-            subject, (await _codecs.FindWriterAsync("users", KeyOrValue.Key, new SchemaChoice { Id = 1, Strategy = strategy })).Schema!.Subject);
+            subject,
+            (await _codecs.FindWriterAsync("users", KeyOrValue.Key, new SchemaChoice { Id = 1, Strategy = strategy }))
+                .Schema!.Subject);
         await AssertRejectedAsync(400, new SchemaChoice { Strategy = strategy });
     }
 
@@ -195,9 +205,11 @@ public sealed class RecordEncodingTests
     private async Task AssertRejectedAsync(int code, SchemaChoice choice) =>
         Assert.Equal(
             code,
-            (await Assert.ThrowsAsync<RejectedException>(async () => await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice))).ErrorCode);
+            (await Assert.ThrowsAsync<RejectedException>(
+                async () => await _codecs.FindWriterAsync("users", KeyOrValue.Value, choice))).ErrorCode);
 
-    private async Task<string?> WriteTextAsync(SchemaChoice choice, string json) => Encoding.UTF8.GetString((await WriteAsync(choice, json))!);
+    private async Task<string?> WriteTextAsync(SchemaChoice choice, string json) =>
+        Encoding.UTF8.GetString((await WriteAsync(choice, json))!);
 
     private async Task<byte[]?> WriteAsync(SchemaChoice choice, string json)
     {

@@ -21,7 +21,8 @@ public sealed class RemoteRegistryTests
         var time = new FakeTimeProvider();
         using var server = new Registry();
         using var client = new SchemaRegistryClient(
-            "http://127.0.0.1", new SchemaRegistryOptions { Handler = server, Time = time, Retries = 0, RevalidateAfter = Second });
+            "http://127.0.0.1",
+            new SchemaRegistryOptions { Handler = server, Time = time, Retries = 0, RevalidateAfter = Second });
         var codecs = new RecordCodecs(client);
         var choice = new SchemaChoice { Format = EmbeddedFormat.Avro, Text = text, Id = id, Version = version };
         Assert.Equal(1, await FindIdAsync());
@@ -49,7 +50,8 @@ public sealed class RemoteRegistryTests
         Assert.Equal(2, await delayed);
         Assert.Equal(2, await FindIdAsync());
 
-        async Task<int> FindIdAsync() => (await codecs.FindWriterAsync("users", KeyOrValue.Value, choice).AsTask().InTime()).Schema!.Id;
+        async Task<int> FindIdAsync() =>
+            (await codecs.FindWriterAsync("users", KeyOrValue.Value, choice).AsTask().InTime()).Schema!.Id;
     }
 
     /// <summary>Has one schema. All other ids are deleted.</summary>
@@ -59,12 +61,20 @@ public sealed class RemoteRegistryTests
 
         public Task Reached { get; set; } = Task.CompletedTask;
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             await Reached.WaitAsync(cancellationToken);
             return request.RequestUri!.Segments is [.., "ids/", var id] && id != $"{Id}"
-                ? new(HttpStatusCode.NotFound) { Content = new StringContent("""{"error_code":40403,"message":"Schema not found"}""") }
-                : new() { Content = new StringContent($$"""{"subject":"users-value","version":1,"id":{{Id}},"schema":"\"int\""}""") };
+                ? new(HttpStatusCode.NotFound)
+                {
+                    Content = new StringContent("""{"error_code":40403,"message":"Schema not found"}"""),
+                }
+                : new()
+                {
+                    Content = new StringContent(
+                        $$"""{"subject":"users-value","version":1,"id":{{Id}},"schema":"\"int\""}"""),
+                };
         }
     }
 }

@@ -10,12 +10,16 @@ public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixt
     [Fact]
     public async Task An_instance_goes_on_committing_when_another_one_has_got_some_of_its_partitions()
     {
-        await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
+        await using var rest =
+            await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
         var topic = await milena.Broker.NewTopicAsync(partitions: 2);
         var group = RestV2.NewName("group");
         for (var partition = 0; partition < 2; partition++)
         {
-            (await rest.PostAsync($"/topics/{topic}/partitions/{partition}", RestV2.Parse("""{"records":[{"value":1}]}"""), RestV2.Json)).Expect(200);
+            (await rest.PostAsync(
+                $"/topics/{topic}/partitions/{partition}",
+                RestV2.Parse("""{"records":[{"value":1}]}"""),
+                RestV2.Json)).Expect(200);
         }
 
         var first = await rest.SubscribeAsync(group, topic);
@@ -23,7 +27,8 @@ public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixt
         var second = await rest.SubscribeAsync(group, topic);
         milena.Broker.Clock.Advance(TimeSpan.FromSeconds(6));
         await Wait.UntilAsync(
-            async () => await CountAssignedPartitionsAsync(rest, first) == 1 && await CountAssignedPartitionsAsync(rest, second) == 1,
+            async () => await CountAssignedPartitionsAsync(rest, first) == 1
+                && await CountAssignedPartitionsAsync(rest, second) == 1,
             expected: "each instance has one of two partitions");
         (await rest.SendAsync(HttpMethod.Post, $"{first}/offsets")).Expect(200);
         var kept = (int)(await rest.GetAsync($"{first}/assignments")).Json["partitions"]![0]!["partition"]!;
@@ -41,7 +46,8 @@ public sealed class CommitAfterRebalanceTests(MilenaFixture milena) : IClassFixt
         await rest.SendAsync(next, "9");
         var instance = await rest.SubscribeAsync(RestV2.NewName("group"), old);
         Assert.Equal(["1"], (await rest.ReadAsync(instance, 1, query: "?max_bytes=1")).Values());
-        (await rest.PostAsync($"{instance}/subscription", RestV2.Parse($$"""{"topics":["{{next}}"]}"""), RestV2.Plain)).Expect(204);
+        (await rest.PostAsync($"{instance}/subscription", RestV2.Parse($$"""{"topics":["{{next}}"]}"""), RestV2.Plain))
+            .Expect(204);
         Assert.Equal(["9"], (await rest.ReadAsync(instance, 1, query: "?timeout=1000")).Values());
     }
 

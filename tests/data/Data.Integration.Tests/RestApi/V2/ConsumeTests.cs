@@ -17,10 +17,14 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
         var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic);
         var response = await rest.GetAsync($"{instance}/records", RestV2.Json);
         Assert.Equal(RestV2.Json, response.MediaType);
-        Assert.Equal($$"""[{"topic":"{{topic}}","key":null,"value":{"foo":"bar"},"partition":0,"offset":0},{"topic":"{{topic}}","key":null,"value":2,"partition":0,"offset":1}]""", response.Text);
+        Assert.Equal(
+            $$"""[{"topic":"{{topic}}","key":null,"value":{"foo":"bar"},"partition":0,"offset":0},{"topic":"{{topic}}","key":null,"value":2,"partition":0,"offset":1}]""",
+            response.Text);
         Assert.Equal("[]", (await rest.GetAsync($"{instance}/records?timeout=10", RestV2.Json)).Text);
         Assert.Equal($$"""{"topics":["{{topic}}"]}""", (await rest.GetAsync($"{instance}/subscription")).Text);
-        Assert.Equal($$"""{"partitions":[{"topic":"{{topic}}","partition":0}]}""", (await rest.GetAsync($"{instance}/assignments")).Text);
+        Assert.Equal(
+            $$"""{"partitions":[{"topic":"{{topic}}","partition":0}]}""",
+            (await rest.GetAsync($"{instance}/assignments")).Text);
         (await rest.DeleteAsync(instance)).Expect(204);
         (await rest.GetAsync($"{instance}/records")).AssertError(40403);
     }
@@ -33,7 +37,8 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
         await milena.Broker.Client.SendAsync<string, string>(topic, null, "[ 1 ]");
-        var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic, $$"""{"format":"{{format}}","auto.offset.reset":"earliest"}""");
+        var instance = await rest.SubscribeAsync(
+            RestV2.NewName("group"), topic, $$"""{"format":"{{format}}","auto.offset.reset":"earliest"}""");
         (await rest.GetAsync($"{instance}/records", RestV2.Avro)).AssertError(40601);
         var response = await rest.GetAsync($"{instance}/records");
         Assert.Equal(type, response.MediaType);
@@ -52,7 +57,8 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
             ["records"] = RestV2.Parse("""[{"key":"k","value":{"long":5}},{"key":"k","value":null}]""")
         };
         (await rest.PostAsync($"/topics/{topic}", body, RestV2.Avro)).Expect(200);
-        var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic, """{"format":"avro","auto.offset.reset":"earliest"}""");
+        var instance = await rest.SubscribeAsync(
+            RestV2.NewName("group"), topic, """{"format":"avro","auto.offset.reset":"earliest"}""");
         var records = await rest.ReadAsync(instance, 2, RestV2.Avro);
         Assert.Equal(["""{"long":5}""", "null"], records.Values());
         Assert.Equal("k", (string)records[1]["key"]!);
@@ -70,7 +76,8 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
         Assert.Equal(1, (int)(await rest.PostAsync($"/topics/{topic}", body, type)).Expect(200)["value_schema_id"]!);
         body["records"] = RestV2.Parse("""[{"value":{"a":"five"}}]""");
         (await rest.PostAsync($"/topics/{topic}", body, type)).AssertError(400);
-        var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic, $$"""{"format":"{{format}}","auto.offset.reset":"earliest"}""");
+        var instance = await rest.SubscribeAsync(
+            RestV2.NewName("group"), topic, $$"""{"format":"{{format}}","auto.offset.reset":"earliest"}""");
         Assert.Equal(["""{"a":5}"""], (await rest.ReadAsync(instance, 1, type)).Values());
     }
 
@@ -82,11 +89,18 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
         await milena.Broker.Client.Admin.CreateTopicAsync($"{topic}-more", 1);
         await rest.SendAsync(topic, "1");
         var instance = await rest.CreateInstanceAsync(RestV2.NewName("group"));
-        (await rest.PostAsync($"{instance}/subscription", new JsonObject { ["topic_pattern"] = "(" }, RestV2.Plain)).AssertError(422);
-        (await rest.PostAsync($"{instance}/subscription", new JsonObject { ["topic_pattern"] = $"(?!_){topic[..^1]}." }, RestV2.Plain)).Expect(204);
+        (await rest.PostAsync($"{instance}/subscription", new JsonObject { ["topic_pattern"] = "(" }, RestV2.Plain))
+            .AssertError(422);
+        (await rest.PostAsync(
+            $"{instance}/subscription",
+            new JsonObject { ["topic_pattern"] = $"(?!_){topic[..^1]}." },
+            RestV2.Plain)).Expect(204);
         Assert.Equal(["1"], (await rest.ReadAsync(instance, 1)).Values());
         Assert.Equal($$"""{"topics":["{{topic}}"]}""", (await rest.GetAsync($"{instance}/subscription")).Text);
-        (await rest.PostAsync($"{instance}/subscription", new JsonObject { ["topics"] = new JsonArray(topic) }, RestV2.Plain)).AssertError(40903);
+        (await rest.PostAsync(
+            $"{instance}/subscription",
+            new JsonObject { ["topics"] = new JsonArray(topic) },
+            RestV2.Plain)).AssertError(40903);
         (await rest.DeleteAsync($"{instance}/subscription")).Expect(204);
         Assert.Equal("""{"topics":[]}""", (await rest.GetAsync($"{instance}/subscription")).Text);
     }
@@ -96,7 +110,10 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync(partitions: 2);
-        (await rest.PostAsync($"/topics/{topic}/partitions/1", RestV2.Parse("""{"records":[{"value":0},{"value":1},{"value":2}]}"""), RestV2.Json))
+        (await rest.PostAsync(
+            $"/topics/{topic}/partitions/1",
+            RestV2.Parse("""{"records":[{"value":0},{"value":1},{"value":2}]}"""),
+            RestV2.Json))
             .Expect(200);
         var instance = await rest.CreateInstanceAsync(RestV2.NewName("group"));
         var partitions = $$"""{"partitions":[{"topic":"{{topic}}","partition":1}]}""";
@@ -104,15 +121,25 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
         (await rest.PostAsync($"{instance}/assignments", RestV2.Parse(partitions), RestV2.Plain)).Expect(204);
         Assert.Equal(partitions, (await rest.GetAsync($"{instance}/assignments")).Text);
         Assert.Equal(["0", "1", "2"], (await rest.ReadAsync(instance, 3)).Values());
-        (await rest.PostAsync($"{instance}/positions", RestV2.Parse($$"""{"offsets":[{"topic":"{{topic}}","partition":1,"offset":2}]}"""), RestV2.Plain)).Expect(204);
+        (await rest.PostAsync(
+            $"{instance}/positions",
+            RestV2.Parse($$"""{"offsets":[{"topic":"{{topic}}","partition":1,"offset":2}]}"""),
+            RestV2.Plain)).Expect(204);
         Assert.Equal(["2"], (await rest.ReadAsync(instance, 1)).Values());
         (await rest.PostAsync($"{instance}/positions/beginning", RestV2.Parse(partitions), RestV2.Plain)).Expect(204);
         Assert.Equal(["0", "1", "2"], (await rest.ReadAsync(instance, 3)).Values());
-        (await rest.PostAsync($"{instance}/positions", RestV2.Parse($$"""{"timestamps":[{"topic":"{{topic}}","partition":1,"timestamp":"2001-01-01T00:00:00Z"}]}"""), RestV2.Plain)).Expect(204);
+        (await rest.PostAsync(
+            $"{instance}/positions",
+            RestV2.Parse(
+                $$"""{"timestamps":[{"topic":"{{topic}}","partition":1,"timestamp":"2001-01-01T00:00:00Z"}]}"""),
+            RestV2.Plain)).Expect(204);
         Assert.Equal(["0", "1", "2"], (await rest.ReadAsync(instance, 3)).Values());
         (await rest.PostAsync($"{instance}/positions/end", RestV2.Parse(partitions), RestV2.Plain)).Expect(204);
         Assert.Equal("[]", (await rest.GetAsync($"{instance}/records?timeout=200")).Text);
-        (await rest.PostAsync($"{instance}/subscription", new JsonObject { ["topics"] = new JsonArray(topic) }, RestV2.Plain)).AssertError(40903);
+        (await rest.PostAsync(
+            $"{instance}/subscription",
+            new JsonObject { ["topics"] = new JsonArray(topic) },
+            RestV2.Plain)).AssertError(40903);
     }
 
     [Fact]
@@ -122,13 +149,25 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
         var topic = await milena.Broker.NewTopicAsync();
         var group = RestV2.NewName("group");
         await rest.SendAsync(topic, "0", "1", "2");
-        var instance = await rest.SubscribeAsync(group, topic, """{"format":"json","auto.offset.reset":"earliest","auto.commit.enable":"false"}""");
+        var instance = await rest.SubscribeAsync(
+            group, topic, """{"format":"json","auto.offset.reset":"earliest","auto.commit.enable":"false"}""");
         await rest.ReadAsync(instance, 3);
         Assert.Null(await GetCommittedOffsetAsync(group, topic));
-        Assert.Equal("[]", (await rest.PostAsync($"{instance}/offsets", RestV2.Parse($$"""{"offsets":[{"topic":"{{topic}}","partition":0,"offset":1}]}"""), RestV2.Plain)).Text);
+        Assert.Equal(
+            "[]",
+            (await rest.PostAsync(
+                $"{instance}/offsets",
+                RestV2.Parse($$"""{"offsets":[{"topic":"{{topic}}","partition":0,"offset":1}]}"""),
+                RestV2.Plain)).Text);
         Assert.Equal(2, await GetCommittedOffsetAsync(group, topic));
         var expected = $$"""{"offsets":[{"topic":"{{topic}}","partition":0,"offset":2,"metadata":""}]}""";
-        Assert.Equal(expected, (await rest.SendAsync(HttpMethod.Get, $"{instance}/offsets", $$"""{"partitions":[{"topic":"{{topic}}","partition":0}]}""", RestV2.Plain)).Text);
+        Assert.Equal(
+            expected,
+            (await rest.SendAsync(
+                HttpMethod.Get,
+                $"{instance}/offsets",
+                $$"""{"partitions":[{"topic":"{{topic}}","partition":0}]}""",
+                RestV2.Plain)).Text);
         Assert.Equal(expected, (await rest.GetAsync($"{instance}/offsets")).Text);
         (await rest.SendAsync(HttpMethod.Post, $"{instance}/offsets")).Expect(200);
         Assert.Equal(3, await GetCommittedOffsetAsync(group, topic));
@@ -158,7 +197,9 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
         await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { MaxInstances = 3 });
         var settings = RestV2.Parse("""{"name":"a/b c"}""");
         Assert.EndsWith(
-            "/consumers/g%2F1/instances/a%2Fb%20c", await rest.CreateInstanceAsync("g%2F1", settings.ToJsonString()), StringComparison.Ordinal);
+            "/consumers/g%2F1/instances/a%2Fb%20c",
+            await rest.CreateInstanceAsync("g%2F1", settings.ToJsonString()),
+            StringComparison.Ordinal);
         (await rest.PostAsync("/consumers/g%2F1", settings, RestV2.Plain)).AssertError(40902);
         (await rest.PostAsync("/consumers/g", settings, RestV2.Plain)).Expect(200);
         (await rest.SendAsync(HttpMethod.Post, "/consumers/g")).Expect(200);
@@ -179,14 +220,18 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         Assert.Contains(
-            reason, (await rest.SendAsync(HttpMethod.Post, "/consumers/g", settings, RestV2.Plain)).AssertError(code), StringComparison.Ordinal);
+            reason,
+            (await rest.SendAsync(HttpMethod.Post, "/consumers/g", settings, RestV2.Plain)).AssertError(code),
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task An_advertised_address_leads_back_to_this_proxy()
     {
-        await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { AdvertisedUrl = new Uri("http://node-1.example:8082/") });
-        var created = (await rest.PostAsync("/consumers/g", RestV2.Parse("""{"name":"i"}"""), RestV2.Plain)).Expect(200);
+        await using var rest = await RestInTest.StartAsync(
+            milena.Broker, new RestOptions { AdvertisedUrl = new Uri("http://node-1.example:8082/") });
+        var created = (await rest.PostAsync("/consumers/g", RestV2.Parse("""{"name":"i"}"""), RestV2.Plain))
+            .Expect(200);
         Assert.Equal("http://node-1.example:8082/consumers/g/instances/i", (string)created["base_uri"]!);
     }
 
@@ -194,6 +239,8 @@ public sealed class ConsumeTests(MilenaFixture milena) : IClassFixture<MilenaFix
     {
         await using var consumer = milena.Broker.Client.CreateConsumer<byte[], byte[]>(group);
         var partition = new TopicPartition(topic, 0);
-        return (await consumer.CommittedAsync([partition])).TryGetValue(partition, out var committed) ? committed.Offset : null;
+        return (await consumer.CommittedAsync([partition])).TryGetValue(partition, out var committed)
+            ? committed.Offset
+            : null;
     }
 }

@@ -20,7 +20,10 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic);
         var first = await rest.GetAsync($"{instance}/records?max_bytes={maxBytes}", RestV2.Json);
         Assert.Equal([0], first.Expect(200).AsArray().Select(record => (int)record!["offset"]!));
-        Assert.Equal([1, 2], (await rest.ReadAsync(instance, 2, query: $"?max_bytes={maxBytes}")).Select(record => (int)record["offset"]!));
+        Assert.Equal(
+            [1, 2],
+            (await rest.ReadAsync(instance, 2, query: $"?max_bytes={maxBytes}"))
+                .Select(record => (int)record["offset"]!));
     }
 
     [Fact]
@@ -36,7 +39,9 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic);
         Assert.Equal(["1"], (await rest.ReadAsync(instance, 1)).Values());
         Assert.Contains(
-            $"{topic}-0, offset 1", (await rest.GetAsync($"{instance}/records", RestV2.Json)).AssertError(40801), StringComparison.Ordinal);
+            $"{topic}-0, offset 1",
+            (await rest.GetAsync($"{instance}/records", RestV2.Json)).AssertError(40801),
+            StringComparison.Ordinal);
         Assert.Equal(["2"], (await rest.ReadAsync(instance, 1)).Values());
     }
 
@@ -50,13 +55,15 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         await rest.ReadAsync(await rest.SubscribeAsync(group, topic), 1);
         var second = await rest.SubscribeAsync(group, topic);
         using var abort = new CancellationTokenSource(Wait.Timeout);
-        Assert.Equal("[]", await rest.Http.GetStringAsync(new Uri($"{rest.Url}{second}/records?timeout=100"), abort.Token));
+        Assert.Equal(
+            "[]", await rest.Http.GetStringAsync(new Uri($"{rest.Url}{second}/records?timeout=100"), abort.Token));
     }
 
     [Fact]
     public async Task An_instance_without_requests_does_not_hold_up_its_group()
     {
-        await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
+        await using var rest =
+            await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
         var topic = await milena.Broker.NewTopicAsync(partitions: 2);
         var group = RestV2.NewName("group");
         var idle = await rest.SubscribeAsync(group, topic);
@@ -78,17 +85,20 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     [Fact]
     public async Task A_rebalance_repeats_and_loses_nothing()
     {
-        await using var rest = await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
+        await using var rest =
+            await RestInTest.StartAsync(milena.Broker, new RestOptions { Time = milena.Broker.Clock });
         var topic = await milena.Broker.NewTopicAsync();
         var group = RestV2.NewName("group");
         await rest.SendAsync(topic, "0", "1", "2", "3");
-        var instance = await rest.SubscribeAsync(group, topic, """{"format":"json","auto.offset.reset":"earliest","auto.commit.enable":false}""");
+        var instance = await rest.SubscribeAsync(
+            group, topic, """{"format":"json","auto.offset.reset":"earliest","auto.commit.enable":false}""");
         Assert.Equal(["0", "1"], (await rest.ReadAsync(instance, 2, query: "?max_bytes=2")).Values());
         var other = await rest.SubscribeAsync(group, RestV2.NewName("other"));
         milena.Broker.Clock.Advance(TimeSpan.FromSeconds(6));
         await Wait.WhenAsync(
             milena.Broker.NextChangeAsync,
-            async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)) is { Members.Count: 2, State: "Stable" },
+            async () =>
+                (await milena.Broker.Client.Admin.DescribeGroupAsync(group)) is { Members.Count: 2, State: "Stable" },
             expected: "both instances are in the group");
         Assert.Equal(["2", "3"], (await rest.ReadAsync(instance, 2)).Values());
         (await rest.DeleteAsync(other)).Expect(204);
@@ -108,7 +118,8 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         milena.Broker.Clock.Advance(options.InstanceTimeout);
         await Wait.WhenAsync(
             milena.Broker.NextChangeAsync,
-            async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)).Members.Count == 0, expected: "the instance has left its group");
+            async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)).Members.Count == 0,
+            expected: "the instance has left its group");
         (await rest.GetAsync($"{instance}/records")).AssertError(40403);
         // Its client never polled again, and may have failed before it processed the record.
         Assert.Equal(["0"], (await rest.ReadAsync(await rest.SubscribeAsync(group, topic), 1)).Values());
@@ -121,7 +132,8 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         var topic = await milena.Broker.NewTopicAsync();
         await rest.SendAsync(topic, [.. Enumerable.Range(0, 200).Select(number => $"{number}")]);
         var instance = await rest.SubscribeAsync(RestV2.NewName("group"), topic);
-        var responses = await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => rest.ReadAsync(instance, 1, query: "?max_bytes=40")));
+        var responses =
+            await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => rest.ReadAsync(instance, 1, query: "?max_bytes=40")));
         var records = responses.SelectMany(response => response).ToList();
         records.AddRange(await rest.ReadAsync(instance, 200 - records.Count));
         Assert.Equal(Enumerable.Range(0, 200), records.Select(record => (int)record["offset"]!).Order());
@@ -132,7 +144,9 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var instance = await rest.SubscribeAsync(
-            RestV2.NewName("group"), await milena.Broker.NewTopicAsync(), """{"format":"json","consumer.request.timeout.ms":600000}""");
+            RestV2.NewName("group"),
+            await milena.Broker.NewTopicAsync(),
+            """{"format":"json","consumer.request.timeout.ms":600000}""");
         await rest.GetAsync($"{instance}/records?timeout=1");
         var waiting = rest.GetAsync($"{instance}/records");
         (await rest.DeleteAsync(instance)).Expect(204);
@@ -166,7 +180,9 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
         var instance = await rest.SubscribeAsync(
-            RestV2.NewName("group"), topic, """{"format":"json","auto.offset.reset":"earliest","consumer.request.timeout.ms":600000}""");
+            RestV2.NewName("group"),
+            topic,
+            """{"format":"json","auto.offset.reset":"earliest","consumer.request.timeout.ms":600000}""");
         await rest.SendAsync(topic, "1");
         Assert.Single((await rest.GetAsync($"{instance}/records").InTime()).Expect(200).AsArray());
     }

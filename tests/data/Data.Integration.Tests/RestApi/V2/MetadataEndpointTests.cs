@@ -30,7 +30,8 @@ public sealed class MetadataEndpointTests(MilenaFixture milena) : IClassFixture<
         var topic = await milena.Broker.NewTopicAsync();
         await rest.SendAsync(topic, "1", "2", "3");
         Assert.Equal(
-            """{"beginning_offset":0,"end_offset":3}""", (await rest.GetAsync($"/topics/{topic}/partitions/0/offsets")).Expect(200).ToJsonString());
+            """{"beginning_offset":0,"end_offset":3}""",
+            (await rest.GetAsync($"/topics/{topic}/partitions/0/offsets")).Expect(200).ToJsonString());
     }
 
     [Fact]
@@ -41,7 +42,8 @@ public sealed class MetadataEndpointTests(MilenaFixture milena) : IClassFixture<
         Assert.Contains("no topic 'no-such-topic'", (await rest.GetAsync("/topics/no-such-topic")).AssertError(40401));
         (await rest.GetAsync("/topics/no-such-topic/partitions")).AssertError(40401);
         (await rest.GetAsync("/topics/no%20topic%2F")).AssertError(40401);
-        Assert.Contains($"'{topic}' has no partition 1", (await rest.GetAsync($"/topics/{topic}/partitions/1")).AssertError(40402));
+        Assert.Contains(
+            $"'{topic}' has no partition 1", (await rest.GetAsync($"/topics/{topic}/partitions/1")).AssertError(40402));
         (await rest.GetAsync($"/topics/{topic}/partitions/x/offsets")).AssertError(40402);
     }
 

@@ -16,7 +16,8 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
         var topic = await milena.Broker.NewTopicAsync(partitions: 2);
         var response = await rest.PostAsync(
             $"/topics/{topic}",
-            RestV2.Parse("""{"records":[{"value":"S2Fma2E=","partition":1},{"key":"aw==","value":null,"partition":1}]}"""),
+            RestV2.Parse(
+                """{"records":[{"value":"S2Fma2E=","partition":1},{"key":"aw==","value":null,"partition":1}]}"""),
             RestV2.Binary);
         Assert.Equal(RestV2.Plain, response.MediaType);
         Assert.Equal(
@@ -32,9 +33,13 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync(partitions: 3);
-        var response = await rest.PostAsync($"/topics/{topic}/partitions/2", RestV2.Parse("""{"records":[{"value":{"a":1}}]}"""), RestV2.Json);
+        var response = await rest.PostAsync(
+            $"/topics/{topic}/partitions/2", RestV2.Parse("""{"records":[{"value":{"a":1}}]}"""), RestV2.Json);
         Assert.Equal(2, (int)response.Expect(200)["offsets"]![0]!["partition"]!);
-        (await rest.PostAsync($"/topics/{topic}/partitions/3", RestV2.Parse("""{"records":[{"value":{"a":1}}]}"""), RestV2.Json)).AssertError(40402);
+        (await rest.PostAsync(
+            $"/topics/{topic}/partitions/3",
+            RestV2.Parse("""{"records":[{"value":{"a":1}}]}"""),
+            RestV2.Json)).AssertError(40402);
     }
 
     [Fact]
@@ -46,7 +51,10 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
         var body = new JsonObject
         {
             ["records"] = new JsonArray(
-                new JsonObject { ["value"] = 1 }, large, new JsonObject { ["value"] = 2, ["partition"] = 7 }, new JsonObject { ["value"] = 3 })
+                new JsonObject { ["value"] = 1 },
+                large,
+                new JsonObject { ["value"] = 2, ["partition"] = 7 },
+                new JsonObject { ["value"] = 3 })
         };
         var offsets = (await rest.PostAsync($"/topics/{topic}", body, RestV2.Json)).Expect(200)["offsets"]!.AsArray();
         Assert.Equal([0, null, null, 1], offsets.Select(offset => (long?)offset!["offset"]));
@@ -59,10 +67,17 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
-        var body = new JsonObject { ["value_schema"] = User, ["records"] = RestV2.Parse("""[{"value":{"name":"Ann"}}]""") };
+        var body = new JsonObject
+        {
+            ["value_schema"] = User,
+            ["records"] = RestV2.Parse("""[{"value":{"name":"Ann"}}]"""),
+        };
         var first = (await rest.PostAsync($"/topics/{topic}", body, RestV2.Avro)).Expect(200);
         Assert.Equal((1, null), ((int)first["value_schema_id"]!, first["key_schema_id"]));
-        (await rest.PostAsync($"/topics/{topic}", RestV2.Parse("""{"value_schema_id":1,"records":[{"value":{"name":"Bob"}}]}"""), RestV2.Avro))
+        (await rest.PostAsync(
+            $"/topics/{topic}",
+            RestV2.Parse("""{"value_schema_id":1,"records":[{"value":{"name":"Bob"}}]}"""),
+            RestV2.Avro))
             .Expect(200);
         Assert.Equal(
             ["\0\0\0\0\u0001\u0006Ann", "\0\0\0\0\u0001\u0006Bob"],
@@ -74,7 +89,8 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
     [InlineData("""{"records":[{"key":1}]}""", RestV2.Avro, 42201, "key_schema")]
     [InlineData("""{"value_schema":"{","records":[{"value":1}]}""", RestV2.Avro, 42205, "Invalid schema")]
     [InlineData("""{"value_schema_id":77,"records":[{"value":1}]}""", RestV2.Avro, 42207, "Schema 77 not found")]
-    [InlineData("""{"value_schema":"\"int\"","records":[{"value":1},{"value":"one"}]}""", RestV2.Avro, 400, "records[1]")]
+    [InlineData(
+        """{"value_schema":"\"int\"","records":[{"value":1},{"value":"one"}]}""", RestV2.Avro, 400, "records[1]")]
     [InlineData("""{"records":[{"value":"S2Fma2E="},{"value":"*"}]}""", RestV2.Binary, 400, "records[1]")]
     [InlineData("""{"records":[{"vaule":1}]}""", RestV2.Json, 422, "no field 'vaule'")]
     [InlineData("""{"record":[]}""", RestV2.Json, 422, "no field 'record'")]
@@ -89,7 +105,10 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
     {
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync();
-        Assert.Contains(reason, (await rest.SendAsync(HttpMethod.Post, $"/topics/{topic}", body, type)).AssertError(code), StringComparison.Ordinal);
+        Assert.Contains(
+            reason,
+            (await rest.SendAsync(HttpMethod.Post, $"/topics/{topic}", body, type)).AssertError(code),
+            StringComparison.Ordinal);
         Assert.Equal(0, (int)(await rest.GetAsync($"/topics/{topic}/partitions/0/offsets")).Expect(200)["end_offset"]!);
     }
 
@@ -100,7 +119,8 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
         var topic = RestV2.NewName("new");
         await rest.SendAsync(topic, "1");
         (await rest.GetAsync($"/topics/{topic}")).Expect(200);
-        (await rest.PostAsync("/topics/no%20name", RestV2.Parse("""{"records":[{"value":1}]}"""), RestV2.Json)).AssertError(40401);
+        (await rest.PostAsync("/topics/no%20name", RestV2.Parse("""{"records":[{"value":1}]}"""), RestV2.Json))
+            .AssertError(40401);
     }
 
     [Fact]
@@ -109,7 +129,10 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
         await using var rest = await RestInTest.StartAsync(milena.Broker);
         var topic = await milena.Broker.NewTopicAsync(partitions: 50);
         var response = await rest.SendAsync(
-            HttpMethod.Post, $"/topics/{topic}", """{"records":[{"key":{"id":"é"}},{"key":{ "id" : "\u00e9" }}]}""", RestV2.Json);
+            HttpMethod.Post,
+            $"/topics/{topic}",
+            """{"records":[{"key":{"id":"é"}},{"key":{ "id" : "\u00e9" }}]}""",
+            RestV2.Json);
         Assert.Single(response.Expect(200)["offsets"]!.AsArray().Select(node => (int)node!["partition"]!).Distinct());
     }
 

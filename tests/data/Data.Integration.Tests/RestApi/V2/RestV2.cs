@@ -32,12 +32,16 @@ internal static class RestV2
         var created = (await rest.PostAsync($"/consumers/{group}", Parse(settings), Plain)).Expect(200);
         var uri = (string)created["base_uri"]!;
         Assert.StartsWith(rest.Url, uri, StringComparison.Ordinal);
-        Assert.EndsWith($"/instances/{Uri.EscapeDataString((string)created["instance_id"]!)}", uri, StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"/instances/{Uri.EscapeDataString((string)created["instance_id"]!)}", uri, StringComparison.Ordinal);
         return uri[rest.Url.Length..];
     }
 
     public static async Task<string> SubscribeAsync(
-        this RestInTest rest, string group, string topic, string settings = """{"format":"json","auto.offset.reset":"earliest"}""")
+        this RestInTest rest,
+        string group,
+        string topic,
+        string settings = """{"format":"json","auto.offset.reset":"earliest"}""")
     {
         var instance = await rest.CreateInstanceAsync(group, settings);
         (await rest.PostAsync($"{instance}/subscription", Parse($$"""{"topics":["{{topic}}"]}"""), Plain)).Expect(204);

@@ -17,7 +17,8 @@ internal sealed class ClusterInTest(RestInTest rest, string id) : IAsyncDisposab
     public static async Task<ClusterInTest> StartAsync(MilenaTestBroker broker, RestOptions? options = null)
     {
         var rest = await RestInTest.StartAsync(broker, options);
-        return new ClusterInTest(rest, (string)(await rest.GetAsync("/v3/clusters")).Expect(200)["data"]![0]!["cluster_id"]!);
+        return new ClusterInTest(
+            rest, (string)(await rest.GetAsync("/v3/clusters")).Expect(200)["data"]![0]!["cluster_id"]!);
     }
 
     /// <param name="path">Below the cluster.</param>
@@ -29,13 +30,15 @@ internal sealed class ClusterInTest(RestInTest rest, string id) : IAsyncDisposab
 
     public Task<Response> DeleteAsync(string path) => rest.DeleteAsync(Path + path);
 
-    public Task<Response> SendAsync(HttpMethod method, string path, string body) => rest.SendAsync(method, Path + path, body);
+    public Task<Response> SendAsync(HttpMethod method, string path, string body) =>
+        rest.SendAsync(method, Path + path, body);
 
     /// <returns>A topic's name that no other test uses.</returns>
     public async Task<string> CreateTopicAsync(int partitions = 1)
     {
         var name = $"topic-{Guid.NewGuid():N}";
-        (await PostAsync("/topics", new JsonObject { ["topic_name"] = name, ["partitions_count"] = partitions })).Expect(201);
+        (await PostAsync("/topics", new JsonObject { ["topic_name"] = name, ["partitions_count"] = partitions }))
+            .Expect(201);
         return name;
     }
 

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Data.Integration.Tests.RestApi.V3;
 
-/// <summary>A client of server-sent events, with the parser of .NET: it remembers the last id, as a browser does.</summary>
+/// <summary>
+/// A client of server-sent events, with the parser of .NET: it remembers the last id, as a browser does.
+/// </summary>
 internal sealed class EventsInTest : IAsyncDisposable
 {
     private readonly HttpResponseMessage _response;
@@ -32,14 +34,18 @@ internal sealed class EventsInTest : IAsyncDisposable
         }
 
         var response = await cluster.Rest.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
-        Assert.True(response.IsSuccessStatusCode, response.IsSuccessStatusCode ? "" : await response.Content.ReadAsStringAsync());
+        Assert.True(
+            response.IsSuccessStatusCode,
+            response.IsSuccessStatusCode ? "" : await response.Content.ReadAsStringAsync());
         Assert.Equal("text/event-stream", response.Content.Headers.ContentType?.MediaType);
         return new EventsInTest(response, await response.Content.ReadAsStreamAsync());
     }
 
     /// <returns>Null at the end of the stream.</returns>
     public async Task<(string Kind, JsonNode Data)?> NextAsync() =>
-        await _events.MoveNextAsync().AsTask().InTime() ? (_events.Current.EventType, JsonNode.Parse(_events.Current.Data)!) : null;
+        await _events.MoveNextAsync().AsTask().InTime()
+            ? (_events.Current.EventType, JsonNode.Parse(_events.Current.Data)!)
+            : null;
 
     /// <summary>The data of the next records.</summary>
     public async Task<List<string>> ValuesAsync(int count)

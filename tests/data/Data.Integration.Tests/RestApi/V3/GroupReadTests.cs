@@ -17,19 +17,22 @@ public sealed class GroupReadTests
         var topic = await cluster.CreateTopicAsync();
         var group = $"g-{topic}";
         var admin = cluster.Rest.Client.Admin;
-        var url = new Uri($"{cluster.Rest.Url}{cluster.Path}/topics/{topic}/records?group={group}&from=beginning&limit={count}&timeout=300000");
+        var url = new Uri(
+            $"{cluster.Rest.Url}{cluster.Path}/topics/{topic}/records?group={group}&from=beginning&limit={count}&timeout=300000");
         using var hangingUp = new CancellationTokenSource();
         await cluster.Rest.Client.SendAsync(topic, "k", "0");
         var reading = cluster.Rest.Http.GetAsync(url, hangingUp.Token);
         await Wait.WhenAsync(
             broker.NextChangeAsync,
-            async () => (await admin.DescribeGroupsAsync([group])).Values.GetValueOrDefault(group) is { State: "Stable", Members.Count: 1 },
+            async () => (await admin.DescribeGroupsAsync([group])).Values.GetValueOrDefault(group)
+                is { State: "Stable", Members.Count: 1 },
             expected: "the request is a member of the group");
         for (var i = 1; i < count - 1; i++)
         {
             if (i % 8 == 0)
             {
-                // Members commit every few seconds. In all, less time passes than a session has: a heartbeat may be late.
+                // Members commit every few seconds. In all, less time passes than a session has: a heartbeat may be
+                // late.
                 broker.Clock.Advance(TimeSpan.FromSeconds(6));
             }
 
@@ -43,10 +46,12 @@ public sealed class GroupReadTests
 
         await hangingUp.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
-        await Wait.WhenAsync(broker.NextChangeAsync, async () => (await admin.DescribeGroupAsync(group)).Members.Count == 0);
+        await Wait.WhenAsync(
+            broker.NextChangeAsync, async () => (await admin.DescribeGroupAsync(group)).Members.Count == 0);
         await cluster.Rest.Client.SendAsync(topic, "k", $"{count - 1}");
         var records = JsonNode.Parse(
-            await cluster.Rest.Http.GetStringAsync(new Uri($"{url}".Replace($"limit={count}", "limit=1", StringComparison.Ordinal))))!.AsArray();
+            await cluster.Rest.Http.GetStringAsync(
+                new Uri($"{url}".Replace($"limit={count}", "limit=1", StringComparison.Ordinal))))!.AsArray();
         Assert.Equal([0], records.Select(record => (int)record!["offset"]!));
     }
 }

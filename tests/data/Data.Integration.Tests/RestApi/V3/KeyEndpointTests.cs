@@ -20,7 +20,8 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task InitializeAsync()
     {
         _cluster = await ClusterInTest.StartAsync(milena.Broker);
-        await Client.Admin.CreateTopicAsync(_topic, 3, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await Client.Admin.CreateTopicAsync(
+            _topic, 3, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
     }
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
@@ -31,8 +32,16 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         var empty = await GetAsync("key=a");
         Assert.Equal(("\"-1\"", """{"version":-1,"records":[],"next_version":null}"""), (empty.Tag, empty.Body.Text));
         Assert.Equal((200, "\"0\""), StatusOf(await PostAsync("key=a", One, ("If-Match", empty.Tag!))));
-        Assert.Equal((200, "\"2\""), StatusOf(await PostAsync("key=a", $$"""[{{One}}, {"value":null}]""", ("If-Match", "\"0\""))));
-        foreach (var stale in new[] { ("If-Match", "\"0\""), ("If-Match", "\"-1\""), ("If-Match", "\"3\""), ("If-None-Match", "*") })
+        Assert.Equal(
+            (200, "\"2\""),
+            StatusOf(await PostAsync("key=a", $$"""[{{One}}, {"value":null}]""", ("If-Match", "\"0\""))));
+        foreach (var stale in new[]
+        {
+            ("If-Match", "\"0\""),
+            ("If-Match", "\"-1\""),
+            ("If-Match", "\"3\""),
+            ("If-None-Match", "*"),
+        })
         {
             var conflict = await PostAsync("key=a", One, stale);
             conflict.Body.AssertError(412);
@@ -52,26 +61,42 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     {
         foreach (var id in new[] { "first", "first", "\"first\"" })
         {
-            Assert.Equal((200, "\"0\""), StatusOf(await PostAsync("key=a", One, ("If-None-Match", "*"), ("Idempotency-Key", id))));
+            Assert.Equal(
+                (200, "\"0\""),
+                StatusOf(await PostAsync("key=a", One, ("If-None-Match", "*"), ("Idempotency-Key", id))));
         }
 
-        Assert.Equal((412, "\"0\""), StatusOf(await PostAsync("key=a", One, ("If-None-Match", "*"), ("Idempotency-Key", "second"))));
+        Assert.Equal(
+            (412, "\"0\""),
+            StatusOf(await PostAsync("key=a", One, ("If-None-Match", "*"), ("Idempotency-Key", "second"))));
     }
 
     [Fact]
     public async Task A_precondition_that_is_not_one_version_appends_nothing()
     {
-        string[] tags = ["", " ", "-1", "\"", "\"\"", "\"-2\"", "\"-01\"", "\" -1\"", "W/\"-1\"", "\"-1\", \"0\"", "*", "\"99999999999999999999\""];
+        string[] tags =
+        [
+            "", " ", "-1", "\"", "\"\"", "\"-2\"", "\"-01\"", "\" -1\"", "W/\"-1\"", "\"-1\", \"0\"", "*",
+            "\"99999999999999999999\"",
+        ];
         string[] others =
         [
-            "If-None-Match:", "If-None-Match: \"5\"", "If-None-Match: *, *", "If-None-Match: *\r\nIf-Match: \"-1\"",
-            "If-Match: \"-1\"\r\nIf-Match: \"-1\"", "If-Match: \"-1\"\r\nIf-Match:", "Idempotency-Key:", "Idempotency-Key: \"\"",
+            "If-None-Match:",
+            "If-None-Match: \"5\"",
+            "If-None-Match: *, *",
+            "If-None-Match: *\r\nIf-Match: \"-1\"",
+            "If-Match: \"-1\"\r\nIf-Match: \"-1\"",
+            "If-Match: \"-1\"\r\nIf-Match:",
+            "Idempotency-Key:",
+            "Idempotency-Key: \"\"",
             "Idempotency-Key: a\r\nIdempotency-Key: b",
         ];
         foreach (var headers in tags.Select(tag => $"If-Match: {tag}").Concat(others))
         {
             using var request = await RawRequest.OpenAsync(
-                _cluster.Rest, $"{Path}?key=a", headers: $"{headers}\r\nContent-Type: application/json\r\nContent-Length: {One.Length}\r\n");
+                _cluster.Rest,
+                $"{Path}?key=a",
+                headers: $"{headers}\r\nContent-Type: application/json\r\nContent-Length: {One.Length}\r\n");
             await request.SendAsync(One);
             Assert.Equal((headers, "HTTP/1.1 400 Bad Request"), (headers, await request.ReadLineAsync(_ => true)));
         }
@@ -88,7 +113,8 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         {
             var escaped = string.Concat(key.Select(value => $"%{value:X2}"));
             var appended = await PostAsync($"key={escaped}", One, ("If-None-Match", "*"));
-            Assert.Equal("one", Assert.Single((await Client.Keys.ReadPageAsync<byte[], string>(_topic, key)).Records).Value);
+            Assert.Equal(
+                "one", Assert.Single((await Client.Keys.ReadPageAsync<byte[], string>(_topic, key)).Records).Value);
 
             // Base64 is sent without escapes.
             var read = await GetAsync($"key_format=BINARY&key={Convert.ToBase64String(key)}");
@@ -106,7 +132,12 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         var avro = new JsonObject { ["type"] = "AVRO", ["schema"] = "\"string\"", ["data"] = "ada" };
         var json = new JsonObject { ["type"] = "JSON", ["data"] = new JsonObject { ["id"] = 1 } };
         var empty = new JsonObject { ["type"] = "STRING", ["data"] = "" };
-        foreach (var (key, query) in new[] { (avro, "AVRO&key=%22ada%22"), (json, "JSON&key=%7B%22id%22:+1%7D"), (empty, "STRING&key=") })
+        foreach (var (key, query) in new[]
+        {
+            (avro, "AVRO&key=%22ada%22"),
+            (json, "JSON&key=%7B%22id%22:+1%7D"),
+            (empty, "STRING&key="),
+        })
         {
             var produced = await _cluster.PostAsync($"/topics/{_topic}/records", new JsonObject { ["key"] = key });
             Assert.Equal(200, (int)produced.Json["error_code"]!);
@@ -139,14 +170,18 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     {
         var large = $$$"""{"value":{"type":"STRING","data":"{{{new string('x', 2 << 20)}}}"}}""";
         Assert.Contains("4096", (await PostAsync($"key={new string('k', 4097)}", One)).Body.AssertError(40002));
-        Assert.Contains("128", (await PostAsync("key=a", One, ("Idempotency-Key", new string('i', 129)))).Body.AssertError(40002));
-        Assert.Contains("10000", (await PostAsync("key=a", $"[{string.Join(',', Enumerable.Repeat(One, 10_001))}]")).Body.AssertError(400));
+        Assert.Contains(
+            "128", (await PostAsync("key=a", One, ("Idempotency-Key", new string('i', 129)))).Body.AssertError(40002));
+        Assert.Contains(
+            "10000",
+            (await PostAsync("key=a", $"[{string.Join(',', Enumerable.Repeat(One, 10_001))}]")).Body.AssertError(400));
         Assert.Contains("1048576", (await PostAsync("key=a", large)).Body.AssertError(413));
         Assert.Contains("10000", (await GetAsync("key=a&limit=10001")).Body.AssertError(400));
         string[] bodies =
         [
             "", " ", "[]", "null", $"[{One},1]", $"[{One}", $"{One}{One}", $"[{One}]{One}",
-            $$$"""[{{{One}}},{"value":{"type":"BINARY","data":"?"}}]""", """{"key":{"type":"STRING","data":"b"}}""", """{"partition_id":0}""",
+            $$$"""[{{{One}}},{"value":{"type":"BINARY","data":"?"}}]""", """{"key":{"type":"STRING","data":"b"}}""",
+            """{"partition_id":0}""",
         ];
         foreach (var body in bodies)
         {
@@ -155,7 +190,8 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
 
         string[] queries =
         [
-            "", "key=a&key=b", "key=a&KEY=b", "key=a&form=1", "key=a&from=-1", "key=a&key_schema_id=1", "key=*&key_format=BINARY",
+            "", "key=a&key=b", "key=a&KEY=b", "key=a&form=1", "key=a&from=-1", "key=a&key_schema_id=1",
+            "key=*&key_format=BINARY",
             "key=a&key_format=JSON", "key=null&key_format=JSON", "key=%22%FF%22&key_format=JSON",
         ];
         foreach (var query in queries)
@@ -171,11 +207,14 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
 
     private static (int Status, string? Tag) StatusOf(Tagged response) => (response.Body.Status, response.Tag);
 
-    private Task<Tagged> GetAsync(string query, params (string, string)[] headers) => SendAsync(HttpMethod.Get, query, null, headers);
+    private Task<Tagged> GetAsync(string query, params (string, string)[] headers) =>
+        SendAsync(HttpMethod.Get, query, null, headers);
 
-    private Task<Tagged> PostAsync(string query, string body, params (string, string)[] headers) => SendAsync(HttpMethod.Post, query, body, headers);
+    private Task<Tagged> PostAsync(string query, string body, params (string, string)[] headers) =>
+        SendAsync(HttpMethod.Post, query, body, headers);
 
-    private async Task<Tagged> SendAsync(HttpMethod method, string query, string? body, (string Name, string Value)[] headers)
+    private async Task<Tagged> SendAsync(
+        HttpMethod method, string query, string? body, (string Name, string Value)[] headers)
     {
         using var request = new HttpRequestMessage(method, $"{Path}?{query}");
         request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");

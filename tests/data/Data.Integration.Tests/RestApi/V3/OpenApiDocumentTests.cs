@@ -56,7 +56,8 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
         {
             // Most of these resources do not exist, so an error may name the resource, but never the route.
             var sent = Parameter().Replace(path.Replace("{cluster_id}", cluster.Id).Replace("{broker_id}", "1"), "0");
-            var response = await cluster.Rest.SendAsync(new HttpMethod(method), sent, method is "GET" or "DELETE" ? null : "{}");
+            var response =
+                await cluster.Rest.SendAsync(new HttpMethod(method), sent, method is "GET" or "DELETE" ? null : "{}");
             Assert.DoesNotContain("HTTP 40", response.Text);
             Assert.True(response.Status is not 405 and < 500, $"{method} {path}: {response.Status} {response.Text}");
         }
@@ -66,7 +67,9 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
     public async Task Each_operation_of_Confluents_is_documented()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
-        var documented = (await ReadOperationsAsync(cluster)).Select(entry => $"{entry.Method} {entry.Path}").ToHashSet();
+        var documented = (await ReadOperationsAsync(cluster))
+            .Select(entry => $"{entry.Method} {entry.Path}")
+            .ToHashSet();
         var expected = ConfluentOperations.Split('\n').Select(line => line.Trim().Split(' '))
             .SelectMany(words => words[..^1].Select(method => $"{method} /v3/clusters/{{cluster_id}}{words[^1]}"));
         Assert.Empty(expected.Append("GET /v3/clusters").Append("GET /v3/clusters/{cluster_id}").Except(documented));
@@ -85,14 +88,19 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
             var parameters = operation["parameters"]!.AsArray().Where(parameter => (string?)parameter!["in"] == "path")
                 .Select(parameter => (string)parameter!["name"]!);
             Assert.Equal(Parameter().Matches(path).Select(match => match.Groups[1].Value), parameters);
-            Assert.All(Reference().Matches(operation.ToJsonString()), match => Assert.Contains(match.Groups[1].Value, schemas));
+            Assert.All(
+                Reference().Matches(operation.ToJsonString()),
+                match => Assert.Contains(match.Groups[1].Value, schemas));
         }
     }
 
-    private static async Task<List<(string Method, string Path, JsonNode Operation)>> ReadOperationsAsync(ClusterInTest cluster) =>
+    private static async Task<List<(string Method, string Path, JsonNode Operation)>> ReadOperationsAsync(
+        ClusterInTest cluster) =>
     [
         .. (await cluster.Rest.GetAsync("/v3/openapi.json")).Expect(200)["paths"]!.AsObject()
-            .SelectMany(path => path.Value!.AsObject().Select(operation => (operation.Key.ToUpperInvariant(), path.Key, operation.Value!))),
+            .SelectMany(
+                path => path.Value!.AsObject()
+                    .Select(operation => (operation.Key.ToUpperInvariant(), path.Key, operation.Value!))),
     ];
 
     [GeneratedRegex(@"\{(\w+)\}")]

@@ -22,7 +22,8 @@ public sealed class PartitionAndGroupEndpointTests(MilenaFixture milena) : IClas
         (await cluster.GetAsync($"{path}/offset?offset_type=middle")).AssertError(400);
 
         var replica = (await cluster.GetAsync($"{path}/replicas")).Expect(200)["data"]!.AsArray().Single()!;
-        Assert.Equal((1, true, true), ((int?)replica["broker_id"], (bool?)replica["is_leader"], (bool?)replica["is_in_sync"]));
+        Assert.Equal(
+            (1, true, true), ((int?)replica["broker_id"], (bool?)replica["is_leader"], (bool?)replica["is_in_sync"]));
         Assert.Equal(replica.ToJsonString(), (await cluster.GetAsync($"{path}/replicas/1")).Expect(200).ToJsonString());
         Assert.Equal(
             2,
@@ -30,7 +31,8 @@ public sealed class PartitionAndGroupEndpointTests(MilenaFixture milena) : IClas
                 .Count(node => (string?)node!["topic_name"] == topic));
         (await cluster.GetAsync("/brokers/5/partition-replicas")).AssertError(404);
 
-        Assert.Empty((await cluster.GetAsync($"/topics/{topic}/partitions/-/reassignment")).Expect(200)["data"]!.AsArray());
+        Assert.Empty(
+            (await cluster.GetAsync($"/topics/{topic}/partitions/-/reassignment")).Expect(200)["data"]!.AsArray());
         Assert.Empty((await cluster.GetAsync("/topics/-/partitions/-/reassignment")).Expect(200)["data"]!.AsArray());
         (await cluster.GetAsync($"{path}/reassignment")).AssertError(404);
         (await cluster.GetAsync($"/topics/{topic}/partitions/2")).AssertError(40402);
@@ -56,7 +58,8 @@ public sealed class PartitionAndGroupEndpointTests(MilenaFixture milena) : IClas
         var group = (await cluster.GetAsync(path)).Expect(200);
         Assert.Equal(
             (id, "STABLE", "CLASSIC", "range", false),
-            ((string?)group["consumer_group_id"], (string?)group["state"], (string?)group["type"], (string?)group["partition_assignor"],
+            ((string?)group["consumer_group_id"], (string?)group["state"], (string?)group["type"],
+                (string?)group["partition_assignor"],
                 (bool?)group["is_simple"]));
         Assert.Contains((await cluster.GetAsync("/consumer-groups")).Expect(200)["data"]!.AsArray(),
             node => (string?)node!["consumer_group_id"] == id);
@@ -66,14 +69,23 @@ public sealed class PartitionAndGroupEndpointTests(MilenaFixture milena) : IClas
         var lag = await FollowAsync(cluster, assignment["lag"]!);
         Assert.Equal(
             (1, 3, 2, (string?)member["consumer_id"]),
-            ((long?)lag["current_offset"], (long?)lag["log_end_offset"], (long?)lag["lag"], (string?)lag["consumer_id"]));
+            ((long?)lag["current_offset"], (long?)lag["log_end_offset"], (long?)lag["lag"],
+                (string?)lag["consumer_id"]));
         Assert.Single((await cluster.GetAsync($"{path}/lags")).Expect(200)["data"]!.AsArray());
         var summary = await FollowAsync(cluster, group["lag_summary"]!);
-        Assert.Equal((2, 2, topic), ((long?)summary["max_lag"], (long?)summary["total_lag"], (string?)summary["max_lag_topic_name"]));
+        Assert.Equal(
+            (2, 2, topic),
+            ((long?)summary["max_lag"], (long?)summary["total_lag"], (string?)summary["max_lag_topic_name"]));
         await FollowAsync(cluster, summary["max_lag_consumer"]!);
 
         foreach (var missing
-            in new[] { "/consumer-groups/none", "/consumer-groups/none/lags", $"{path}/consumers/none", $"{path}/lags/{topic}/partitions/4" })
+            in new[]
+            {
+                "/consumer-groups/none",
+                "/consumer-groups/none/lags",
+                $"{path}/consumers/none",
+                $"{path}/lags/{topic}/partitions/4",
+            })
         {
             (await cluster.GetAsync(missing)).AssertError(404);
         }
@@ -83,11 +95,13 @@ public sealed class PartitionAndGroupEndpointTests(MilenaFixture milena) : IClas
     public async Task A_cluster_without_an_authorizer_says_so()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
-        var rule = JsonNode.Parse("""{"resource_type":"TOPIC","resource_name":"a","pattern_type":"LITERAL","principal":"User:alice","host":"*","operation":"READ","permission":"ALLOW"}""")!;
+        var rule = JsonNode.Parse(
+            """{"resource_type":"TOPIC","resource_name":"a","pattern_type":"LITERAL","principal":"User:alice","host":"*","operation":"READ","permission":"ALLOW"}""")!;
         (await cluster.GetAsync("/acls")).AssertError(40002);
         (await cluster.PostAsync("/acls", rule)).AssertError(40002);
         (await cluster.PostAsync("/acls:batch", new JsonObject { ["data"] = new JsonArray(rule) })).AssertError(40002);
-        (await cluster.DeleteAsync("/acls?resource_type=TOPIC&pattern_type=ANY&operation=ANY&permission=ANY")).AssertError(40002);
+        (await cluster.DeleteAsync("/acls?resource_type=TOPIC&pattern_type=ANY&operation=ANY&permission=ANY"))
+            .AssertError(40002);
         Assert.Contains("resource_type is missing", (await cluster.DeleteAsync("/acls")).AssertError(400));
         Assert.Contains("TRANSACTIONAL_ID", (await cluster.GetAsync("/acls?resource_type=Topics")).AssertError(400));
     }

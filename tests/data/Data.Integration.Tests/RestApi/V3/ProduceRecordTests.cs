@@ -22,10 +22,12 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
             response.ToJsonString());
         var record = Assert.Single(await ReadAsync(cluster, topic, 1));
         Assert.Equal(
-            (2, "order1", """{"tea":"cup"}""", "2025-03-09T08:30:15"), (record.Partition, record.Key, record.Value, $"{record.Timestamp:s}"));
+            (2, "order1", """{"tea":"cup"}""", "2025-03-09T08:30:15"),
+            (record.Partition, record.Key, record.Value, $"{record.Timestamp:s}"));
         Assert.Equal(
             ["h=hi", "n=null"],
-            record.Headers.Select(header => $"{header.Key}={(header.Value is null ? "null" : Encoding.UTF8.GetString(header.Value))}"));
+            record.Headers.Select(
+                header => $"{header.Key}={(header.Value is null ? "null" : Encoding.UTF8.GetString(header.Value))}"));
     }
 
     [Theory]
@@ -43,7 +45,9 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
         Assert.Equal(
-            200, (int?)(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", $$"""{"value":{{value}}}""")).Expect(200)["error_code"]);
+            200,
+            (int?)(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", $$"""{"value":{{value}}}"""))
+                .Expect(200)["error_code"]);
         Assert.Equal(expected, Assert.Single(await ReadAsync(cluster, topic, 1)).Value);
     }
 
@@ -59,13 +63,16 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         var body = string.Join(
             separator,
             Enumerable.Range(0, count)
-                .Select(i => $$$"""{"partition_id":{{{i % 3}}},"value":{"type":"STRING","data":"{{{i}}}{{{new string('}', i % 90)}}}"}}"""));
+                .Select(
+                    i => $$$"""{"partition_id":{{{i % 3}}},"value":{"type":"STRING","data":"{{{i}}}{{{new string('}', i % 90)}}}"}}"""));
         var responses = ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", body));
         Assert.Equal(
             Enumerable.Range(0, count).Select(i => (200, i % 3, i / 3)),
-            responses.Select(response => ((int)response["error_code"]!, (int)response["partition_id"]!, (int)response["offset"]!)));
+            responses.Select(
+                response => ((int)response["error_code"]!, (int)response["partition_id"]!, (int)response["offset"]!)));
         var records = await ReadAsync(cluster, topic, count);
-        Assert.Equal(Enumerable.Range(0, count), records.Select(record => int.Parse(record.Value!.TrimEnd('}'))).Order());
+        Assert.Equal(
+            Enumerable.Range(0, count), records.Select(record => int.Parse(record.Value!.TrimEnd('}'))).Order());
     }
 
     [Fact]
@@ -82,7 +89,9 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         var parts = (await reader.ReadToEndAsync()).Split("\r\n\r\n");
         Assert.Contains($"Content-Length: {parts[1].Length}", parts[0].Split("\r\n"));
         var responses = parts[1].TrimEnd().Split("\r\n").Select(line => JsonNode.Parse(line)!);
-        Assert.Equal([(200, 0), (400, null), (200, 1)], responses.Select(response => ((int)response["error_code"]!, (int?)response["offset"])));
+        Assert.Equal(
+            [(200, 0), (400, null), (200, 1)],
+            responses.Select(response => ((int)response["error_code"]!, (int?)response["offset"])));
     }
 
     [Fact]
@@ -97,7 +106,8 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
             await connection.SendChunkAsync("{\"value\":{\"type\":\"STR");
             await connection.SendChunkAsync("ING\",\"data\":\"x\\");
             await connection.SendChunkAsync("\"}\"}}");
-            Assert.Equal(i, (int?)JsonNode.Parse(await connection.ReadLineAsync(line => line.StartsWith('{')))!["offset"]);
+            Assert.Equal(
+                i, (int?)JsonNode.Parse(await connection.ReadLineAsync(line => line.StartsWith('{')))!["offset"]);
         }
     }
 
@@ -108,7 +118,9 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
-        Assert.Equal(0, (int?)(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", body)).Expect(200)["offset"]);
+        Assert.Equal(
+            0,
+            (int?)(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", body)).Expect(200)["offset"]);
     }
 
     [Fact]
@@ -131,9 +143,14 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         ];
         const string good = """{"value":{"type":"STRING","data":"good"}}""";
         var responses =
-            ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", string.Concat(bad.Select(record => record + good))));
-        Assert.Equal(bad.SelectMany(_ => new[] { 400, 200 }), responses.Select(response => (int)response["error_code"]!));
-        Assert.All(responses.Where((_, index) => index % 2 == 0), response => Assert.StartsWith("Bad Request: ", (string?)response["message"]));
+            ParseResponseLines(
+                await cluster.SendAsync(
+                    HttpMethod.Post, $"/topics/{topic}/records", string.Concat(bad.Select(record => record + good))));
+        Assert.Equal(
+            bad.SelectMany(_ => new[] { 400, 200 }), responses.Select(response => (int)response["error_code"]!));
+        Assert.All(
+            responses.Where((_, index) => index % 2 == 0),
+            response => Assert.StartsWith("Bad Request: ", (string?)response["message"]));
 
         var others = ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records",
             $$$"""{"partition_id":-1}{"partition_id":7,"value":null}{"value":{"data":"no schema"}}{"value":{"type":"STRING","data":"{{{new string('a', 2 << 20)}}}"}}{"value":{"type":"STRING","data":"{{{new string('a', 5 << 20)}}}"}}{{{good}}}"""));
@@ -185,7 +202,8 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
         var text = """{"type":"record","name":"User","namespace":"n","fields":[{"name":"id","type":"int"}]}""";
-        var registered = await cluster.Rest.Schemas.RegisterAsync($"{topic}-value", new SchemaDefinition(SchemaFormat.Avro, text));
+        var registered =
+            await cluster.Rest.Schemas.RegisterAsync($"{topic}-value", new SchemaDefinition(SchemaFormat.Avro, text));
         await cluster.Rest.Schemas.RegisterAsync("other", new SchemaDefinition(SchemaFormat.Avro, text));
         var schema = JsonValue.Create(text).ToJsonString();
         string[] ways =
@@ -199,7 +217,9 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         ];
         var responses = ParseResponseLines(
             await cluster.SendAsync(
-                HttpMethod.Post, $"/topics/{topic}/records", string.Concat(ways.Select(way => "{\"value\":{" + way + "\"data\":{\"id\":3}}}"))));
+                HttpMethod.Post,
+                $"/topics/{topic}/records",
+                string.Concat(ways.Select(way => "{\"value\":{" + way + "\"data\":{\"id\":3}}}"))));
         Assert.All(
             responses,
             response =>
@@ -214,7 +234,9 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Equal([0, 0, 0, 0, (byte)registered.Id, 6], (await consumer.NextAsync()).Value);
         var bad = ParseResponseLines(
             await cluster.SendAsync(
-                HttpMethod.Post, $"/topics/{topic}/records", """{"value":{"data":{"id":"three"}}}{"value":{"schema_id":99,"data":1}}"""));
+                HttpMethod.Post,
+                $"/topics/{topic}/records",
+                """{"value":{"data":{"id":"three"}}}{"value":{"schema_id":99,"data":1}}"""));
         Assert.Equal([400, 42207], bad.Select(response => (int)response["error_code"]!));
     }
 
@@ -226,8 +248,12 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         var path = $"/topics/{topic}/records:batch";
         var response = (await cluster.SendAsync(HttpMethod.Post, path,
             """{"entries":[{"id":"a","value":{"type":"STRING","data":"1"}},{"id":"b","value":{"type":"BINARY","data":"*"}},{"id":"c","value":{"type":"STRING","data":"3"}}]}""")).Expect(207);
-        Assert.Equal([("a", 0), ("c", 1)], response["successes"]!.AsArray().Select(node => ((string)node!["id"]!, (int)node["offset"]!)));
-        Assert.Equal([("b", 400)], response["failures"]!.AsArray().Select(node => ((string)node!["id"]!, (int)node["error_code"]!)));
+        Assert.Equal(
+            [("a", 0), ("c", 1)],
+            response["successes"]!.AsArray().Select(node => ((string)node!["id"]!, (int)node["offset"]!)));
+        Assert.Equal(
+            [("b", 400)],
+            response["failures"]!.AsArray().Select(node => ((string)node!["id"]!, (int)node["error_code"]!)));
         foreach (var bad
             in new[]
             {
@@ -251,7 +277,10 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
     private static List<JsonNode> ParseResponseLines(Response response)
     {
         Assert.True(response.Status == 200, response.Text);
-        return [.. response.Text.Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)];
+        return
+        [
+            .. response.Text.Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!),
+        ];
     }
 
     private static string ToJsonWithout(JsonNode? node, params string[] properties)
@@ -261,7 +290,8 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         return copy.ToJsonString();
     }
 
-    internal static async Task<List<ConsumedRecord<string, string>>> ReadAsync(ClusterInTest cluster, string topic, int count)
+    internal static async Task<List<ConsumedRecord<string, string>>> ReadAsync(
+        ClusterInTest cluster, string topic, int count)
     {
         await using var consumer = cluster.Rest.Client.CreateConsumer<string, string>([topic], group: null);
         var records = new List<ConsumedRecord<string, string>>();

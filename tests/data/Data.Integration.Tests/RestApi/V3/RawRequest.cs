@@ -4,7 +4,10 @@ using Milena.Support;
 
 namespace Milena.Data.Integration.Tests.RestApi.V3;
 
-/// <summary>A POST whose body is sent in pieces, while its response is read: <see cref="HttpClient"/> reads nothing before it has sent all.</summary>
+/// <summary>
+/// A POST whose body is sent in pieces, while its response is read: <see cref="HttpClient"/> reads nothing before it
+/// has sent all.
+/// </summary>
 internal sealed class RawRequest : IDisposable
 {
     private readonly TcpClient _connection = new();

@@ -17,7 +17,8 @@ public sealed class RecordErrorTests(MilenaFixture milena) : IClassFixture<Milen
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
-        var responses = await SendAsync(cluster, topic, [$$"""{"value":{{Good}}}""", $$"""{"value":{{Half}}}""", $$"""{"value":{{Good}}}"""]);
+        var responses = await SendAsync(
+            cluster, topic, [$$"""{"value":{{Good}}}""", $$"""{"value":{{Half}}}""", $$"""{"value":{{Good}}}"""]);
         Assert.Equal([200, 400, 200], responses.Select(response => (int)response["error_code"]!));
     }
 
@@ -37,22 +38,29 @@ public sealed class RecordErrorTests(MilenaFixture milena) : IClassFixture<Milen
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = $"compacted-{Guid.NewGuid():N}";
-        await cluster.Rest.Client.Admin.CreateTopicAsync(topic, 1, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        await cluster.Rest.Client.Admin.CreateTopicAsync(
+            topic, 1, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         // Records without a key cannot be compacted.
         int[] bad = [30, 31, 77];
         var responses = await SendAsync(
             cluster,
             topic,
-            Enumerable.Range(0, 100).Select(i => bad.Contains(i) ? $$"""{"value":{{Good}}}""" : $$"""{"key":{{Good}},"value":{{Good}}}"""));
+            Enumerable.Range(0, 100)
+                .Select(i => bad.Contains(i) ? $$"""{"value":{{Good}}}""" : $$"""{"key":{{Good}},"value":{{Good}}}"""));
         Assert.Equal(bad, Enumerable.Range(0, responses.Count).Where(i => (int)responses[i]["error_code"]! != 200));
         Assert.Equal(Enumerable.Range(0, 97),
-            responses.Where(response => (int)response["error_code"]! == 200).Select(response => (int)response["offset"]!));
+            responses.Where(response => (int)response["error_code"]! == 200)
+                .Select(response => (int)response["offset"]!));
     }
 
-    private static async Task<List<JsonNode>> SendAsync(ClusterInTest cluster, string topic, IEnumerable<string> records)
+    private static async Task<List<JsonNode>> SendAsync(
+        ClusterInTest cluster, string topic, IEnumerable<string> records)
     {
         var response = await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", string.Concat(records));
         Assert.True(response.Status == 200, response.Text);
-        return [.. response.Text.Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)];
+        return
+        [
+            .. response.Text.Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!),
+        ];
     }
 }

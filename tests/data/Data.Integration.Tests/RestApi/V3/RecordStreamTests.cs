@@ -19,7 +19,11 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         await SendAsync(cluster, topic, 0, "old");
         await using var events = await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records");
         await cluster.Rest.Client.SendAsync(
-            topic, "alice", "new", headers: [new("h", "hi"u8.ToArray())], timestamp: DateTimeOffset.UnixEpoch.AddYears(50));
+            topic,
+            "alice",
+            "new",
+            headers: [new("h", "hi"u8.ToArray())],
+            timestamp: DateTimeOffset.UnixEpoch.AddYears(50));
         var (kind, data) = (await events.NextAsync())!.Value;
         Assert.Equal(("message", "0:2"), (kind, events.LastId));
         Assert.Equal(
@@ -43,7 +47,8 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         string? id = null;
         foreach (var some in new[] { 1, 50, 3, 146, 100 })
         {
-            await using var events = await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records?from=beginning", id);
+            await using var events =
+                await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records?from=beginning", id);
             seen.AddRange(await events.ValuesAsync(some));
             id = events.LastId;
         }
@@ -61,7 +66,8 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         var topic = await cluster.CreateTopicAsync(partitions: 2);
         await SendAsync(cluster, topic, 1, "old");
         string id;
-        using (var request = await RawRequest.OpenAsync(cluster.Rest, $"{cluster.Path}/topics/{topic}/records", "GET", "Accept: text/event-stream\r\n"))
+        using (var request = await RawRequest.OpenAsync(
+            cluster.Rest, $"{cluster.Path}/topics/{topic}/records", "GET", "Accept: text/event-stream\r\n"))
         {
             id = (await request.ReadLineAsync(line => line.StartsWith("id: ")))["id: ".Length..];
         }
@@ -79,13 +85,21 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         var topic = await cluster.CreateTopicAsync(partitions: 2);
         for (var i = 0; i < 5; i++)
         {
-            await cluster.Rest.Client.SendAsync(topic, "", $"{i}", partition: 1, timestamp: DateTimeOffset.UnixEpoch.AddYears(50).AddHours(i));
+            await cluster.Rest.Client.SendAsync(
+                topic, "", $"{i}", partition: 1, timestamp: DateTimeOffset.UnixEpoch.AddYears(50).AddHours(i));
         }
 
         foreach (var (from, expected)
-            in new[] { ("1:3", "34"), ("2020-01-01T02:00:00Z", "23"), ("2020-01-01T03:30:00+01:00", "34"), ("beginning&partition=1", "01") })
+            in new[]
+            {
+                ("1:3", "34"),
+                ("2020-01-01T02:00:00Z", "23"),
+                ("2020-01-01T03:30:00+01:00", "34"),
+                ("beginning&partition=1", "01"),
+            })
         {
-            await using var events = await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records?limit=2&from={from}");
+            await using var events =
+                await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records?limit=2&from={from}");
             Assert.Equal(expected, string.Concat(await events.ValuesAsync(2)));
             Assert.Equal("end", (await events.NextAsync())?.Kind);
             Assert.Null(await events.NextAsync());
@@ -98,7 +112,9 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
         var schema = await cluster.Rest.Schemas.RegisterAsync(
-            "s", new SchemaDefinition(SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"id","type":"int"}]}"""));
+            "s",
+            new SchemaDefinition(
+                SchemaFormat.Avro, """{"type":"record","name":"R","fields":[{"name":"id","type":"int"}]}"""));
         (byte[]? Value, string Shown)[] cases =
         [
             ([0, 0, 0, 0, (byte)schema.Id, 6], $$$"""{"type":"AVRO","schema_id":{{{schema.Id}}},"data":{"id":3}}"""),
@@ -122,13 +138,16 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
             Assert.StartsWith(
                 shown,
                 (await events.NextAsync())!.Value.Data["value"]
-                    ?.ToJsonString(new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping })
+                    ?.ToJsonString(
+                        new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping })
                     ?? "null");
         }
 
-        await using var texts = await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records?from=0:3&value_format=string");
+        await using var texts =
+            await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records?from=0:3&value_format=string");
         Assert.Equal("{\n \"a\": [1, \"b c\"]\r\n}", Assert.Single(await texts.ValuesAsync(1)));
-        await using var avro = await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records?from=0:3&value_format=avro");
+        await using var avro =
+            await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records?from=0:3&value_format=avro");
         Assert.Equal("BINARY", (string?)(await avro.NextAsync())!.Value.Data["value"]!["type"]);
     }
 
@@ -149,7 +168,8 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         }
 
         await Wait.WhenAsync(
-            milena.Broker.NextChangeAsync, async () => (await cluster.Rest.Client.Admin.DescribeGroupAsync($"g-{topic}")).Members.Count == 0);
+            milena.Broker.NextChangeAsync,
+            async () => (await cluster.Rest.Client.Admin.DescribeGroupAsync($"g-{topic}")).Members.Count == 0);
 
         // What was not committed yet, the group reads again; a client that comes back does not.
         await SendAsync(cluster, topic, 1, "c");
@@ -161,7 +181,9 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         await using var whole = await EventsInTest.OpenAsync(cluster, $"{path}&limit=3");
         Assert.Equal(["a", "b", "c"], (await whole.ValuesAsync(3)).Order());
         Assert.Equal("end", (await whole.NextAsync())?.Kind);
-        Assert.Equal(3, (await cluster.Rest.Client.Admin.ListGroupOffsetsAsync($"g-{topic}")).Values.Sum(offset => offset.Offset));
+        Assert.Equal(
+            3,
+            (await cluster.Rest.Client.Admin.ListGroupOffsetsAsync($"g-{topic}")).Values.Sum(offset => offset.Offset));
     }
 
     [Fact]
@@ -184,7 +206,8 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
             Assert.StartsWith($"{count - 1} ", Assert.Single(await fast.ValuesAsync(1)));
         }
 
-        Assert.Equal(Enumerable.Range(0, count), (await slow.ValuesAsync(count)).Select(text => int.Parse(text.Split(' ')[0])));
+        Assert.Equal(
+            Enumerable.Range(0, count), (await slow.ValuesAsync(count)).Select(text => int.Parse(text.Split(' ')[0])));
     }
 
     [Fact]
@@ -219,7 +242,10 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     public async Task The_first_array_of_a_new_group_waits_until_it_shares_its_partitions_out()
     {
         await using var broker = await MilenaTestBroker.StartAsync(
-            new TestBrokerOptions { Settings = new Dictionary<string, string> { ["group.initial.rebalance.delay.ms"] = "30000" } });
+            new TestBrokerOptions
+            {
+                Settings = new Dictionary<string, string> { ["group.initial.rebalance.delay.ms"] = "30000" },
+            });
         // This clock stands still, so the request waits for its record without a timeout.
         var time = new FakeTimeProvider();
         await using var cluster = await ClusterInTest.StartAsync(broker, new RestOptions { Time = time });
@@ -296,5 +322,6 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     }
 
     private static async Task SendAsync(ClusterInTest cluster, string topic, int partition, string value) =>
-        await cluster.Rest.Client.SendAsync(topic, Encoding.UTF8.GetBytes("k"), Encoding.UTF8.GetBytes(value), partition: partition);
+        await cluster.Rest.Client.SendAsync(
+            topic, Encoding.UTF8.GetBytes("k"), Encoding.UTF8.GetBytes(value), partition: partition);
 }

@@ -24,7 +24,8 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
 
         var brokers = (await cluster.GetAsync("/brokers")).Expect(200);
         Assert.Equal(
-            ("KafkaBrokerList", 1, 1), ((string?)brokers["kind"], brokers["data"]!.AsArray().Count, (int?)brokers["data"]![0]!["broker_id"]));
+            ("KafkaBrokerList", 1, 1),
+            ((string?)brokers["kind"], brokers["data"]!.AsArray().Count, (int?)brokers["data"]![0]!["broker_id"]));
         Assert.Equal("127.0.0.1", (string?)(await cluster.GetAsync("/brokers/1")).Expect(200)["host"]);
         (await cluster.GetAsync("/brokers/7")).AssertError(404);
         (await cluster.GetAsync("/brokers/first")).AssertError(404);
@@ -37,21 +38,30 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var created = await cluster.PostAsync(
             "/topics",
-            JsonNode.Parse("""{"topic_name":"or.ders_1","partitions_count":3,"configs":[{"name":"cleanup.policy","value":"compact"}]}""")!);
+            JsonNode.Parse(
+                """{"topic_name":"or.ders_1","partitions_count":3,"configs":[{"name":"cleanup.policy","value":"compact"}]}""")!);
         var topic = created.Expect(201);
         var url = $"{cluster.Rest.Url}{cluster.Path}/topics/or.ders_1";
         Assert.Equal((url, "KafkaTopic", "or.ders_1", 3, 1, false),
-            (created.Location?.ToString(), (string?)topic["kind"], (string?)topic["topic_name"], (int?)topic["partitions_count"],
+            (created.Location?.ToString(), (string?)topic["kind"], (string?)topic["topic_name"],
+                (int?)topic["partitions_count"],
                 (int?)topic["replication_factor"], (bool?)topic["is_internal"]));
-        Assert.Equal($$"""{"self":"{{url}}","resource_name":"crn:///kafka={{cluster.Id}}/topic=or.ders_1"}""", topic["metadata"]!.ToJsonString());
+        Assert.Equal(
+            $$"""{"self":"{{url}}","resource_name":"crn:///kafka={{cluster.Id}}/topic=or.ders_1"}""",
+            topic["metadata"]!.ToJsonString());
         Assert.Equal($"{url}/partitions/-/reassignment", (string?)topic["partition_reassignments"]!["related"]);
         Assert.Equal(topic.ToJsonString(), (await cluster.GetAsync("/topics/or.ders_1")).Expect(200).ToJsonString());
-        Assert.Contains((await cluster.GetAsync("/topics")).Expect(200)["data"]!.AsArray(), node => (string?)node!["topic_name"] == "or.ders_1");
+        Assert.Contains(
+            (await cluster.GetAsync("/topics")).Expect(200)["data"]!.AsArray(),
+            node => (string?)node!["topic_name"] == "or.ders_1");
 
         Assert.Equal(
-            5, (int?)(await cluster.SendAsync(HttpMethod.Patch, "/topics/or.ders_1", """{"partitions_count":5}""")).Expect(200)["partitions_count"]);
+            5,
+            (int?)(await cluster.SendAsync(HttpMethod.Patch, "/topics/or.ders_1", """{"partitions_count":5}"""))
+                .Expect(200)["partitions_count"]);
         Assert.Equal(5, (await cluster.Rest.Client.Admin.DescribeTopicAsync("or.ders_1")).Partitions.Count);
-        (await cluster.SendAsync(HttpMethod.Patch, "/topics/or.ders_1", """{"partitions_count":2}""")).AssertError(40002);
+        (await cluster.SendAsync(HttpMethod.Patch, "/topics/or.ders_1", """{"partitions_count":2}"""))
+            .AssertError(40002);
 
         (await cluster.DeleteAsync("/topics/or.ders_1")).Expect(204);
         (await cluster.GetAsync("/topics/or.ders_1")).AssertError(40403);
@@ -62,13 +72,17 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
     public async Task A_topic_can_be_tried_out_and_its_replicas_be_chosen()
     {
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
-        (await cluster.PostAsync("/topics", JsonNode.Parse("""{"topic_name":"trial","validate_only":true}""")!)).Expect(200);
+        (await cluster.PostAsync("/topics", JsonNode.Parse("""{"topic_name":"trial","validate_only":true}""")!))
+            .Expect(200);
         (await cluster.GetAsync("/topics/trial")).AssertError(40403);
-        (await cluster.PostAsync("/topics", JsonNode.Parse("""{"topic_name":"chosen","replicas_assignments":{"0":[1],"1":[1]}}""")!)).Expect(201);
+        (await cluster.PostAsync(
+            "/topics",
+            JsonNode.Parse("""{"topic_name":"chosen","replicas_assignments":{"0":[1],"1":[1]}}""")!)).Expect(201);
         Assert.Equal(2, (int?)(await cluster.GetAsync("/topics/chosen")).Expect(200)["partitions_count"]);
         Assert.Contains(
             "READ",
-            (await cluster.GetAsync("/topics/chosen?include_authorized_operations=true")).Expect(200)["authorized_operations"]!.AsArray()
+            (await cluster.GetAsync("/topics/chosen?include_authorized_operations=true"))
+                .Expect(200)["authorized_operations"]!.AsArray()
                 .Select(node => (string?)node));
     }
 
@@ -94,7 +108,9 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
 
     [Theory]
     [InlineData("""{"topic_name":"a","partition_count":3}""", "'partition_count' is unknown.")]
-    [InlineData("""{"topic_name":"a","partitions_count":"three"}""", "'partitions_count' must be a whole number up to 2147483647.")]
+    [InlineData(
+        """{"topic_name":"a","partitions_count":"three"}""",
+        "'partitions_count' must be a whole number up to 2147483647.")]
     [InlineData("""{"topic_name":"a","configs":{"retention.ms":"1"}}""", "'configs' must be an array.")]
     public async Task A_body_of_another_shape_is_refused_in_the_words_of_the_api(string body, string reason)
     {
@@ -117,18 +133,26 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
             ((string?)config["kind"], (string?)config["value"], (bool?)config["is_default"], (string?)config["source"],
                 (string?)config["topic_name"]));
         Assert.Equal("DYNAMIC_TOPIC_CONFIG", (string?)config["synonyms"]![0]!["source"]);
-        Assert.Equal($"crn:///kafka={cluster.Id}/topic={topic}/config=retention.ms", (string?)config["metadata"]!["resource_name"]);
+        Assert.Equal(
+            $"crn:///kafka={cluster.Id}/topic={topic}/config=retention.ms",
+            (string?)config["metadata"]!["resource_name"]);
         (await cluster.DeleteAsync($"{path}/retention.ms")).Expect(204);
         Assert.True((bool?)(await cluster.GetAsync($"{path}/retention.ms")).Expect(200)["is_default"]);
 
         var changes = """{"data":[{"name":"cleanup.policy","value":"compact"},{"name":"cleanup.policy","operation":"APPEND","value":"delete"}]}""";
         (await cluster.SendAsync(HttpMethod.Post, $"{path}:alter", changes)).AssertError(40002);
-        (await cluster.SendAsync(HttpMethod.Post, $"{path}:alter", """{"data":[{"name":"cleanup.policy","value":"compact"},{"name":"retention.ms","operation":"DELETE"}]}""")).Expect(204);
+        (await cluster.SendAsync(
+            HttpMethod.Post,
+            $"{path}:alter",
+            """{"data":[{"name":"cleanup.policy","value":"compact"},{"name":"retention.ms","operation":"DELETE"}]}""")).Expect(204);
         Assert.Equal(
             "compact",
             (string?)(await cluster.GetAsync(path)).Expect(200)["data"]!.AsArray()
                 .Single(node => (string?)node!["name"] == "cleanup.policy")!["value"]);
-        (await cluster.SendAsync(HttpMethod.Post, $"{path}:alter", """{"data":[{"name":"cleanup.policy","value":"delete"}],"validate_only":true}"""))
+        (await cluster.SendAsync(
+            HttpMethod.Post,
+            $"{path}:alter",
+            """{"data":[{"name":"cleanup.policy","value":"delete"}],"validate_only":true}"""))
             .Expect(204);
         Assert.Equal("compact", (string?)(await cluster.GetAsync($"{path}/cleanup.policy")).Expect(200)["value"]);
 
@@ -150,7 +174,10 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
         var failure = Assert.Single(response.Expect(200)["failures"]!.AsArray())!;
         Assert.Equal(("missing", 40403), ((string?)failure["topic_name"], (int?)failure["error_code"]));
         var all = (await cluster.GetAsync("/topics/-/configs")).Expect(200)["data"]!.AsArray();
-        Assert.Equal("77", (string?)all.Single(node => (string?)node!["topic_name"] == topic && (string?)node["name"] == "retention.ms")!["value"]);
+        Assert.Equal(
+            "77",
+            (string?)all.Single(
+                node => (string?)node!["topic_name"] == topic && (string?)node["name"] == "retention.ms")!["value"]);
     }
 
     [Fact]
@@ -161,14 +188,23 @@ public sealed class TopicEndpointTests(MilenaFixture milena) : IClassFixture<Mil
         var config = (await cluster.GetAsync("/broker-configs/log.retention.ms")).Expect(200);
         Assert.Equal(
             ("KafkaClusterConfig", "5000", "BROKER", "DYNAMIC_DEFAULT_BROKER_CONFIG"),
-            ((string?)config["kind"], (string?)config["value"], (string?)config["config_type"], (string?)config["source"]));
-        (await cluster.PutAsync("/brokers/1/configs/log.retention.ms", new JsonObject { ["value"] = "6000" })).Expect(204);
-        Assert.Equal("6000", (string?)(await cluster.GetAsync("/brokers/1/configs/log.retention.ms")).Expect(200)["value"]);
-        Assert.Contains((await cluster.GetAsync("/brokers/-/configs")).Expect(200)["data"]!.AsArray(), node => (string?)node!["value"] == "6000");
+            ((string?)config["kind"], (string?)config["value"], (string?)config["config_type"],
+                (string?)config["source"]));
+        (await cluster.PutAsync("/brokers/1/configs/log.retention.ms", new JsonObject { ["value"] = "6000" }))
+            .Expect(204);
+        Assert.Equal(
+            "6000", (string?)(await cluster.GetAsync("/brokers/1/configs/log.retention.ms")).Expect(200)["value"]);
+        Assert.Contains(
+            (await cluster.GetAsync("/brokers/-/configs")).Expect(200)["data"]!.AsArray(),
+            node => (string?)node!["value"] == "6000");
         (await cluster.DeleteAsync("/brokers/1/configs/log.retention.ms")).Expect(204);
-        (await cluster.SendAsync(HttpMethod.Post, "/broker-configs:alter", """{"data":[{"name":"log.retention.ms","operation":"DELETE"}]}"""))
+        (await cluster.SendAsync(
+            HttpMethod.Post,
+            "/broker-configs:alter",
+            """{"data":[{"name":"log.retention.ms","operation":"DELETE"}]}"""))
             .Expect(204);
         Assert.DoesNotContain(
-            (await cluster.GetAsync("/broker-configs")).Expect(200)["data"]!.AsArray(), node => (string?)node!["name"] == "log.retention.ms");
+            (await cluster.GetAsync("/broker-configs")).Expect(200)["data"]!.AsArray(),
+            node => (string?)node!["name"] == "log.retention.ms");
     }
 }

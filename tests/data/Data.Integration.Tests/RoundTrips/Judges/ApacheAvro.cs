@@ -32,7 +32,8 @@ internal sealed class ApacheAvro(TestNode node) : Way(node)
             default:
                 return (schema, tree) switch
                 {
-                    (ArraySchema array, List<object?> items) => items.Select(item => DatumOf(array.ItemSchema, item)).ToArray(),
+                    (ArraySchema array, List<object?> items) =>
+                        items.Select(item => DatumOf(array.ItemSchema, item)).ToArray(),
                     (MapSchema map, Dictionary<string, object?> all) =>
                         all.ToDictionary(pair => pair.Key, pair => DatumOf(map.ValueSchema, pair.Value)),
                     (EnumSchema symbols, string symbol) => new GenericEnum(symbols, symbol),
@@ -43,14 +44,16 @@ internal sealed class ApacheAvro(TestNode node) : Way(node)
 
     public static object? TreeOf(object? datum) => datum switch
     {
-        GenericRecord record => record.Schema.Fields.ToDictionary(field => field.Name, field => TreeOf(record[field.Name])),
+        GenericRecord record =>
+            record.Schema.Fields.ToDictionary(field => field.Name, field => TreeOf(record[field.Name])),
         GenericEnum symbol => symbol.Value,
         IDictionary<string, object> map => map.ToDictionary(pair => pair.Key, pair => TreeOf(pair.Value)),
         IList items and not byte[] => items.Cast<object?>().Select(TreeOf).ToList(),
         _ => datum,
     };
 
-    public static Schema WithoutLogicalTypes(string text) => Schema.Parse(text.Replace("logicalType", "unused", StringComparison.Ordinal));
+    public static Schema WithoutLogicalTypes(string text) =>
+        Schema.Parse(text.Replace("logicalType", "unused", StringComparison.Ordinal));
 
     protected override async Task<object?> WriteAsync(Cell cell, Sent row)
     {
@@ -62,7 +65,8 @@ internal sealed class ApacheAvro(TestNode node) : Way(node)
 
     protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes)
     {
-        var registered = await Node.Registry.GetAsync(Confluent.Kafka.Deserializers.Int32.Deserialize(bytes.AsSpan(1, 4), false, default));
+        var registered = await Node.Registry.GetAsync(
+            Confluent.Kafka.Deserializers.Int32.Deserialize(bytes.AsSpan(1, 4), false, default));
         var schema = _schemas.GetOrAdd(registered.Schema.CanonicalText, WithoutLogicalTypes);
         using var data = new MemoryStream(bytes[5..]);
         var datum = new GenericReader<object?>(schema, schema).Read(null, new BinaryDecoder(data));

@@ -13,19 +13,22 @@ namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 /// <summary>Confluent's serializers for .NET: those of plain values, and Avro with its logical types.</summary>
 internal sealed class ConfluentSerializers(TestNode node) : Way(node), IDisposable
 {
-    private readonly CachedSchemaRegistryClient _registry = new(new SchemaRegistryConfig { Url = $"{node.Running.AddressOf(RegistryModule.Port)}" });
+    private readonly CachedSchemaRegistryClient _registry =
+        new(new SchemaRegistryConfig { Url = $"{node.Running.AddressOf(RegistryModule.Port)}" });
 
     // For each cell, because their caches take schemas that differ only in a logical type for the same.
     private readonly ConcurrentDictionary<Cell, (AvroSerializer<GenericRecord> Writer, AvroDeserializer<GenericRecord> Reader)> _avro = [];
 
     // The library has no logical types within arrays and maps.
-    public override bool Writes(Cell cell) => cell.Format == Format.Plain || (cell.Format == Format.Avro && cell.Shape.Inner is null);
+    public override bool Writes(Cell cell) =>
+        cell.Format == Format.Plain || (cell.Format == Format.Avro && cell.Shape.Inner is null);
 
     public override bool Reads(Cell cell) => Writes(cell);
 
     // It has only the times of .NET, and writes timestamps through a double, which loses a millisecond in late years.
     public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
-        Spelling.IsFar(leaf, value) || (writer == this && leaf.Kind == Kind.Timestamp && Math.Abs((long)value) > 1L << 42);
+        Spelling.IsFar(leaf, value)
+        || (writer == this && leaf.Kind == Kind.Timestamp && Math.Abs((long)value) > 1L << 42);
 
     public override object Shown(Cell cell, Shape leaf, object value) => Spelling.InDotNet(leaf, value) switch
     {
@@ -56,11 +59,15 @@ internal sealed class ConfluentSerializers(TestNode node) : Way(node), IDisposab
         Kind.Double => Deserializers.Double.Deserialize(bytes, false, default),
         Kind.Text => Deserializers.Utf8.Deserialize(bytes, false, default),
         Kind.Bytes => bytes,
-        _ => ApacheAvro.TreeOf(await GetOrCreateAvroSerdes(cell).Reader.DeserializeAsync(bytes, false, ContextOf(cell))),
+        _ => ApacheAvro.TreeOf(
+            await GetOrCreateAvroSerdes(cell).Reader.DeserializeAsync(bytes, false, ContextOf(cell))),
     };
 
     private static SerializationContext ContextOf(Cell cell) => new(MessageComponentType.Value, cell.Topic);
 
-    private (AvroSerializer<GenericRecord> Writer, AvroDeserializer<GenericRecord> Reader) GetOrCreateAvroSerdes(Cell cell) => _avro.GetOrAdd(
-        cell, _ => (new(_registry, new AvroSerializerConfig { SubjectNameStrategy = SubjectNameStrategy.Topic }), new(_registry)));
+    private (AvroSerializer<GenericRecord> Writer, AvroDeserializer<GenericRecord> Reader) GetOrCreateAvroSerdes(
+        Cell cell) => _avro.GetOrAdd(
+        cell,
+        _ => (new(_registry, new AvroSerializerConfig { SubjectNameStrategy = SubjectNameStrategy.Topic }),
+            new(_registry)));
 }

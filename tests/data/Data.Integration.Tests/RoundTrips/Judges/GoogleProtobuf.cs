@@ -3,7 +3,9 @@ using Milena.Data.Integration.Tests.RoundTrips.Ways;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 
-/// <summary>Google's coded streams, led by the shape: the library for .NET has no messages without generated classes.</summary>
+/// <summary>
+/// Google's coded streams, led by the shape: the library for .NET has no messages without generated classes.
+/// </summary>
 internal sealed class GoogleProtobuf(TestNode node) : Way(node)
 {
     public override bool Writes(Cell cell) => cell.Format == Format.Protobuf;
@@ -14,7 +16,9 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
 
     /// <summary>A message of a decimal or time has its fields by their numbers.</summary>
     public override object Shown(Cell cell, Shape leaf, object value) =>
-        IsMessage(leaf) ? Spelling.MessageOf(leaf, value).ToDictionary(field => $"{field.Number}", field => (object?)field.Value) : value;
+        IsMessage(leaf)
+            ? Spelling.MessageOf(leaf, value).ToDictionary(field => $"{field.Number}", field => (object?)field.Value)
+            : value;
 
     protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
         await Node.FramedAsync(cell, EncodeMessage(cell.Row, row.Row!).ToByteArray());
@@ -47,7 +51,9 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
         return ByteString.CopyFrom(bytes.ToArray());
     }
 
-    /// <summary>Writes zeros too, and lists unpacked. Milena's writers do neither, and readers have to take both.</summary>
+    /// <summary>
+    /// Writes zeros too, and lists unpacked. Milena's writers do neither, and readers have to take both.
+    /// </summary>
     private static void WriteField(CodedOutputStream to, int number, Shape shape, object? value)
     {
         switch (shape.Kind, value)
@@ -60,7 +66,11 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
             case (Kind.Map, Dictionary<string, object?> map):
                 foreach (var (key, item) in map)
                 {
-                    WriteField(to, number, new(Kind.Bytes), EncodeFields([(1, new(Kind.Text), key), (2, shape.Inner!, item)]).ToByteArray());
+                    WriteField(
+                        to,
+                        number,
+                        new(Kind.Bytes),
+                        EncodeFields([(1, new(Kind.Text), key), (2, shape.Inner!, item)]).ToByteArray());
                 }
 
                 return;
@@ -93,12 +103,15 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
     {
         Kind.Struct => new() { ["V"] = ReadField(bytes, 1, shape.Inner!), ["Z"] = ReadField(bytes, 2, Shape.Int32) },
         _ => Enumerable.Range(1, 4).ToDictionary(
-            number => $"{number}", number => ReadField(bytes, number, new(shape.Kind == Kind.Decimal && number == 1 ? Kind.Bytes : Kind.Int64))),
+            number => $"{number}",
+            number =>
+                ReadField(bytes, number, new(shape.Kind == Kind.Decimal && number == 1 ? Kind.Bytes : Kind.Int64))),
     };
 
     private static object? ReadField(byte[] message, int number, Shape shape)
     {
-        var item = shape.Kind switch { Kind.Optional or Kind.Array => shape.Inner!, Kind.Map => new(Kind.Bytes), _ => shape };
+        var item =
+            shape.Kind switch { Kind.Optional or Kind.Array => shape.Inner!, Kind.Map => new(Kind.Bytes), _ => shape };
         var items = new List<object?>();
         using var from = new CodedInputStream(message);
         while (from.ReadTag() is not 0 and var tag)
@@ -126,7 +139,8 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
         {
             Kind.Array => items,
             Kind.Map => items.Cast<byte[]>()
-                .ToDictionary(entry => (string)ReadField(entry, 1, new(Kind.Text))!, entry => ReadField(entry, 2, shape.Inner!)),
+                .ToDictionary(
+                    entry => (string)ReadField(entry, 1, new(Kind.Text))!, entry => ReadField(entry, 2, shape.Inner!)),
             _ when items.Count > 0 || shape.Kind == Kind.Optional || IsMessage(shape) => items.SingleOrDefault(),
             _ => ReadValue(new CodedInputStream(new byte[8]), shape),
         };

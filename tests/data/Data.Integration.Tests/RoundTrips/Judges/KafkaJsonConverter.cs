@@ -13,7 +13,8 @@ internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
     public override bool ReadsLooseJson => true;
 
     // It reads "NaN", the infinities and -0.0 as 0, so it is no judge of those.
-    public override bool Passes(Cell cell, Way writer, Shape leaf, object value) => cell.Lacks(leaf, value) || Trees.Json(value) == "-0.0";
+    public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
+        cell.Lacks(leaf, value) || Trees.Json(value) == "-0.0";
 
     public override bool Writes(Cell cell) => _java is not null && cell.Format == Format.Json;
 
@@ -23,7 +24,10 @@ internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
         await RewriteAsync(cell, rows.Select(row => Encoding.UTF8.GetBytes(Trees.Json(row.Row))));
 
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records) =>
-        [.. (await RewriteAsync(cell, records.Select(record => record.Bytes))).Select(result => result is byte[] json ? Trees.Parse(json) : result)];
+        [
+            .. (await RewriteAsync(cell, records.Select(record => record.Bytes)))
+                .Select(result => result is byte[] json ? Trees.Parse(json) : result),
+        ];
 
     public void Dispose()
     {
@@ -49,11 +53,14 @@ internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
     /// <summary>Without the loggers, which would write to the standard output.</summary>
     private static string ClassPath(string libs) =>
         string.Join(
-            Path.PathSeparator, Directory.GetFiles(libs, "*.jar").Where(jar => !Path.GetFileName(jar).StartsWith("log4j", StringComparison.Ordinal)));
+            Path.PathSeparator,
+            Directory.GetFiles(libs, "*.jar")
+                .Where(jar => !Path.GetFileName(jar).StartsWith("log4j", StringComparison.Ordinal)));
 
     private async Task<object?[]> RewriteAsync(Cell cell, IEnumerable<byte[]> records)
     {
-        var schema = Convert.ToBase64String(Encoding.UTF8.GetBytes(await Converters.JsonOfAsync(Converters.SchemaOf(cell.Row))));
+        var schema = Convert.ToBase64String(
+            Encoding.UTF8.GetBytes(await Converters.JsonOfAsync(Converters.SchemaOf(cell.Row))));
         var results = new List<object?>();
         foreach (var record in records)
         {

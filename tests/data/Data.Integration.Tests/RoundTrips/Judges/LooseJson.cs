@@ -12,7 +12,8 @@ internal sealed class LooseJson(TestNode node, string name, Func<string, string>
     [
         new LooseJson(node, "JSON behind a byte order mark", json => $"\ufeff{json}"),
         new LooseJson(node, "JSON before a zero byte", json => $"{json}\0"),
-        new LooseJson(node, "JSON with 7.0 for an int", json => json.Replace("\"Z\":7", "\"Z\":7.0", StringComparison.Ordinal)),
+        new LooseJson(
+            node, "JSON with 7.0 for an int", json => json.Replace("\"Z\":7", "\"Z\":7.0", StringComparison.Ordinal)),
     ];
 
     /// <summary>A way that passes JSON on keeps the notation of its numbers.</summary>

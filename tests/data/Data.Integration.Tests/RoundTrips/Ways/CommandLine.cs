@@ -6,7 +6,10 @@ using Milena.Data.Modules;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
-/// <summary><c>milena produce</c> with the JSON encoding of each format, and <c>milena consume</c>, which shows what the console shows.</summary>
+/// <summary>
+/// <c>milena produce</c> with the JSON encoding of each format, and <c>milena consume</c>, which shows what the console
+/// shows.
+/// </summary>
 internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
 {
     public override object Taken(Cell cell, Shape leaf, object value) => Spelling.InJsonOf(cell, leaf, value);
@@ -18,7 +21,8 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
         {
             // A line cannot have a line break.
             return await Task.WhenAll(rows.Select(async row =>
-                await RunAsync(["produce", cell.Topic, "--key", row.Key, "--value", TextOf(row), .. format]) as Rejection));
+                await RunAsync(["produce", cell.Topic, "--key", row.Key, "--value", TextOf(row), .. format])
+                    as Rejection));
         }
 
         await Node.SchemaAsync(cell);
@@ -28,7 +32,8 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
         for (var left = Enumerable.Range(0, rows.Count).ToList(); left.Count > 0;)
         {
             await File.WriteAllLinesAsync(file, left.Select(i => $"{rows[i].Key}|{TextOf(rows[i])}"));
-            if (await RunAsync(["produce", cell.Topic, "--file", file, "--separator", "|", .. format]) is not Rejection error)
+            if (await RunAsync(["produce", cell.Topic, "--file", file, "--separator", "|", .. format])
+                is not Rejection error)
             {
                 break;
             }
@@ -45,16 +50,21 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records)
     {
         var output = await RunAsync(
-            ["consume", cell.Topic, "--from", "earliest", "--output", "json", .. cell.HasSchema ? [] : new[] { "--value-format", NameOf(cell) }]);
+            [
+                "consume", cell.Topic, "--from", "earliest", "--output", "json",
+                .. cell.HasSchema ? [] : new[] { "--value-format", NameOf(cell) },
+            ]);
         return
         [
-            .. Assert.IsType<string>(output).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => Trees.Parse(line).At("value") switch
-            {
-                // Data that cannot be shown comes as its bytes. The console's way judges the warning.
-                string when cell.Format != Format.Plain => new Rejection(null),
-                string text => TreeOf(cell, text),
-                var tree => tree,
-            }),
+            .. Assert.IsType<string>(output)
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(line => Trees.Parse(line).At("value") switch
+                {
+                    // Data that cannot be shown comes as its bytes. The console's way judges the warning.
+                    string when cell.Format != Format.Plain => new Rejection(null),
+                    string text => TreeOf(cell, text),
+                    var tree => tree,
+                }),
         ];
     }
 
@@ -65,7 +75,10 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
     {
         using StringWriter output = new(), errors = new();
         var code = await new CommandTree([]).RunAsync(
-            [.. arguments, "--server", Node.BootstrapServers, "--registry", $"{Node.Running.AddressOf(RegistryModule.Port)}"],
+            [
+                .. arguments, "--server", Node.BootstrapServers, "--registry",
+                $"{Node.Running.AddressOf(RegistryModule.Port)}",
+            ],
             new Terminal(output, errors));
         return code == ExitCodes.Success ? output.ToString() : new Rejection(errors.ToString().Trim());
     }

@@ -23,8 +23,9 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
 
     public override bool Reads(Cell cell) => false;
 
-    public override bool Writes(Cell cell) => cell.Format == Format.Avro && cell.Shape.Kind is not (Kind.Enum or Kind.Union)
-        && (!IsCsv || cell.Shape is { Inner: null, Kind: not Kind.Bytes });
+    public override bool Writes(Cell cell) =>
+        cell.Format == Format.Avro && cell.Shape.Kind is not (Kind.Enum or Kind.Union)
+            && (!IsCsv || cell.Shape is { Inner: null, Kind: not Kind.Bytes });
 
     public override bool Lacks(Cell cell, Shape leaf, object value) =>
         Spelling.IsFar(leaf, value) || (IsCsv && value is float or double && Spelling.InJson(leaf, value) is string);
@@ -34,7 +35,9 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
     public override async Task<object?[]> WriteAsync(Cell cell, IReadOnlyList<Sent> rows)
     {
         var folder = Directory.CreateDirectory(Path.Combine(Node.Folder, $"{cell.Topic}-{ending}")).FullName;
-        await using SourceConnector connector = IsCsv ? new SpoolDirCsvSourceConnector() : new SpoolDirJsonSourceConnector();
+        await using SourceConnector connector = IsCsv
+            ? new SpoolDirCsvSourceConnector()
+            : new SpoolDirJsonSourceConnector();
         var context = new PluginContext();
         await using var task = connector.CreateTask();
         await task.StartAsync(context, connector.Config.Parse(new Dictionary<string, string?>
@@ -53,7 +56,8 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
         {
             var name = $"{results.Count}.{ending}";
             var draft = Path.Combine(folder, "draft.tmp");
-            File.WriteAllBytes(draft, Encoding.UTF8.GetBytes(IsCsv ? $"V,Z\n{PlainTexts.LineOf(row.Row)}\n" : Trees.Json(row.Row)));
+            File.WriteAllBytes(
+                draft, Encoding.UTF8.GetBytes(IsCsv ? $"V,Z\n{PlainTexts.LineOf(row.Row)}\n" : Trees.Json(row.Row)));
             File.SetLastWriteTimeUtc(draft, DateTime.UtcNow.AddHours(-1));
             File.Move(draft, Path.Combine(folder, name));
             var records = new List<SourceRecord>();
@@ -65,7 +69,9 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
             }
 
             results.Add(
-                records is [var only] ? await Guarded(() => BytesOfAsync(cell, new(only.ValueSchema, only.Value))) : new Rejection(context.Last));
+                records is [var only]
+                    ? await Guarded(() => BytesOfAsync(cell, new(only.ValueSchema, only.Value)))
+                    : new Rejection(context.Last));
         }
 
         return [.. results];
@@ -83,15 +89,19 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
             ["type"] = $"{schema.Type}",
             ["name"] = schema.Name,
             ["isOptional"] = schema.IsOptional,
-            ["parameters"] = schema.Parameters.ToDictionary(parameter => parameter.Key, parameter => (object?)parameter.Value),
+            ["parameters"] = schema.Parameters.ToDictionary(
+                parameter => parameter.Key, parameter => (object?)parameter.Value),
             ["keySchema"] = ToSchemaSetting(schema.KeySchema),
             ["valueSchema"] = ToSchemaSetting(schema.ValueSchema),
-            ["fieldSchemas"] = schema.Fields.ToDictionary(field => field.Name, field => (object?)ToSchemaSetting(field.Schema)),
+            ["fieldSchemas"] = schema.Fields.ToDictionary(
+                field => field.Name, field => (object?)ToSchemaSetting(field.Schema)),
         };
     }
 }
 
-/// <summary>Avro records on their way into objects, which other libraries read. The store is a mock that takes one PUT.</summary>
+/// <summary>
+/// Avro records on their way into objects, which other libraries read. The store is a mock that takes one PUT.
+/// </summary>
 internal sealed class S3Objects(TestNode node, string format) : Converters(node)
 {
     public override string Name => $"S3 in {format}";
@@ -100,7 +110,8 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
 
     // Parquet.Net gives only flat rows as plain values.
     public override bool Reads(Cell cell) =>
-        cell.Format == Format.Avro && (format != "Parquet" || cell.Shape is { Kind: < Kind.Union } or { Kind: Kind.Optional, Inner.Inner: null });
+        cell.Format == Format.Avro
+        && (format != "Parquet" || cell.Shape is { Kind: < Kind.Union } or { Kind: Kind.Optional, Inner.Inner: null });
 
     public override object Shown(Cell cell, Shape leaf, object value) => (format, leaf.Kind) switch
     {
@@ -114,15 +125,17 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records)
     {
         // The converters' way has read the records of all other writers.
-        var results = await Task.WhenAll(records.Select(record => record.Key.StartsWith(nameof(ApacheAvro), StringComparison.Ordinal)
-            ? Guarded(async () => await ValueOfAsync(cell, record.Bytes))
-            : Task.FromResult<object?>(new Unjudged())));
+        var results = await Task.WhenAll(
+            records.Select(record => record.Key.StartsWith(nameof(ApacheAvro), StringComparison.Ordinal)
+                ? Guarded(async () => await ValueOfAsync(cell, record.Bytes))
+                : Task.FromResult<object?>(new Unjudged())));
         if (format == "Parquet" && cell.Shape.Leaf.IsTime)
         {
             // The sink rejects years outside of 1 to 9999, and Parquet.Net reads only the times of .NET.
-            results = Array.ConvertAll(results, result => result is SchemaAndValue { Value: Struct row } && row["V"] is int or long
-                ? new Unjudged()
-                : result);
+            results = Array.ConvertAll(
+                results, result => result is SchemaAndValue { Value: Struct row } && row["V"] is int or long
+                    ? new Unjudged()
+                    : result);
         }
 
         var taken = results.Index().Where(entry => entry.Item is SchemaAndValue)
@@ -144,7 +157,13 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
         }), default);
         await task.PutAsync(
             taken.ConvertAll(entry =>
-                new SinkRecord(new(cell.Topic, 0, entry.Index), null, null, entry.Data.Schema, entry.Data.Value, DateTimeOffset.UnixEpoch)),
+                new SinkRecord(
+                    new(cell.Topic, 0, entry.Index),
+                    null,
+                    null,
+                    entry.Data.Schema,
+                    entry.Data.Value,
+                    DateTimeOffset.UnixEpoch)),
             default);
         var rows = await ReadRowsAsync(await upload.Task.InTime());
         Assert.Equal(taken.Count, rows.Count);
@@ -176,17 +195,24 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
         switch (format)
         {
             case "Json":
-                return [.. Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(Trees.Parse)];
+                return
+                [
+                    .. Encoding.UTF8.GetString(bytes)
+                        .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                        .Select(Trees.Parse),
+                ];
             case "Avro":
                 // A name of the same length keeps the header whole, and hides the logical types from the library.
-                using (var plain = new MemoryStream(Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(bytes).Replace("logicalType", "unusedField"))))
+                using (var plain = new MemoryStream(
+                    Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(bytes).Replace("logicalType", "unusedField"))))
                 using (var reader = DataFileReader<GenericRecord>.OpenReader(plain))
                 {
                     return [.. reader.NextEntries.Select(ApacheAvro.TreeOf)];
                 }
 
             default:
-                return [.. (await ParquetSerializer.DeserializeUntypedAsync(file, new ParquetOptions { UseBigDecimal = true })).Data
+                return [.. (await ParquetSerializer.DeserializeUntypedAsync(
+                    file, new ParquetOptions { UseBigDecimal = true })).Data
                     .Select(row => row.ToDictionary(pair => pair.Key, pair => LeafOf(pair.Value)))];
         }
     }

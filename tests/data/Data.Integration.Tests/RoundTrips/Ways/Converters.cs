@@ -27,7 +27,11 @@ internal class Converters(TestNode node) : Way(node), IDisposable
         Kind.Text => Schema.String,
         Kind.Decimal => LogicalTypes.DecimalSchema(shape.Scale) with
         {
-            Parameters = new Dictionary<string, string> { ["scale"] = $"{shape.Scale}", ["connect.decimal.precision"] = $"{shape.Precision}" },
+            Parameters = new Dictionary<string, string>
+            {
+                ["scale"] = $"{shape.Scale}",
+                ["connect.decimal.precision"] = $"{shape.Precision}",
+            },
         },
         Kind.Date => LogicalTypes.DateSchema,
         Kind.Time => LogicalTypes.TimeSchema,
@@ -35,7 +39,8 @@ internal class Converters(TestNode node) : Way(node), IDisposable
         Kind.Optional => SchemaOf(shape.Inner!).Optional(),
         Kind.Array => Schema.OfArray(SchemaOf(shape.Inner!)),
         Kind.Map => Schema.OfMap(Schema.String, SchemaOf(shape.Inner!)),
-        Kind.Struct => Schema.OfStruct(Cell.NameOf(shape), new Field("V", SchemaOf(shape.Inner!)), new Field("Z", Schema.Int32)),
+        Kind.Struct =>
+            Schema.OfStruct(Cell.NameOf(shape), new Field("V", SchemaOf(shape.Inner!)), new Field("Z", Schema.Int32)),
         _ => new Schema(Enum.Parse<SchemaType>($"{shape.Kind}")),
     };
 
@@ -43,7 +48,8 @@ internal class Converters(TestNode node) : Way(node), IDisposable
     public static async Task<string> JsonOfAsync(Schema schema)
     {
         using var converter = Start(new JsonConverter(), []);
-        return Trees.Json(Trees.Parse((await converter.WriteAsync("", [], new(schema.Optional(), null), default))!).At("schema"));
+        return Trees.Json(
+            Trees.Parse((await converter.WriteAsync("", [], new(schema.Optional(), null), default))!).At("schema"));
     }
 
     public void Dispose()
@@ -59,9 +65,11 @@ internal class Converters(TestNode node) : Way(node), IDisposable
     protected override Task<object?> WriteAsync(Cell cell, Sent row) =>
         BytesOfAsync(cell, new(SchemaOf(cell.Row), ValueOf(SchemaOf(cell.Row), row.Row)));
 
-    protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes) => TreeOf((await ValueOfAsync(cell, bytes)).Value);
+    protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes) =>
+        TreeOf((await ValueOfAsync(cell, bytes)).Value);
 
-    protected async Task<object?> BytesOfAsync(Cell cell, SchemaAndValue data) => await GetOrStartConverter(cell).WriteAsync(cell.Topic, [], data, default);
+    protected async Task<object?> BytesOfAsync(Cell cell, SchemaAndValue data) =>
+        await GetOrStartConverter(cell).WriteAsync(cell.Topic, [], data, default);
 
     protected async Task<SchemaAndValue> ValueOfAsync(Cell cell, byte[] bytes)
     {
@@ -72,7 +80,8 @@ internal class Converters(TestNode node) : Way(node), IDisposable
         }
         else if (!_converters.TryGetValue(cell, out converter))
         {
-            converter = Start(new JsonConverter(), new() { ["schema.content"] = await JsonOfAsync(SchemaOf(cell.Row)) });
+            converter = Start(
+                new JsonConverter(), new() { ["schema.content"] = await JsonOfAsync(SchemaOf(cell.Row)) });
             _converters[cell] = converter;
         }
 
@@ -84,14 +93,16 @@ internal class Converters(TestNode node) : Way(node), IDisposable
         (_, List<object?> items) => items.ConvertAll(item => ValueOf(schema.ValueSchema!, item)),
         (SchemaType.Map, Dictionary<string, object?> map) =>
             map.ToDictionary(pair => (object)pair.Key, pair => ValueOf(schema.ValueSchema!, pair.Value)),
-        (SchemaType.Struct, not null) => new Struct(schema) { ["V"] = ValueOf(schema.Fields[0].Schema, tree.At("V")), ["Z"] = tree.At("Z") },
+        (SchemaType.Struct, not null) =>
+            new Struct(schema) { ["V"] = ValueOf(schema.Fields[0].Schema, tree.At("V")), ["Z"] = tree.At("Z") },
         _ => tree,
     };
 
     private static object? TreeOf(object? value) => value switch
     {
         Struct fields => fields.Schema.Fields.ToDictionary(field => field.Name, field => TreeOf(fields[field.Name])),
-        IReadOnlyDictionary<object, object?> map => map.ToDictionary(pair => (string)pair.Key, pair => TreeOf(pair.Value)),
+        IReadOnlyDictionary<object, object?> map =>
+            map.ToDictionary(pair => (string)pair.Key, pair => TreeOf(pair.Value)),
         IEnumerable items and not (string or byte[]) => items.Cast<object?>().Select(TreeOf).ToList(),
         _ => value,
     };
@@ -102,24 +113,25 @@ internal class Converters(TestNode node) : Way(node), IDisposable
         return converter;
     }
 
-    private Converter GetOrStartConverter(Cell cell) => _converters.GetOrAdd(cell.Format == Format.Plain ? cell.Shape : cell.Format, _ => Start(
-        (cell.Format, cell.Shape.Kind) switch
-        {
-            (Format.Avro, _) => new AvroConverter(),
-            (Format.Protobuf, _) => new ProtobufConverter(),
-            (Format.JsonSchema, _) => new JsonSchemaConverter(),
-            (Format.Json, _) => new JsonConverter(),
-            (_, Kind.Int32) => new IntegerConverter(),
-            (_, Kind.Int64) => new LongConverter(),
-            (_, Kind.Double) => new DoubleConverter(),
-            (_, Kind.Text) => new StringConverter(),
-            _ => new ByteArrayConverter(),
-        },
-        new()
-        {
-            ["schema.registry.url"] = $"{Node.Running.AddressOf(RegistryModule.Port)}",
-            ["schemas.enable"] = "false",
-            ["decimal.format"] = "NUMERIC",
-            ["optional.for.nullables"] = "true",
-        }));
+    private Converter GetOrStartConverter(Cell cell) =>
+        _converters.GetOrAdd(cell.Format == Format.Plain ? cell.Shape : cell.Format, _ => Start(
+            (cell.Format, cell.Shape.Kind) switch
+            {
+                (Format.Avro, _) => new AvroConverter(),
+                (Format.Protobuf, _) => new ProtobufConverter(),
+                (Format.JsonSchema, _) => new JsonSchemaConverter(),
+                (Format.Json, _) => new JsonConverter(),
+                (_, Kind.Int32) => new IntegerConverter(),
+                (_, Kind.Int64) => new LongConverter(),
+                (_, Kind.Double) => new DoubleConverter(),
+                (_, Kind.Text) => new StringConverter(),
+                _ => new ByteArrayConverter(),
+            },
+            new()
+            {
+                ["schema.registry.url"] = $"{Node.Running.AddressOf(RegistryModule.Port)}",
+                ["schemas.enable"] = "false",
+                ["decimal.format"] = "NUMERIC",
+                ["optional.for.nullables"] = "true",
+            }));
 }

@@ -13,13 +13,18 @@ internal sealed class Rest(TestNode node) : Way(node)
 
     public override async Task<object?[]> WriteAsync(Cell cell, IReadOnlyList<Sent> rows)
     {
-        var formatProperty = await Node.SchemaAsync(cell) is { } schema ? $"\"schema_id\":{schema.Id}" : $"\"type\":\"{TypeOf(cell)}\"";
-        var body = rows.Select(row => $$"""{"key":{"type":"STRING","data":"{{row.Key}}"},"value":{ {{formatProperty}},"data":{{Trees.Json(row.Row)}} } }""");
-        var responses = await Node.PostAsync(Node.Running.AddressOf(RestModule.Port)!, PathOf(cell), string.Concat(body));
+        var formatProperty = await Node.SchemaAsync(cell) is { } schema
+            ? $"\"schema_id\":{schema.Id}"
+            : $"\"type\":\"{TypeOf(cell)}\"";
+        var body = rows.Select(
+            row => $$"""{"key":{"type":"STRING","data":"{{row.Key}}"},"value":{ {{formatProperty}},"data":{{Trees.Json(row.Row)}} } }""");
+        var responses =
+            await Node.PostAsync(Node.Running.AddressOf(RestModule.Port)!, PathOf(cell), string.Concat(body));
         return
         [
             .. responses.Split('\n', StringSplitOptions.RemoveEmptyEntries)
-                .Select(response => Trees.Parse(response).At("message") is string message ? new Rejection(message) : null),
+                .Select(
+                    response => Trees.Parse(response).At("message") is string message ? new Rejection(message) : null),
         ];
     }
 
@@ -29,8 +34,13 @@ internal sealed class Rest(TestNode node) : Way(node)
         while (values.Count < records.Count)
         {
             var path = $"{PathOf(cell)}?from=0:{values.Count}&limit={records.Count - values.Count}&value_format={TypeOf(cell)}";
-            values.AddRange(((List<object?>)Trees.Parse(await Node.Http.GetStringAsync(new Uri(Node.Running.AddressOf(RestModule.Port)!, path)))!)
-                .Select(record => record.At("value", "message") is string error ? new Rejection(error) : record.At("value", "data")));
+            values.AddRange(
+                ((List<object?>)Trees.Parse(
+                    await Node.Http.GetStringAsync(new Uri(Node.Running.AddressOf(RestModule.Port)!, path)))!)
+                    .Select(
+                        record => record.At("value", "message") is string error
+                            ? new Rejection(error)
+                            : record.At("value", "data")));
         }
 
         return [.. values];

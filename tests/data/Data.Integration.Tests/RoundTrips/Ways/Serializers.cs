@@ -34,13 +34,17 @@ internal sealed class Serializers(TestNode node) : Way(node)
 
     // A type that is made at run time cannot say that the texts or records in its lists may be null.
     public override bool Reads(Cell cell) => Writes(cell) && !cell.Shape.Levels.Any(level =>
-        level is { Kind: Kind.Array or Kind.Map, Inner.Kind: Kind.Optional } && cell.Format == Format.Avro && !TypeOf(level.Inner).IsValueType);
+        level is { Kind: Kind.Array or Kind.Map, Inner.Kind: Kind.Optional }
+            && cell.Format == Format.Avro
+            && !TypeOf(level.Inner).IsValueType);
 
-    // SQL writes a map as a list of entries, as ksqlDB does. System.Text.Json rounds a long number for an application that asks for a decimal.
+    // SQL writes a map as a list of entries, as ksqlDB does. System.Text.Json rounds a long number for an application
+    // that asks for a decimal.
     public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
         (writer is SqlWay && cell.Shape.Levels.Any(level => level.Kind == Kind.Map)) || (Spelling.IsLong(value));
 
-    public override bool Lacks(Cell cell, Shape leaf, object value) => Spelling.IsFar(leaf, value) || Spelling.IsLong(value);
+    public override bool Lacks(Cell cell, Shape leaf, object value) =>
+        Spelling.IsFar(leaf, value) || Spelling.IsLong(value);
 
     public override object Shown(Cell cell, Shape leaf, object value) => value switch
     {
@@ -53,9 +57,11 @@ internal sealed class Serializers(TestNode node) : Way(node)
     protected override bool IsRejection(Exception e) =>
         e is FormatException or ArgumentException or OverflowException or System.Text.Json.JsonException;
 
-    protected override Task<object?> WriteAsync(Cell cell, Sent row) => CallAsync(nameof(WriteTypedAsync), cell, ObjectOf(cell.Row, row.Row));
+    protected override Task<object?> WriteAsync(Cell cell, Sent row) =>
+        CallAsync(nameof(WriteTypedAsync), cell, ObjectOf(cell.Row, row.Row));
 
-    protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes) => TreeOf(await CallAsync(nameof(ReadTypedAsync), cell, bytes));
+    protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes) =>
+        TreeOf(await CallAsync(nameof(ReadTypedAsync), cell, bytes));
 
     public async Task<object?> WriteTypedAsync<T>(Cell cell, T value)
     {
@@ -117,12 +123,15 @@ internal sealed class Serializers(TestNode node) : Way(node)
         IDictionary map => map.Keys.Cast<string>().ToDictionary(key => key, key => TreeOf(map[key])),
         IList items and not byte[] => items.Cast<object?>().Select(TreeOf).ToList(),
         not null when value.GetType().IsGenericType =>
-            value.GetType().GetProperties().ToDictionary(property => property.Name, property => TreeOf(property.GetValue(value))),
+            value.GetType()
+                .GetProperties()
+                .ToDictionary(property => property.Name, property => TreeOf(property.GetValue(value))),
         _ => value,
     };
 
     private Task<object?> CallAsync(string method, Cell cell, object? argument) =>
-        (Task<object?>)typeof(Serializers).GetMethod(method)!.MakeGenericMethod(TypeOf(cell.Row)).Invoke(this, [cell, argument])!;
+        (Task<object?>)typeof(Serializers).GetMethod(method)!.MakeGenericMethod(TypeOf(cell.Row))
+            .Invoke(this, [cell, argument])!;
 
     private ISerde<T> SerdeOf<T>(Cell cell) => cell.Format switch
     {

@@ -10,7 +10,8 @@ internal abstract class SqlWay(TestNode node) : Way(node)
     private static readonly ConcurrentDictionary<(TestNode, Cell), bool> Declared = [];
 
     // SQL reads narrow numbers, enums and unions, and writes other types in their place.
-    public override bool Writes(Cell cell) => cell.Shape.Leaf.Kind is not (Kind.Int8 or Kind.Int16 or Kind.Float or Kind.Enum or Kind.Union);
+    public override bool Writes(Cell cell) =>
+        cell.Shape.Leaf.Kind is not (Kind.Int8 or Kind.Int16 or Kind.Float or Kind.Enum or Kind.Union);
 
     /// <summary>As in ksqlDB, no text is read as the end of a day. A row of JSON has its number.</summary>
     public override object Taken(Cell cell, Shape leaf, object value) =>
@@ -41,9 +42,12 @@ internal abstract class SqlWay(TestNode node) : Way(node)
     }
 
     protected async Task<Rejection?> ExecuteAsync(string sql) =>
-        Trees.Parse(await PostAsync("ksql", $$"""{"ksql":{{Trees.Json(sql)}}}""")).At("message") is string message ? new Rejection(message) : null;
+        Trees.Parse(await PostAsync("ksql", $$"""{"ksql":{{Trees.Json(sql)}}}""")).At("message") is string message
+            ? new Rejection(message)
+            : null;
 
-    protected Task<string> PostAsync(string path, string body) => Node.PostAsync(Node.Running.AddressOf(SqlModule.Port)!, path, body);
+    protected Task<string> PostAsync(string path, string body) =>
+        Node.PostAsync(Node.Running.AddressOf(SqlModule.Port)!, path, body);
 
     private static string TypeOf(Shape shape) => shape.Kind switch
     {
@@ -84,7 +88,10 @@ internal sealed class SqlRows(TestNode node) : SqlWay(node)
         var lines = (await PostAsync("query-stream", $$"""{"sql":"SELECT * FROM {{cell.Topic}};"}"""))
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var rows = lines.Skip(1).Select(Trees.Parse).OfType<List<object?>>().ToDictionary(
-            row => (string)row[0]!, row => cell.Format == Format.Plain ? row[1] : new Dictionary<string, object?> { ["V"] = row[1], ["Z"] = row[2] });
+            row => (string)row[0]!,
+            row => cell.Format == Format.Plain
+                ? row[1]
+                : new Dictionary<string, object?> { ["V"] = row[1], ["Z"] = row[2] });
         IOException? error = null;
         if (lines.Length == 0)
         {
@@ -101,14 +108,18 @@ internal sealed class SqlRows(TestNode node) : SqlWay(node)
     /// <summary>Each row has a request of its own, because the first row that fails ends a request.</summary>
     protected override async Task<object?> WriteAsync(Cell cell, Sent row)
     {
-        var columns = row.Row is Dictionary<string, object?> fields ? new(fields) : new Dictionary<string, object?> { ["V"] = row.Row };
+        var columns = row.Row is Dictionary<string, object?> fields
+            ? new(fields)
+            : new Dictionary<string, object?> { ["V"] = row.Row };
         columns["K"] = row.Key;
         var response = await PostAsync("inserts-stream", $"{{\"target\":\"{cell.Topic}\"}}\n{Trees.Json(columns)}\n");
         return Trees.Parse(response).At("message") is string message ? new Rejection(message) : null;
     }
 }
 
-/// <summary><c>INSERT … VALUES</c> with literals, in one format: what it adds to <see cref="SqlRows"/> is the parser.</summary>
+/// <summary>
+/// <c>INSERT … VALUES</c> with literals, in one format: what it adds to <see cref="SqlRows"/> is the parser.
+/// </summary>
 internal sealed class SqlLiterals(TestNode node) : SqlWay(node)
 {
     public override bool Writes(Cell cell) => base.Writes(cell) && cell is { Format: Format.Avro, Shape.Inner: null };
@@ -137,10 +148,14 @@ internal sealed class SqlPrint(TestNode node) : SqlWay(node)
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records)
     {
         const string before = ", value: ", behind = ", partition: 0";
-        var text = await PostAsync("query", $$"""{"ksql":"PRINT {{cell.Topic}} FROM BEGINNING LIMIT {{records.Count}};"}""");
+        var text =
+            await PostAsync("query", $$"""{"ksql":"PRINT {{cell.Topic}} FROM BEGINNING LIMIT {{records.Count}};"}""");
         var values = text.Split('\n').Where(line => line.StartsWith("rowtime: ", StringComparison.Ordinal))
-            .Select(line => line[(line.IndexOf(before, StringComparison.Ordinal) + before.Length)..^behind.Length]).ToList();
+            .Select(line => line[(line.IndexOf(before, StringComparison.Ordinal) + before.Length)..^behind.Length])
+            .ToList();
         return await Task.WhenAll(records.Select((_, index) => Guarded(() => Task.FromResult(
-            index < values.Count ? Trees.Parse(values[index]) : new Rejection(text[Math.Max(0, text.Length - 200)..])))));
+            index < values.Count
+                ? Trees.Parse(values[index])
+                : new Rejection(text[Math.Max(0, text.Length - 200)..])))));
     }
 }

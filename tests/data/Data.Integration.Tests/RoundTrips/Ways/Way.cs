@@ -27,7 +27,9 @@ internal abstract class Way(TestNode node)
     /// <summary>Whether a value is beyond the documented limits of this way, which may then refuse it.</summary>
     public virtual bool Lacks(Cell cell, Shape leaf, object value) => false;
 
-    /// <summary>Whether the matrix leaves a value out for this way, because the behaviour of another program decides.</summary>
+    /// <summary>
+    /// Whether the matrix leaves a value out for this way, because the behaviour of another program decides.
+    /// </summary>
     public virtual bool Passes(Cell cell, Way writer, Shape leaf, object value) => false;
 
     /// <summary>A leaf as this way gives it.</summary>
@@ -38,7 +40,9 @@ internal abstract class Way(TestNode node)
     /// <exception cref="OverflowException">The notation has no place for the value.</exception>
     public virtual object Taken(Cell cell, Shape leaf, object value) => Shown(cell, leaf, value);
 
-    /// <returns>For each row a <see cref="Rejection"/>; its bytes, if they have yet to be sent; or null, if it is in the topic.</returns>
+    /// <returns>
+    /// For each row a <see cref="Rejection"/>; its bytes, if they have yet to be sent; or null, if it is in the topic.
+    /// </returns>
     public virtual Task<object?[]> WriteAsync(Cell cell, IReadOnlyList<Sent> rows) =>
         Task.WhenAll(rows.Select(row => Guarded(() => WriteAsync(cell, row))));
 
@@ -54,7 +58,9 @@ internal abstract class Way(TestNode node)
     /// <summary>Whether an exception is the one by which this way refuses data.</summary>
     protected virtual bool IsRejection(Exception e) => false;
 
-    /// <summary>Any other exception becomes the result, so that the test reports it with its value and goes on.</summary>
+    /// <summary>
+    /// Any other exception becomes the result, so that the test reports it with its value and goes on.
+    /// </summary>
     protected async Task<object?> Guarded(Func<Task<object?>> step)
     {
         try

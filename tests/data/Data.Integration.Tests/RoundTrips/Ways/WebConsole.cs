@@ -30,8 +30,9 @@ internal partial class WebConsole(TestNode node) : Way(node)
 
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records) =>
     [
-        .. await Task.WhenAll((await Node.ShowAsync(cell, FormatOf(cell))).Select(record => Guarded(() => Task.FromResult(
-            record.Value!.Problem is { } problem ? new Rejection(problem) : TreeOf(cell, record.Value.Text))))),
+        .. await Task.WhenAll(
+            (await Node.ShowAsync(cell, FormatOf(cell))).Select(record => Guarded(() => Task.FromResult(
+                record.Value!.Problem is { } problem ? new Rejection(problem) : TreeOf(cell, record.Value.Text))))),
     ];
 
     protected static PartFormat FormatOf(Cell cell) => cell.Row.Kind switch
@@ -46,7 +47,9 @@ internal partial class WebConsole(TestNode node) : Way(node)
     protected static string TextOf(Sent row) => row.Row as string ?? Trees.Json(row.Row);
 
     protected static object? TreeOf(Cell cell, string text) =>
-        cell.Row.Kind is Kind.Text or Kind.Bytes || text is "NaN" or "Infinity" or "-Infinity" ? text : Trees.Parse(text);
+        cell.Row.Kind is Kind.Text or Kind.Bytes || text is "NaN" or "Infinity" or "-Infinity"
+            ? text
+            : Trees.Parse(text);
 
     protected override bool IsRejection(Exception e) => e is FormatException;
 

@@ -16,7 +16,8 @@ internal static class Backlogs
     {
         var options = new ProducerOptions { Linger = TimeSpan.Zero, TransactionTimeout = TimeSpan.FromMinutes(10) };
         await using var one = client.CreateProducer(options with { TransactionalId = $"{topic}-one" });
-        await using var two = client.CreateProducer(options with { TransactionalId = $"{topic}-two", Compression = CompressionCodec.Zstd });
+        await using var two = client.CreateProducer(
+            options with { TransactionalId = $"{topic}-two", Compression = CompressionCodec.Zstd });
         for (var round = 0; round < rounds; round++)
         {
             foreach (var codec in Enum.GetValues<CompressionCodec>())
@@ -44,7 +45,9 @@ internal static class Backlogs
     public static async Task WriteOverlappingAsync(MilenaClient client, string topic, Random random)
     {
         var options = new ProducerOptions { Linger = TimeSpan.Zero, TransactionTimeout = TimeSpan.FromMinutes(10) };
-        var producers = Enumerable.Range(0, 4).Select(index => client.CreateProducer(options with { TransactionalId = $"{topic}-{index}" })).ToList();
+        var producers = Enumerable.Range(0, 4)
+            .Select(index => client.CreateProducer(options with { TransactionalId = $"{topic}-{index}" }))
+            .ToList();
         var open = new Dictionary<Producer, Transaction>();
         for (var step = 0; step < 40; step++)
         {
@@ -81,7 +84,9 @@ internal static class Backlogs
     /// <summary>Waits for the markers that are on their way, and writes the record at which readers stop.</summary>
     public static async Task EndAsync(MilenaClient client, string topic)
     {
-        await Wait.UntilAsync(async () => await EndOfAsync(client, topic, stable: true) == await EndOfAsync(client, topic), () => "markers");
+        await Wait.UntilAsync(
+            async () => await EndOfAsync(client, topic, stable: true) == await EndOfAsync(client, topic),
+            () => "markers");
         await SendAsync(client.Producer, topic, Last);
     }
 
@@ -97,25 +102,39 @@ internal static class Backlogs
         await producer.FlushAsync();
     }
 
-    public static async Task<long> EndOfAsync(MilenaClient client, string topic, int partition = 0, bool stable = false) =>
+    public static async Task<long> EndOfAsync(
+        MilenaClient client, string topic, int partition = 0, bool stable = false) =>
         (await client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, stable))[partition].Offset!.Value;
 
-    /// <summary>Asserts that readers of both isolation levels find the same records at the same offsets in partition 0 of both clusters.</summary>
+    /// <summary>
+    /// Asserts that readers of both isolation levels find the same records at the same offsets in partition 0 of both
+    /// clusters.
+    /// </summary>
     public static async Task AssertSameAsync(MilenaClient own, MilenaClient source, string topic)
     {
         var end = await EndOfAsync(own, topic);
         Assert.Equal((end, end), (await EndOfAsync(source, topic), await EndOfAsync(source, topic, stable: true)));
-        Assert.Equal(await ReadAsync(own, topic, end, committed: false), await ReadAsync(source, topic, end, committed: false));
-        Assert.Equal(await ReadAsync(own, topic, end, committed: true), await ReadAsync(source, topic, end, committed: true));
+        Assert.Equal(
+            await ReadAsync(own, topic, end, committed: false), await ReadAsync(source, topic, end, committed: false));
+        Assert.Equal(
+            await ReadAsync(own, topic, end, committed: true), await ReadAsync(source, topic, end, committed: true));
     }
 
     public static async Task<PartitionLink> LinkAsync(MilenaClient client, string topic) =>
         new(client, await client.Admin.DescribeTopicAsync(topic), partition: 0, lane: -1);
 
-    /// <summary>Replays partition 0 as one supervisor that knows nothing at its start, and goes on after errors as later rounds do.</summary>
+    /// <summary>
+    /// Replays partition 0 as one supervisor that knows nothing at its start, and goes on after errors as later rounds
+    /// do.
+    /// </summary>
     /// <param name="until">Where the supervisor stops, also within transactions; by default at the end.</param>
     public static async Task ReplayAsync(
-        MilenaClient own, MilenaClient source, string topic, bool hasEpochs = true, string? gapsError = null, long? until = null)
+        MilenaClient own,
+        MilenaClient source,
+        string topic,
+        bool hasEpochs = true,
+        string? gapsError = null,
+        long? until = null)
     {
         var tail = new SourceTail(0);
         var pace = new Pace(new ByteRate(null, TimeProvider.System), TimeProvider.System);
@@ -132,7 +151,8 @@ internal static class Backlogs
                 pace.BeginTurn();
                 try
                 {
-                    await new PartitionReplay(tail, new TailCheck(tail, link, log, transactions), link, log, transactions, pace, gapsError)
+                    await new PartitionReplay(
+                        tail, new TailCheck(tail, link, log, transactions), link, log, transactions, pace, gapsError)
                         .RunAsync(end, CancellationToken.None);
                 }
                 catch (ClientException e)
@@ -154,9 +174,11 @@ internal static class Backlogs
         for (var offset = -1L; offset < end - 1;)
         {
             var record = await consumer.NextAsync(timeout);
-            var headers = record.Headers.Select(header => $"{header.Key}={(header.Value is null ? "null" : Convert.ToHexString(header.Value))}");
+            var headers = record.Headers.Select(
+                header => $"{header.Key}={(header.Value is null ? "null" : Convert.ToHexString(header.Value))}");
             offset = record.Offset;
-            lines.Add($"{offset} {record.Timestamp:O} {record.Key} {record.Value ?? "null"} {string.Join(',', headers)}");
+            lines.Add(
+                $"{offset} {record.Timestamp:O} {record.Key} {record.Value ?? "null"} {string.Join(',', headers)}");
         }
 
         return lines;

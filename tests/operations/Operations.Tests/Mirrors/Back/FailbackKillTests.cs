@@ -15,7 +15,8 @@ public sealed class FailbackKillTests
         Skip.IfNot(TestProfile.IsNightly, "Restarts brokers many times: nightly.");
         await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = [Name] });
         await using var own = await MilenaTestBroker.StartAsync();
-        await own.Client.Admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(source, Name, ("max.bytes.per.second", "16384")));
+        await own.Client.Admin.StartMirrorAsync(
+            Name, TwoClusters.SettingsOf(source, Name, ("max.bytes.per.second", "16384")));
         await own.WhenStoredAsync(Name, status => status.Topics.Count == 1);
         await own.Client.Admin.SwitchMirrorAsync(Name, [Name], now: false, Wait.Timeout);
         await Backlogs.WriteMixedAsync(own.Client, Name, rounds: 100);
@@ -26,7 +27,9 @@ public sealed class FailbackKillTests
         {
             var from = end * kill / 10;
             await source.WhenLeaderHasAsync(
-                Name, leader => leader.HighWatermark >= from && (leader.HighWatermark == end || leader.LastStableOffset < leader.HighWatermark));
+                Name,
+                leader => leader.HighWatermark >= from
+                    && (leader.HighWatermark == end || leader.LastStableOffset < leader.HighWatermark));
             var victim = kill % 2 == 0 ? source : own;
             await victim.KillAsync();
             await victim.RestartAsync();

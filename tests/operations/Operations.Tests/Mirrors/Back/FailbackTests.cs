@@ -43,10 +43,12 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         }
 
         // The finish waits for a transaction that is open.
-        await using var producer = Own.CreateProducer(new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var producer = Own.CreateProducer(
+            new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var open = await producer.BeginTransactionAsync();
         await Backlogs.SendAsync(producer, Name, "open");
-        await Assert.ThrowsAsync<TimeoutException>(() => Own.Admin.HandBackMirrorTopicsAsync(Name, [Name], TimeSpan.Zero));
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => Own.Admin.HandBackMirrorTopicsAsync(Name, [Name], TimeSpan.Zero));
         await WaitForNoteAsync(Name, "all transactions have ended");
         await open.CommitAsync();
         await FinishAsync(Name);
@@ -72,7 +74,9 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await Backlogs.SendAsync(Own.Producer, Name, "ours", partition: 1);
         await Backlogs.SendAsync(Source.Producer, Name, "theirs", partition: 1);
 
-        Assert.True((await WaitForNoteAsync(Name, $"{Name}-1: another writer has written to the source since the cutover, at offset 0")).IsWarning);
+        Assert.True(
+            (await WaitForNoteAsync(
+                Name, $"{Name}-1: another writer has written to the source since the cutover, at offset 0")).IsWarning);
         Assert.Contains("another writer", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
 
         Assert.Equal(2, await Backlogs.EndOfAsync(Source, Name));
@@ -95,12 +99,14 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task After_a_forced_switch_records_flow_only_if_the_source_has_aborted_the_open_transaction_too(bool commits)
+    public async Task After_a_forced_switch_records_flow_only_if_the_source_has_aborted_the_open_transaction_too(
+        bool commits)
     {
         var name = $"back-forced-{commits}";
         _mirror = name;
         await Source.Admin.CreateTopicAsync(name, 1);
-        await using var producer = Source.CreateProducer(new() { TransactionalId = name, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var producer = Source.CreateProducer(
+            new() { TransactionalId = name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var open = await producer.BeginTransactionAsync();
         await Backlogs.SendAsync(producer, name, "open");
         await clusters.StartAsync(name, name);
@@ -115,7 +121,10 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         if (commits)
         {
-            Assert.Contains("aborted a transaction at offset 1, and the source has something", await GetFailbackErrorAsync(name), StringComparison.Ordinal);
+            Assert.Contains(
+                "aborted a transaction at offset 1, and the source has something",
+                await GetFailbackErrorAsync(name),
+                StringComparison.Ordinal);
             Assert.Equal(2, await Backlogs.EndOfAsync(Source, name));
         }
         else
@@ -128,7 +137,8 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     [Theory]
     [InlineData("message.timestamp.type", "LogAppendTime", "CreateTime")]
     [InlineData("max.message.bytes", "120", "100000")]
-    public async Task A_setting_of_the_source_holds_all_records_back_until_it_is_changed(string setting, string wrong, string right)
+    public async Task A_setting_of_the_source_holds_all_records_back_until_it_is_changed(
+        string setting, string wrong, string right)
     {
         var name = $"back-{setting}";
         await SwitchAsync(name);
@@ -152,12 +162,14 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         const string Name = "back-conditional";
         await SwitchAsync(Name);
         await SetAsync("true");
-        await using var producer = Own.CreateProducer(new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var producer = Own.CreateProducer(
+            new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var transaction = await producer.BeginTransactionAsync();
         await Backlogs.SendAsync(producer, Name, "committed");
         await transaction.CommitAsync();
 
-        Assert.Contains($"{KeyIndexes.ConditionalOnlySetting}=false", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
+        Assert.Contains(
+            $"{KeyIndexes.ConditionalOnlySetting}=false", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
         Assert.Equal(2, await Backlogs.EndOfAsync(Source, Name));
 
         await SetAsync("false");
@@ -169,10 +181,15 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         {
             await Source.Admin.AlterConfigsAsync(
                 ConfigResource.Topic(Name),
-                [ConfigChange.Set(KeyIndexes.Setting, "true"), ConfigChange.Set(KeyIndexes.ConditionalOnlySetting, isConditionalOnly)]);
+                [
+                    ConfigChange.Set(KeyIndexes.Setting, "true"),
+                    ConfigChange.Set(KeyIndexes.ConditionalOnlySetting, isConditionalOnly),
+                ]);
             // A replica gets its settings just after the metadata.
             var log = clusters.Source.RunningNodes().Single().Replicas.Find(new TopicPartition(Name, 0))!.Log;
-            await Wait.UntilAsync(() => log.Settings.KeyConditionalOnly == bool.Parse(isConditionalOnly), () => "the replica has the setting");
+            await Wait.UntilAsync(
+                () => log.Settings.KeyConditionalOnly == bool.Parse(isConditionalOnly),
+                () => "the replica has the setting");
         }
     }
 
@@ -186,7 +203,10 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         await Own.Admin.DeleteRecordsAsync(new TopicPartition(Name, 0), before: 4);
 
-        Assert.Contains("the records from offset 2 to 3 were deleted here", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
+        Assert.Contains(
+            "the records from offset 2 to 3 were deleted here",
+            await GetFailbackErrorAsync(Name),
+            StringComparison.Ordinal);
         Assert.Equal(2, await Backlogs.EndOfAsync(Source, Name));
     }
 
@@ -207,13 +227,16 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await WaitForNoteAsync(Name, "The source is 12 behind");
 
         // The new setting brings a new supervisor, which begins at the checkpoint.
-        await clusters.Own.WhenStoredAsync(Name, status => status.Topics[0].Description.Marks.GetValueOrDefault("back.0") == "3");
+        await clusters.Own.WhenStoredAsync(
+            Name, status => status.Topics[0].Description.Marks.GetValueOrDefault("back.0") == "3");
         await Own.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await FinishAsync(Name);
         await Backlogs.AssertSameAsync(Own, Source, Name);
     }
 
-    /// <summary>Mirrors a topic whose partition 0 has two records, and switches it. The mirror has the topic's name.</summary>
+    /// <summary>
+    /// Mirrors a topic whose partition 0 has two records, and switches it. The mirror has the topic's name.
+    /// </summary>
     private async Task SwitchAsync(string name, int partitions = 1)
     {
         _mirror = name;
@@ -223,15 +246,18 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.SwitchAsync(name, name);
     }
 
-    private async Task FinishAsync(string name) => await Own.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
+    private async Task FinishAsync(string name) =>
+        await Own.Admin.HandBackMirrorTopicsAsync(name, [name], Wait.Timeout);
 
-    private async Task<string> GetFailbackErrorAsync(string name) => (await Assert.ThrowsAsync<MirrorRejectedException>(() => FinishAsync(name))).Message;
+    private async Task<string> GetFailbackErrorAsync(string name) =>
+        (await Assert.ThrowsAsync<MirrorRejectedException>(() => FinishAsync(name))).Message;
 
     private async Task<MirrorNote> WaitForNoteAsync(string name, string text)
     {
         return Find(await clusters.Own.WhenReportedAsync(name, RoundKinds.Back, status => Find(status) is not null))!;
 
         MirrorNote? Find(MirrorStatus status) =>
-            status.Rounds.SelectMany(round => round.Notes).FirstOrDefault(note => note.Text.Contains(text, StringComparison.Ordinal));
+            status.Rounds.SelectMany(round => round.Notes)
+                .FirstOrDefault(note => note.Text.Contains(text, StringComparison.Ordinal));
     }
 }

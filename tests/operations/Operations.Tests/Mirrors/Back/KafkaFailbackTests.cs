@@ -14,10 +14,14 @@ public sealed class KafkaFailbackTests(TwoClusters clusters)
     [SkippableFact]
     public async Task Kafka_gets_the_same_offsets_with_both_of_its_transaction_protocols()
     {
-        Skip.IfNot(TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
+        Skip.IfNot(
+            TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
         using var kafka = new KafkaProcess(
-            "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=2",
-            "offsets.topic.num.partitions=2", "transaction.max.timeout.ms=600000");
+            "transaction.state.log.replication.factor=1",
+            "transaction.state.log.min.isr=1",
+            "transaction.state.log.num.partitions=2",
+            "offsets.topic.num.partitions=2",
+            "transaction.max.timeout.ms=600000");
         var servers = $"127.0.0.1:{kafka.Port}";
         await using var source = MilenaClient.Connect(servers);
         var replays = new Replays(Own, servers);
@@ -30,8 +34,11 @@ public sealed class KafkaFailbackTests(TwoClusters clusters)
         await replays.OfALogThatLosesWhatHasFlowedBackAsync("kafka-gone", seed: 1);
         await CutOverAndFailBackAsync(source, servers, "kafka-whole");
 
-        await source.Admin.UpdateFeaturesAsync(new Dictionary<string, short> { ["transaction.version"] = 0 }, FeatureChange.SafeDowngrade);
-        await Wait.UntilAsync(async () => !await SourceTransactions.HasEpochsAsync(source, CancellationToken.None), () => "the downgrade");
+        await source.Admin.UpdateFeaturesAsync(
+            new Dictionary<string, short> { ["transaction.version"] = 0 }, FeatureChange.SafeDowngrade);
+        await Wait.UntilAsync(
+            async () => !await SourceTransactions.HasEpochsAsync(source, CancellationToken.None),
+            () => "the downgrade");
         await replays.OfACompactedLogAsync("older-compacted", hasEpochs: false);
         await CutOverAndFailBackAsync(source, servers, "older-whole");
     }

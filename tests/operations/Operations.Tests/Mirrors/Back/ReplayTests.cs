@@ -14,10 +14,12 @@ public sealed class ReplayTests(TwoClusters clusters)
         _replays.OfMixedBatchesAsync($"replay-mixed-{hasEpochs}", hasEpochs);
 
     [Fact]
-    public Task A_new_supervisor_goes_on_wherever_the_last_one_has_died() => _replays.BySupervisorsThatDieAfterEachWriteAsync("replay-dying");
+    public Task A_new_supervisor_goes_on_wherever_the_last_one_has_died() =>
+        _replays.BySupervisorsThatDieAfterEachWriteAsync("replay-dying");
 
     [Fact]
-    public Task Three_supervisors_at_once_write_everything_once() => _replays.BySupervisorsThatOverlapAsync("replay-overlap", rounds: 3);
+    public Task Three_supervisors_at_once_write_everything_once() =>
+        _replays.BySupervisorsThatOverlapAsync("replay-overlap", rounds: 3);
 
     [Fact]
     public Task A_transaction_that_the_source_has_aborted_stops_the_replay_and_is_named() =>
@@ -33,5 +35,6 @@ public sealed class ReplayTests(TwoClusters clusters)
     }
 
     [Fact]
-    public Task Offsets_that_compaction_has_removed_are_filled_with_markers() => _replays.OfACompactedLogAsync("replay-compacted", hasEpochs: true);
+    public Task Offsets_that_compaction_has_removed_are_filled_with_markers() =>
+        _replays.OfACompactedLogAsync("replay-compacted", hasEpochs: true);
 }

@@ -21,7 +21,8 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         Assert.Equal(await PayloadsAsync(own), await PayloadsAsync(source));
 
         async Task<IEnumerable<string>> PayloadsAsync(MilenaClient client) =>
-            (await (await Backlogs.LinkAsync(client, topic)).FetchAsync(0, TimeSpan.Zero, CancellationToken.None)).Select(batch =>
+            (await (await Backlogs.LinkAsync(client, topic))
+                .FetchAsync(0, TimeSpan.Zero, CancellationToken.None)).Select(batch =>
                 $"{batch.Header.Attributes} {batch.Outcome?.ToString() ?? Convert.ToHexString(batch.Bytes.Span[RecordBatchHeader.Size..])}");
     }
 
@@ -72,7 +73,8 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
     {
         await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic, rounds: 1);
-        await using var dying = ConnectCrashingClient((_, request) => request is ProduceRequest { TransactionalId: not null });
+        await using var dying = ConnectCrashingClient(
+            (_, request) => request is ProduceRequest { TransactionalId: not null });
         var first = -1L;
         await Wait.UntilAsync(
             async () =>
@@ -85,17 +87,21 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
 
         // The same marker as after a time-out.
         (await source.Admin.FenceProducersAsync([$"milena-back-{topic}-0-c0"])).ThrowIfFailed();
-        await Wait.UntilAsync(async () => await Backlogs.EndOfAsync(source, topic, stable: true) > first, () => "the marker");
+        await Wait.UntilAsync(
+            async () => await Backlogs.EndOfAsync(source, topic, stable: true) > first, () => "the marker");
         var end = await Backlogs.EndOfAsync(source, topic);
 
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(() => Backlogs.ReplayAsync(own, source, topic));
 
-        Assert.Contains($"the replayed transaction that begins at offset {first} (Abort)", error.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"the replayed transaction that begins at offset {first} (Abort)", error.Message, StringComparison.Ordinal);
         Assert.Contains($"agree below offset {first};", error.Message, StringComparison.Ordinal);
         Assert.Equal(end, await Backlogs.EndOfAsync(source, topic));
     }
 
-    /// <summary>Each new supervisor finds transactions open on the source whose records are gone here, as after compaction.</summary>
+    /// <summary>
+    /// Each new supervisor finds transactions open on the source whose records are gone here, as after compaction.
+    /// </summary>
     public async Task OfALogThatLosesWhatHasFlowedBackAsync(string topic, int seed)
     {
         var random = new Random(seed);
@@ -124,7 +130,10 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         using var builder = new RecordBatchBuilder { Codec = CompressionCodec.Lz4 };
         foreach (var (index, key) in "abcbdbe".Index())
         {
-            builder.Add(DateTimeOffset.UtcNow.AddSeconds(-index).ToUnixTimeMilliseconds(), [(byte)key], key == 'd' ? null : [(byte)key]);
+            builder.Add(
+                DateTimeOffset.UtcNow.AddSeconds(-index).ToUnixTimeMilliseconds(),
+                [(byte)key],
+                key == 'd' ? null : [(byte)key]);
         }
 
         var link = await Backlogs.LinkAsync(own, topic);
@@ -142,7 +151,8 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
             },
             () => $"compaction of {found?.Header}");
 
-        var error = await Assert.ThrowsAsync<MirrorRejectedException>(() => Backlogs.ReplayAsync(own, source, topic, hasEpochs, "No gaps."));
+        var error = await Assert.ThrowsAsync<MirrorRejectedException>(
+            () => Backlogs.ReplayAsync(own, source, topic, hasEpochs, "No gaps."));
         await Backlogs.ReplayAsync(own, source, topic, hasEpochs);
 
         Assert.Equal("No gaps.", error.Message);
@@ -153,12 +163,15 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
     {
         var source = MilenaClient.Connect(sourceServers);
         await source.Admin.CreateTopicAsync(topic, 1);
-        await own.Admin.CreateTopicAsync(topic, 1, configs: new Dictionary<string, string> { ["segment.ms"] = "300000" });
+        await own.Admin.CreateTopicAsync(
+            topic, 1, configs: new Dictionary<string, string> { ["segment.ms"] = "300000" });
         await Backlogs.EndOfAsync(source, topic);
         return source;
     }
 
-    /// <summary>A client of the source whose supervisor is stopped before it gets the response to certain requests.</summary>
+    /// <summary>
+    /// A client of the source whose supervisor is stopped before it gets the response to certain requests.
+    /// </summary>
     private MilenaClient ConnectCrashingClient(Func<ApiKey, IRequestMessage, bool> diesAt)
     {
         return MilenaClient.Connect(new WatchedTransport { Responded = OnResponse }, sourceServers);

@@ -24,7 +24,8 @@ public sealed class RoundTripTests(TwoClusters clusters)
         await WriteAsync(source);
 
         // One partition begins empty beyond offset 0, and one in the middle of its records.
-        await source.Admin.DeleteRecordsAsync(new TopicPartition(Name, 1), before: await Backlogs.EndOfAsync(source, Name, partition: 1));
+        await source.Admin.DeleteRecordsAsync(
+            new TopicPartition(Name, 1), before: await Backlogs.EndOfAsync(source, Name, partition: 1));
         await source.Admin.DeleteRecordsAsync(new TopicPartition(Name, 2), before: 1);
         await admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(clusters.Source, Name));
         await own.UntilAsync(Name, status => status.Topics.Count == 1 && status.Health == MirrorHealth.InStep);
@@ -50,11 +51,14 @@ public sealed class RoundTripTests(TwoClusters clusters)
         {
             var ends = await source.Admin.ListOffsetsAsync(Name, OffsetSpec.Latest);
             await own.UntilAsync(Name, status => status.Description.Topics[0].Partitions
-                .Count(partition => partition.Error is null && partition.EndOffset == ends[partition.Partition].Offset) == Partitions);
+                .Count(
+                    partition => partition.Error is null
+                        && partition.EndOffset == ends[partition.Partition].Offset) == Partitions);
             await Backlogs.AssertSameAsync(own.Client, source, Name);
             await Wait.WhenAsync(
                 own.NextChangeAsync,
-                async () => (await admin.DescribeTopicAsync(Name)).Partitions.All(partition => partition.InSyncReplicas.Count == 3));
+                async () => (await admin.DescribeTopicAsync(Name)).Partitions.All(
+                    partition => partition.InSyncReplicas.Count == 3));
         }
     }
 

@@ -7,8 +7,13 @@ using Xunit.Abstractions;
 
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
-/// <summary>Applications of every kind move between real clusters, and are checked against <see cref="Invariants"/>.</summary>
-/// <remarks>A seed repeats the steps, not the timing of the clusters. <c>SEED</c> chooses one seed or a range; <c>PLAN</c> gives the steps.</remarks>
+/// <summary>
+/// Applications of every kind move between real clusters, and are checked against <see cref="Invariants"/>.
+/// </summary>
+/// <remarks>
+/// A seed repeats the steps, not the timing of the clusters. <c>SEED</c> chooses one seed or a range; <c>PLAN</c> gives
+/// the steps.
+/// </remarks>
 [Trait("Set", "Full")]
 public sealed class FailoverModelTests(ITestOutputHelper output)
 {
@@ -39,7 +44,8 @@ public sealed class FailoverModelTests(ITestOutputHelper output)
     public Task The_plans_of_known_faults_keep_the_invariants()
     {
         Skip.IfNot(TestProfile.IsNightly, "Starts two clusters for each plan.");
-        return RunAsync(KnownPlans.Select((plan, index) => ($"Known plan {index + 1}", Plan.Parse(plan))), kafkaPort: null);
+        return RunAsync(
+            KnownPlans.Select((plan, index) => ($"Known plan {index + 1}", Plan.Parse(plan))), kafkaPort: null);
     }
 
     [SkippableFact]
@@ -52,7 +58,8 @@ public sealed class FailoverModelTests(ITestOutputHelper output)
     [SkippableFact]
     public async Task Random_plans_keep_the_invariants_with_Kafka_as_the_source()
     {
-        Skip.IfNot(TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
+        Skip.IfNot(
+            TestProfile.IsNightly && KafkaProcess.Libraries is not null, "Starts Kafka: nightly, with KAFKA_LIBS.");
         string[] oneReplica = ["transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"];
         using var kafka = new KafkaProcess([.. MilenaSite.BrokerSettings, .. oneReplica, KafkaProcess.LongSession]);
         await RunAsync(SelectPlans(isSourceKafka: true), kafka.Port);

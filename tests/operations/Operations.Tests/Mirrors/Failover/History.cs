@@ -25,7 +25,8 @@ internal sealed class SentRecord(int id, TopicPartition partition, DateTimeOffse
     public string Key => $"key{id % Keys}";
 
     /// <summary>Some are large, so that a fetch does not always hold everything.</summary>
-    public string Value => $$"""{"id":{{id}},"part":{{partition.Partition}},"pad":"{{new string('.', id % 29 == 0 ? 200_000 : id % 50)}}"}""";
+    public string Value =>
+        $$"""{"id":{{id}},"part":{{partition.Partition}},"pad":"{{new string('.', id % 29 == 0 ? 200_000 : id % 50)}}"}""";
 
     /// <summary>As it was acknowledged; -1 before.</summary>
     public long Offset { get; set; } = -1;
@@ -63,7 +64,9 @@ internal sealed class History(string compactedTopic)
 
     public int NextId() => ++LastId;
 
-    /// <summary>Timestamps are some milliseconds apart, so that each batch of the compacted topic rolls a segment.</summary>
+    /// <summary>
+    /// Timestamps are some milliseconds apart, so that each batch of the compacted topic rolls a segment.
+    /// </summary>
     public SentRecord Add(TopicPartition partition)
     {
         var now = DateTimeOffset.UtcNow;
@@ -75,7 +78,10 @@ internal sealed class History(string compactedTopic)
 
     /// <summary>The records of a topic that each of its applications has to process.</summary>
     public IEnumerable<SentRecord> ToProcess(string topic) =>
-        Records.Where(record => record.Partition.Topic == topic && record is { Outcome: Outcome.Committed, IsLost: false } && !IsSuperseded(record));
+        Records.Where(
+            record => record.Partition.Topic == topic
+                && record is { Outcome: Outcome.Committed, IsLost: false }
+                && !IsSuperseded(record));
 
     /// <summary>The records that a topic has to hold.</summary>
     public IEnumerable<SentRecord> ToKeep(string topic) => ToProcess(topic).Where(record => !record.IsPurged);
@@ -91,7 +97,12 @@ internal sealed class History(string compactedTopic)
         }
     }
 
-    /// <summary>A later record counts even if it is lost: the source may have compacted before the mirror copied.</summary>
+    /// <summary>
+    /// A later record counts even if it is lost: the source may have compacted before the mirror copied.
+    /// </summary>
     private bool IsSuperseded(SentRecord record) => record.Partition.Topic == compactedTopic && Records.Any(later =>
-        later.Id > record.Id && later.Outcome == Outcome.Committed && later.Partition == record.Partition && later.Key == record.Key);
+        later.Id > record.Id
+            && later.Outcome == Outcome.Committed
+            && later.Partition == record.Partition
+            && later.Key == record.Key);
 }

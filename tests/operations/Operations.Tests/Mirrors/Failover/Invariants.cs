@@ -5,26 +5,44 @@ using Milena.Operations.Tests.Mirrors.Failover.Sites;
 
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
-/// <summary>What has to hold, whatever the plan. Each method notes its violations in the history, under its own name. No I/O.</summary>
+/// <summary>
+/// What has to hold, whatever the plan. Each method notes its violations in the history, under its own name. No I/O.
+/// </summary>
 internal static class Invariants
 {
     /// <param name="log">A topic's committed records, while no transaction is open.</param>
-    public static void AcknowledgedRecordsSurvive(this History history, string topic, IReadOnlyList<StoredRecord> log) => history.ExpectNone(
-        history.ToKeep(topic).ExceptBy(log.Select(record => record.Id), record => record.Id), nameof(AcknowledgedRecordsSurvive), "not in the log");
+    public static void AcknowledgedRecordsSurvive(
+        this History history, string topic, IReadOnlyList<StoredRecord> log) => history.ExpectNone(
+        history.ToKeep(topic).ExceptBy(log.Select(record => record.Id), record => record.Id),
+        nameof(AcknowledgedRecordsSurvive),
+        "not in the log");
 
-    /// <summary>No record is there twice, at another offset than was acknowledged, or of an aborted transaction.</summary>
-    public static void OnlyAcknowledgedRecordsAreVisible(this History history, IReadOnlyList<StoredRecord> log) => history.ExpectNone(
-        from stored in log
-        let sent = history[stored.Id]
-        where sent.Outcome != Outcome.Committed || sent.IsLost || sent.Partition != stored.Partition || sent.Offset != stored.Offset
-        select $"{sent} is {sent.Outcome}, and lies at {stored.Offset}",
-        nameof(OnlyAcknowledgedRecordsAreVisible),
-        "in the log");
+    /// <summary>
+    /// No record is there twice, at another offset than was acknowledged, or of an aborted transaction.
+    /// </summary>
+    public static void OnlyAcknowledgedRecordsAreVisible(this History history, IReadOnlyList<StoredRecord> log) =>
+        history.ExpectNone(
+            from stored in log
+            let sent = history[stored.Id]
+            where sent.Outcome != Outcome.Committed
+                || sent.IsLost
+                || sent.Partition != stored.Partition
+                || sent.Offset != stored.Offset
+            select $"{sent} is {sent.Outcome}, and lies at {stored.Offset}",
+            nameof(OnlyAcknowledgedRecordsAreVisible),
+            "in the log");
 
-    /// <summary>Each lost record lies behind its partition's reported end, or within a transaction that was reported as open.</summary>
-    /// <param name="topics">As the mirror described them before the forced switch. It cannot know of a partition that it never saw.</param>
+    /// <summary>
+    /// Each lost record lies behind its partition's reported end, or within a transaction that was reported as open.
+    /// </summary>
+    /// <param name="topics">
+    /// As the mirror described them before the forced switch. It cannot know of a partition that it never saw.
+    /// </param>
     public static void LossIsReported(
-        this History history, IEnumerable<SentRecord> lost, IReadOnlyList<MirrorTopic> topics, IReadOnlyList<MirrorGap> gaps)
+        this History history,
+        IEnumerable<SentRecord> lost,
+        IReadOnlyList<MirrorTopic> topics,
+        IReadOnlyList<MirrorGap> gaps)
     {
         var open = topics.SelectMany(topic => topic.Partitions.Where(partition => partition.HasOpenTransaction)
             .Select(partition => new TopicPartition(topic.Name, partition.Partition))).ToHashSet();
@@ -37,17 +55,22 @@ internal static class Invariants
             "lost, but before the reported end");
     }
 
-    public static void EveryRecordIsProcessed(this History history, string application, IEnumerable<int> expected, IEnumerable<int> processed) =>
-        history.ExpectNone(expected.Except(processed), nameof(EveryRecordIsProcessed), $"{application} has skipped ids");
+    public static void EveryRecordIsProcessed(
+        this History history, string application, IEnumerable<int> expected, IEnumerable<int> processed) =>
+        history.ExpectNone(
+            expected.Except(processed), nameof(EveryRecordIsProcessed), $"{application} has skipped ids");
 
-    public static void NoRecordIsProcessedTwice(this History history, string application, IEnumerable<int> processed, Func<int, bool> mayRepeat) =>
+    public static void NoRecordIsProcessedTwice(
+        this History history, string application, IEnumerable<int> processed, Func<int, bool> mayRepeat) =>
         history.ExpectNone(
             processed.CountBy(id => id).Where(id => id.Value > 1 && !mayRepeat(id.Key)).Select(id => id.Key),
             nameof(NoRecordIsProcessedTwice),
             $"{application} has repeated ids");
 
-    public static void NoAbortedRecordIsProcessed(this History history, string application, IEnumerable<int> processed) => history.ExpectNone(
-        history.Records.Where(record => record.Outcome != Outcome.Committed).IntersectBy(processed, record => record.Id),
+    public static void NoAbortedRecordIsProcessed(
+        this History history, string application, IEnumerable<int> processed) => history.ExpectNone(
+        history.Records.Where(record => record.Outcome != Outcome.Committed)
+            .IntersectBy(processed, record => record.Id),
         nameof(NoAbortedRecordIsProcessed),
         $"{application} has processed");
 
@@ -62,21 +85,31 @@ internal static class Invariants
             nameof(PositionsLieWithinTheLog),
             $"{application} stands at");
 
-    /// <param name="counts">By partition: the newest row of a query that counts the records of <paramref name="topic"/>.</param>
-    public static void StateMatchesTheRecords(this History history, string topic, IReadOnlyDictionary<int, int> counts) => history.ExpectNone(
-        history.ToProcess(topic).CountBy(record => record.Partition.Partition).Where(truth => counts.GetValueOrDefault(truth.Key) != truth.Value)
-            .Select(truth => $"{counts.GetValueOrDefault(truth.Key)} for {truth.Value} records in partition {truth.Key}"),
+    /// <param name="counts">
+    /// By partition: the newest row of a query that counts the records of <paramref name="topic"/>.
+    /// </param>
+    public static void StateMatchesTheRecords(
+        this History history, string topic, IReadOnlyDictionary<int, int> counts) => history.ExpectNone(
+        history.ToProcess(topic)
+            .CountBy(record => record.Partition.Partition)
+            .Where(truth => counts.GetValueOrDefault(truth.Key) != truth.Value)
+            .Select(
+                truth => $"{counts.GetValueOrDefault(truth.Key)} for {truth.Value} records in partition {truth.Key}"),
         nameof(StateMatchesTheRecords),
         "the table counts");
 
     /// <param name="records">Those of a transaction whose commit was acknowledged.</param>
     public static void CommittedTransactionsAreWhole(this History history, IEnumerable<SentRecord> records) =>
-        history.ExpectNone(records.Where(record => record.IsLost), nameof(CommittedTransactionsAreWhole), "aborted by the switch, then committed");
+        history.ExpectNone(
+            records.Where(record => record.IsLost),
+            nameof(CommittedTransactionsAreWhole),
+            "aborted by the switch, then committed");
 
     /// <param name="given">Each id that any of the clusters has given out, with what it was given to.</param>
-    public static void IdsAreGivenOnce(this History history, string kind, IEnumerable<(long Id, string Owner)> given) => history.ExpectNone(
-        given.Distinct().GroupBy(entry => entry.Id, entry => entry.Owner).Where(owners => owners.Count() > 1)
-            .Select(owners => $"{owners.Key} to {string.Join(" and ", owners)}"),
-        nameof(IdsAreGivenOnce),
-        $"{kind} ids");
+    public static void IdsAreGivenOnce(this History history, string kind, IEnumerable<(long Id, string Owner)> given) =>
+        history.ExpectNone(
+            given.Distinct().GroupBy(entry => entry.Id, entry => entry.Owner).Where(owners => owners.Count() > 1)
+                .Select(owners => $"{owners.Key} to {string.Join(" and ", owners)}"),
+            nameof(IdsAreGivenOnce),
+            $"{kind} ids");
 }

@@ -63,7 +63,9 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
         await deployment.Source.KillAsync();
     }
 
-    /// <summary>Waits for the records that can flow, and then for two rounds: positions may wait a round for their records.</summary>
+    /// <summary>
+    /// Waits for the records that can flow, and then for two rounds: positions may wait a round for their records.
+    /// </summary>
     public async Task SyncAsync()
     {
         if (IsSourceLost)
@@ -113,13 +115,17 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
 
     public Task StopAsync() => Admin.StopMirrorAsync(Name);
 
-    public async Task<IReadOnlyList<MirrorTopic>> DescribeTopicsAsync() => (await Admin.DescribeMirrorsAsync(Name))[0].Topics;
+    public async Task<IReadOnlyList<MirrorTopic>> DescribeTopicsAsync() =>
+        (await Admin.DescribeMirrorsAsync(Name))[0].Topics;
 
     public void Dispose() => Link.Dispose();
 
-    private async Task<List<string>> ListTopicNamesAsync() => [.. (await DescribeTopicsAsync()).Select(topic => topic.Name)];
+    private async Task<List<string>> ListTopicNamesAsync() =>
+        [.. (await DescribeTopicsAsync()).Select(topic => topic.Name)];
 
-    /// <summary>Records flow back up to the first open transaction. Offsets that compaction has emptied wait for the next batch.</summary>
+    /// <summary>
+    /// Records flow back up to the first open transaction. Offsets that compaction has emptied wait for the next batch.
+    /// </summary>
     private async Task<Dictionary<TopicPartition, long>> GetFailbackEndOffsetsAsync(string topic)
     {
         var isCompacted = topic == deployment.NameOf(Names.Stock);
@@ -145,7 +151,8 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
             // A partition that has stopped for good names this command.
             var errors = (await DescribeTopicsAsync()).Where(described => described.State == MirrorState.Following)
                 .SelectMany(described => described.Partitions).Select(partition => partition.Error);
-            if (errors.FirstOrDefault(error => error?.Contains("milena mirror resume", StringComparison.Ordinal) == true) is { } stopped)
+            if (errors.FirstOrDefault(
+                error => error?.Contains("milena mirror resume", StringComparison.Ordinal) == true) is { } stopped)
             {
                 throw new InvalidOperationException($"A partition has stopped: {stopped}");
             }

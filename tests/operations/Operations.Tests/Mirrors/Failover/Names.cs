@@ -5,7 +5,9 @@ using Milena.Sql.Modules;
 
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
-/// <summary>The names that plans use. In a cluster, topics and groups have the prefix of their run before them.</summary>
+/// <summary>
+/// The names that plans use. In a cluster, topics and groups have the prefix of their run before them.
+/// </summary>
 internal static class Names
 {
     public const string Orders = "orders";

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
-/// <summary>The source is the cluster that a mirror follows, and the target the one that runs it. Writers use the active one of both.</summary>
+/// <summary>
+/// The source is the cluster that a mirror follows, and the target the one that runs it. Writers use the active one of
+/// both.
+/// </summary>
 internal enum StepKind
 {
     /// <summary>PRODUCER TOPIC COUNT. A transactional producer leaves its transaction open.</summary>
@@ -32,7 +35,9 @@ internal enum StepKind
     /// <summary>No topic lags any more.</summary>
     Heal,
 
-    /// <summary>Waits until the mirror has copied all that the link passes, in the direction in which it copies.</summary>
+    /// <summary>
+    /// Waits until the mirror has copied all that the link passes, in the direction in which it copies.
+    /// </summary>
     Sync,
 
     /// <summary>TOPIC.</summary>

@@ -93,7 +93,11 @@ internal sealed class PlanGenerator
         if (!OneIn(4))
         {
             AddLag();
-            Add([.. _inputs.Select(topic => DrawWriteStep(PickProducer(), topic)), .. _applications.Select(application => $"Run {application}")]);
+            Add(
+            [
+                .. _inputs.Select(topic => DrawWriteStep(PickProducer(), topic)),
+                .. _applications.Select(application => $"Run {application}"),
+            ]);
             AddWork(_random.Next(3));
         }
 
@@ -138,10 +142,12 @@ internal sealed class PlanGenerator
                     AddLag();
                     AddOneIn(3, true, "Heal");
                     break;
-                case 14 when _phase == Phase.Following && _applications.Intersect([Names.Group, Names.Share]).ToArray() is [_, ..] movable:
+                case 14 when _phase == Phase.Following
+                    && _applications.Intersect([Names.Group, Names.Share]).ToArray() is [_, ..] movable:
                     Add($"Move {PickOne(movable)}");
                     break;
-                // The tasks of a query with state are fixed when it starts, and the partitions of a topic while it flows back.
+                // The tasks of a query with state are fixed when it starts, and the partitions of a topic while it
+                // flows back.
                 case 15 when _phase != Phase.Returning && !_applications.Contains(Names.Count):
                     Add($"AddPartition {PickOne(_inputs)}");
                     break;
@@ -167,14 +173,18 @@ internal sealed class PlanGenerator
         Add([.. PickSeveral(topics, _random.Next(1, 3)).Select(topic => $"Lag {topic} {PickOne([0, 0, 1, 3])}")]);
     }
 
-    /// <summary>Never restarts Kafka, which all seeds share, or the source during a failback, which a crash may make impossible.</summary>
+    /// <summary>
+    /// Never restarts Kafka, which all seeds share, or the source during a failback, which a crash may make impossible.
+    /// </summary>
     private void AddRestart()
     {
         var isSource = _phase == Phase.Following && !_isSourceKafka && OneIn(3);
         Add($"{PickOne(["Kill", "Restart"])} {(isSource ? "source" : "target")}");
     }
 
-    /// <summary>The second transaction stays open, and hides the end of the first from readers of committed records.</summary>
+    /// <summary>
+    /// The second transaction stays open, and hides the end of the first from readers of committed records.
+    /// </summary>
     private void AddOverlappingTransactions()
     {
         var topic = _inputs.Contains(Names.Stock) ? Names.Stock : PickOne(_inputs);
@@ -199,9 +209,12 @@ internal sealed class PlanGenerator
         _canGoBack &= _phase != Phase.Switched;
     }
 
-    private string DrawWriteStep(string producer, string topic) => $"Write {producer} {topic} {PickOne([1, 2, 5, 12, 40])}";
+    private string DrawWriteStep(string producer, string topic) =>
+        $"Write {producer} {topic} {PickOne([1, 2, 5, 12, 40])}";
 
-    private string PickProducer() => PickOne([Names.Plain, .. Names.IdempotentProducers, .. Names.IdempotentProducers, .. Names.TransactionalProducers]);
+    private string PickProducer() =>
+        PickOne(
+            [Names.Plain, .. Names.IdempotentProducers, .. Names.IdempotentProducers, .. Names.TransactionalProducers]);
 
     private void Add(params string[] steps) => _steps.AddRange(steps.Select(Step.Parse));
 

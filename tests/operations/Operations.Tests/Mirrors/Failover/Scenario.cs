@@ -9,7 +9,9 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
-/// <summary>Carries out one plan on real clusters, and checks the invariants after each switch and at the end.</summary>
+/// <summary>
+/// Carries out one plan on real clusters, and checks the invariants after each switch and at the end.
+/// </summary>
 internal sealed class Scenario : IAsyncDisposable
 {
     private readonly Plan _plan;
@@ -32,7 +34,8 @@ internal sealed class Scenario : IAsyncDisposable
         _applications = [.. plan.Applications.Select(name => Application.Create(name, _deployment))];
     }
 
-    private IEnumerable<ServicePort> Services => _plan.Applications.Select(Names.ServiceOf).OfType<ServicePort>().Distinct();
+    private IEnumerable<ServicePort> Services =>
+        _plan.Applications.Select(Names.ServiceOf).OfType<ServicePort>().Distinct();
 
     private IEnumerable<string> Inputs => _applications.Select(application => application.Input).Distinct();
 
@@ -60,7 +63,12 @@ internal sealed class Scenario : IAsyncDisposable
         }
         catch (Exception e)
         {
-            return [.. scenario.History.Violations.Distinct(), $"Failed at {place}: {e}", .. await scenario.DescribeMirrorAsync()];
+            return
+            [
+                .. scenario.History.Violations.Distinct(),
+                $"Failed at {place}: {e}",
+                .. await scenario.DescribeMirrorAsync(),
+            ];
         }
     }
 
@@ -77,7 +85,9 @@ internal sealed class Scenario : IAsyncDisposable
     private async Task StartAsync()
     {
         await _deployment.Source.StartAsync();
-        foreach (var topic in _plan.Applications.SelectMany(name => new[] { Names.InputOf(name), Names.OutputOf(name) }).OfType<string>().Distinct())
+        foreach (var topic in _plan.Applications.SelectMany(name => new[] { Names.InputOf(name), Names.OutputOf(name) })
+            .OfType<string>()
+            .Distinct())
         {
             await _topics.CreateAsync(topic);
         }
@@ -89,7 +99,8 @@ internal sealed class Scenario : IAsyncDisposable
     private Task RunStepAsync(Step step) => step.Kind switch
     {
         StepKind.Write => _writers.WriteAsync(step.Subject, _deployment.NameOf(step.Arguments[1]), step.Count),
-        StepKind.Commit or StepKind.Abort => _writers.EndTransactionAsync(step.Subject, commit: step.Kind == StepKind.Commit),
+        StepKind.Commit or StepKind.Abort =>
+            _writers.EndTransactionAsync(step.Subject, commit: step.Kind == StepKind.Commit),
         StepKind.Renew => _writers.RenewAsync(step.Subject),
         StepKind.Run => RunAsync(Find(step.Subject)),
         StepKind.Move => MoveAsync((GroupApplication)Find(step.Subject)),
@@ -126,7 +137,8 @@ internal sealed class Scenario : IAsyncDisposable
     private async Task MirrorAgainAsync()
     {
         await _writers.CommitAllAsync();
-        await ForEachApplicationAsync(application => application.Service is null ? Task.CompletedTask : RunAsync(application));
+        await ForEachApplicationAsync(
+            application => application.Service is null ? Task.CompletedTask : RunAsync(application));
         Mirror.Dispose();
         _deployment.Source = _deployment.Active;
         await StartMirrorAsync();
@@ -173,7 +185,8 @@ internal sealed class Scenario : IAsyncDisposable
     private async Task AddPartitionAsync(string topic)
     {
         await _topics.AddPartitionAsync(topic);
-        await ForEachApplicationAsync(application => application.Input == topic ? application.NoticePartitionsAsync() : Task.CompletedTask);
+        await ForEachApplicationAsync(
+            application => application.Input == topic ? application.NoticePartitionsAsync() : Task.CompletedTask);
     }
 
     private async Task PurgeAsync()
@@ -220,7 +233,8 @@ internal sealed class Scenario : IAsyncDisposable
         {
             var kept = (await _deployment.Active.ReadCommittedAsync(topic)).Select(record => record.Id).ToHashSet();
             History.LossIsReported(History.ToKeep(topic).Where(record => !kept.Contains(record.Id)), topics, gaps);
-            foreach (var record in History.Records.Where(record => record.Partition.Topic == topic && !kept.Contains(record.Id)))
+            foreach (var record in History.Records.Where(
+                record => record.Partition.Topic == topic && !kept.Contains(record.Id)))
             {
                 record.IsLost = true;
             }
@@ -277,7 +291,9 @@ internal sealed class Scenario : IAsyncDisposable
     }
 
     private async Task<IEnumerable<string>> DescribeMirrorAsync() =>
-        _deployment.Target is { IsRunning: true } target ? (await target.Admin.MirrorStatusAsync()).Select(MirrorEvents.Describe) : [];
+        _deployment.Target is { IsRunning: true } target
+            ? (await target.Admin.MirrorStatusAsync()).Select(MirrorEvents.Describe)
+            : [];
 
     private Application Find(string name) => _applications.Single(application => application.Name == name);
 

@@ -23,7 +23,12 @@ internal sealed class TopicSteps(Deployment deployment, Writers writers)
         },
 
         // As Kafka Streams creates its repartition topics.
-        [Names.Repartition] = new() { ["cleanup.policy"] = "delete", ["retention.ms"] = "-1", ["segment.bytes"] = "52428800" },
+        [Names.Repartition] = new()
+        {
+            ["cleanup.policy"] = "delete",
+            ["retention.ms"] = "-1",
+            ["segment.bytes"] = "52428800",
+        },
     };
 
     private Site Site => deployment.Active;
@@ -44,7 +49,9 @@ internal sealed class TopicSteps(Deployment deployment, Writers writers)
         await Wait.UntilAsync(async () => (await Site.EndsAsync(topic)).Count == total);
     }
 
-    /// <summary>Rolls the segments, and waits until the cleaner has removed what was aborted or superseded before.</summary>
+    /// <summary>
+    /// Rolls the segments, and waits until the cleaner has removed what was aborted or superseded before.
+    /// </summary>
     public async Task CompactAsync()
     {
         var topic = deployment.NameOf(Names.Stock);
@@ -53,7 +60,8 @@ internal sealed class TopicSteps(Deployment deployment, Writers writers)
         await Site.Admin.AlterConfigAsync(ConfigResource.Topic(topic), CompactionLag, "0");
         await Wait.UntilAsync(
             async () => (await Site.ReadStableAsync(topic)).FindAll(record => record.Offset < stable[record.Partition]),
-            log => !log.Exists(record => record.IsAborted) && log.DistinctBy(record => (record.Partition, record.Key)).Count() == log.Count,
+            log => !log.Exists(record => record.IsAborted)
+                && log.DistinctBy(record => (record.Partition, record.Key)).Count() == log.Count,
             log => $"the cleaner has left {string.Join(", ", log.Select(record => deployment.History[record.Id]))}");
         await Site.Admin.AlterConfigAsync(ConfigResource.Topic(topic), CompactionLag, OneHourMs);
     }
@@ -61,10 +69,12 @@ internal sealed class TopicSteps(Deployment deployment, Writers writers)
     /// <summary>Deletes the records of the repartition topic below its group's offsets.</summary>
     public async Task PurgeAsync()
     {
-        foreach (var (partition, position) in await Site.Admin.ListGroupOffsetsAsync(deployment.NameOf(Names.RepartitionGroup)))
+        foreach (var (partition, position) in await Site.Admin.ListGroupOffsetsAsync(
+            deployment.NameOf(Names.RepartitionGroup)))
         {
             await Site.Admin.DeleteRecordsAsync(partition, position.Offset);
-            foreach (var record in deployment.History.Records.Where(record => record.Partition == partition && record.Offset < position.Offset))
+            foreach (var record in deployment.History.Records.Where(
+                record => record.Partition == partition && record.Offset < position.Offset))
             {
                 record.IsPurged = true;
             }

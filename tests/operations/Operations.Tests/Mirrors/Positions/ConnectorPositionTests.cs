@@ -8,7 +8,9 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Positions;
 
-/// <summary>The mirror, its topic and the connector have one name. The topic is paused, so none of its records arrives.</summary>
+/// <summary>
+/// The mirror, its topic and the connector have one name. The topic is paused, so none of its records arrives.
+/// </summary>
 public sealed class ConnectorPositionTests : IAsyncLifetime
 {
     private const string Name = "lines";
@@ -28,7 +30,10 @@ public sealed class ConnectorPositionTests : IAsyncLifetime
             ["groups"] = "*",
             ["connect.url"] = $"{_source.UrlOf(ConnectModule.Port)}",
         });
-        await Wait.WhenAsync(() => _own.RunRoundAsync(Name), () => _own.Admin.DescribeMirrorsAsync(Name), mirrors => mirrors[0].Topics.Count == 1);
+        await Wait.WhenAsync(
+            () => _own.RunRoundAsync(Name),
+            () => _own.Admin.DescribeMirrorsAsync(Name),
+            mirrors => mirrors[0].Topics.Count == 1);
         await _own.Admin.PauseMirrorAsync(Name, [Name]);
     }
 
@@ -43,11 +48,17 @@ public sealed class ConnectorPositionTests : IAsyncLifetime
     public async Task The_offsets_of_a_source_connector_wait_for_all_topics_if_its_worker_lists_none()
     {
         await SendAsync(count: 3);
-        await CreateStoppedAsync("FileStreamSource", "topic", partition: new() { ["filename"] = "file" }, offset: new() { ["position"] = 30 });
+        await CreateStoppedAsync(
+            "FileStreamSource",
+            "topic",
+            partition: new() { ["filename"] = "file" },
+            offset: new() { ["position"] = 30 });
 
         await _own.RunRoundAsync(Name);
 
-        Assert.Empty((await _own.SendAsync(ConnectModule.Port, HttpMethod.Get, $"connectors/{Name}/offsets"))!["offsets"]!.AsArray());
+        Assert.Empty(
+            (await _own.SendAsync(
+                ConnectModule.Port, HttpMethod.Get, $"connectors/{Name}/offsets"))!["offsets"]!.AsArray());
     }
 
     [Fact]
@@ -55,7 +66,10 @@ public sealed class ConnectorPositionTests : IAsyncLifetime
     {
         await SendAsync(count: 3);
         await CreateStoppedAsync(
-            "FileStreamSink", "topics", partition: new() { ["kafka_topic"] = Name, ["kafka_partition"] = 0 }, offset: new() { ["kafka_offset"] = 3 });
+            "FileStreamSink",
+            "topics",
+            partition: new() { ["kafka_topic"] = Name, ["kafka_partition"] = 0 },
+            offset: new() { ["kafka_offset"] = 3 });
         await using var client = _own.Connect();
 
         await Wait.WhenAsync(
@@ -79,10 +93,18 @@ public sealed class ConnectorPositionTests : IAsyncLifetime
 
     private async Task CreateStoppedAsync(string type, string topicSetting, JsonObject partition, JsonObject offset)
     {
-        var settings = new JsonObject { ["connector.class"] = type, ["file"] = Path.Combine(_folder.FullName, "data"), [topicSetting] = Name };
+        var settings = new JsonObject
+        {
+            ["connector.class"] = type,
+            ["file"] = Path.Combine(_folder.FullName, "data"),
+            [topicSetting] = Name,
+        };
         var connector = new JsonObject { ["name"] = Name, ["config"] = settings, ["initial_state"] = "STOPPED" };
         await _source.SendAsync(ConnectModule.Port, HttpMethod.Post, "connectors", connector);
-        var offsets = new JsonObject { ["offsets"] = new JsonArray(new JsonObject { ["partition"] = partition, ["offset"] = offset }) };
+        var offsets = new JsonObject
+        {
+            ["offsets"] = new JsonArray(new JsonObject { ["partition"] = partition, ["offset"] = offset }),
+        };
         await _source.SendAsync(ConnectModule.Port, HttpMethod.Patch, $"connectors/{Name}/offsets", offsets);
     }
 }

@@ -9,7 +9,10 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests.Mirrors.Positions;
 
-/// <summary>Each test has one name for its mirror, its group and its input, which begins with 10 records. A paused topic stands for lag.</summary>
+/// <summary>
+/// Each test has one name for its mirror, its group and its input, which begins with 10 records. A paused topic stands
+/// for lag.
+/// </summary>
 [Collection(TwoClusters.Name)]
 public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 {
@@ -42,7 +45,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await clusters.Own.RunRoundAsync(_name);
         await SendAsync(Own, _name, 5);
         await CommitAsync(Own, 15, isShare);
-        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => GetOffsetAsync(Source, isShare), offset => offset == 15);
+        await clusters.Own.WhenRoundsYieldAsync(
+            _name, MirrorEvents.Groups, () => GetOffsetAsync(Source, isShare), offset => offset == 15);
         await RunGroupsRoundAsync();
 
         await ForceCutoverAsync(_name);
@@ -87,7 +91,10 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
         await CommitAsync(Source, 7);
 
-        Assert.Equal(7, await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => GetOffsetAsync(Own), offset => offset == 7));
+        Assert.Equal(
+            7,
+            await clusters.Own.WhenRoundsYieldAsync(
+                _name, MirrorEvents.Groups, () => GetOffsetAsync(Own), offset => offset == 7));
     }
 
     [Fact]
@@ -149,7 +156,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await StartAsync("p-grows");
         await CommitAsync(Source, 10);
         await Source.Admin.CreatePartitionsAsync(_name, 2);
-        await clusters.Own.WhenReportedAsync(_name, RoundKinds.Topics, status => status.Topics[0].Description.PartitionCount == 2);
+        await clusters.Own.WhenReportedAsync(
+            _name, RoundKinds.Topics, status => status.Topics[0].Description.PartitionCount == 2);
         await clusters.SwitchAsync(_name, _name);
         Assert.Equal(new(0), (await Own.Admin.ListGroupOffsetsAsync(_name))[new(_name, 1)]);
 
@@ -177,9 +185,13 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await RunGroupsRoundAsync();
         Assert.Contains(
             (await clusters.Own.StatusAsync(_name)).Rounds.SelectMany(round => round.Notes),
-            note => note.Subject == $"group {_name}" && note.Text.Contains($"{Output}-0 up to offset 3", StringComparison.Ordinal));
+            note => note.Subject == $"group {_name}"
+                && note.Text.Contains($"{Output}-0 up to offset 3", StringComparison.Ordinal));
         Assert.Equal(
-            [new("group", _name, Input, 9, 4, new(4, 8), null), new DrilledPosition("group", $"{_name}-reader", Input, 9, 9, null, null)],
+            [
+                new("group", _name, Input, 9, 4, new(4, 8), null),
+                new DrilledPosition("group", $"{_name}-reader", Input, 9, 9, null, null),
+            ],
             (await RunDrillAsync()).Positions);
 
         // A tool that asks as consumers do gets the source's offset. That must not outlast the switch.
@@ -215,7 +227,10 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         var switched = await ForceCutoverAsync(_name, Output);
         await RunGroupsRoundAsync();
         Assert.Equal(4, await GetOffsetAsync(Own));
-        Assert.Contains("aborted in partition 0, from offset 2.", switched.Single(topic => topic.Name == Output).Note, StringComparison.Ordinal);
+        Assert.Contains(
+            "aborted in partition 0, from offset 2.",
+            switched.Single(topic => topic.Name == Output).Note,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -223,7 +238,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     [InlineData("writer", "", 0)]
     [InlineData("streams", "AgAAAYvP5WgA", 0)]
     [InlineData("dated", "time=2026-01-01", 8)]
-    public async Task Results_without_transactions_hold_back_only_groups_that_are_known_to_write(string kind, string metadata, long expected)
+    public async Task Results_without_transactions_hold_back_only_groups_that_are_known_to_write(
+        string kind, string metadata, long expected)
     {
         await StartAsync($"p-{kind}", ("groups.writers", ".*writer"));
         await PauseTopicAsync(Output);
@@ -247,7 +263,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await PauseTopicAsync(Output);
         await SendAsync(Source, Output, 3);
         Assert.False((await CopyAsync(5)).IsSet);
-        Assert.Equal(new("query", "CSAS_OUT_1", Input, 5, 2, new(2, 4), null), Assert.Single((await RunDrillAsync()).Positions));
+        Assert.Equal(
+            new("query", "CSAS_OUT_1", Input, 5, 2, new(2, 4), null), Assert.Single((await RunDrillAsync()).Positions));
 
         await Own.Admin.ResumeMirrorAsync(_name, [Output]);
         await clusters.Own.WhenCopiedAsync(Output, end: 3);
@@ -259,10 +276,12 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         Assert.True((await CopyAsync(9)).IsSet);
         Assert.Equal(5, await GetOffsetAsync(Own, group: Group));
 
-        MirrorContext Context() => clusters.Own.RunningNodes().Single().Context.Get<MirrorsService>().FindContext(_name)!;
+        MirrorContext Context() =>
+            clusters.Own.RunningNodes().Single().Context.Get<MirrorsService>().FindContext(_name)!;
 
         Task<(bool IsSet, string? Pending)> CopyAsync(long offset) =>
-            offsets.CopyAsync(Context(), Group, new Dictionary<TopicPartition, long> { [Input] = offset }, Output, _timeout);
+            offsets.CopyAsync(
+                Context(), Group, new Dictionary<TopicPartition, long> { [Input] = offset }, Output, _timeout);
     }
 
     [Fact]
@@ -315,7 +334,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_forced_switch_undoes_what_a_tool_has_fetched_also_without_a_released_or_a_pending_position(bool isPaused)
+    public async Task A_forced_switch_undoes_what_a_tool_has_fetched_also_without_a_released_or_a_pending_position(
+        bool isPaused)
     {
         await StartAsync($"p-tool-{isPaused}", ("groups.writers", "p-tool.*"));
         if (isPaused)
@@ -340,7 +360,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Inputs_are_read_again_whose_repartitioned_records_were_purged_before_their_results_arrived(bool isPointKnown)
+    public async Task Inputs_are_read_again_whose_repartitioned_records_were_purged_before_their_results_arrived(
+        bool isPointKnown)
     {
         await StartAsync($"p-purged-{isPointKnown}");
         var repartition = await AddTopicAsync("r-repartition");
@@ -363,7 +384,9 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await ForceCutoverAsync(_name, Output, repartition.Topic);
 
         Assert.Equal(isPointKnown ? 2 : 10, await GetOffsetAsync(Own));
-        Assert.Equal(!isPointKnown, notes.Any(note => note.Note.Text.Contains($"deleted from {repartition.Topic}", StringComparison.Ordinal)));
+        Assert.Equal(
+            !isPointKnown,
+            notes.Any(note => note.Note.Text.Contains($"deleted from {repartition.Topic}", StringComparison.Ordinal)));
 
         async Task RepartitionAsync(int records, long input, long read)
         {
@@ -382,7 +405,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name, Output], finish: false);
         await clusters.Own.RunRoundAsync(_name, RoundKinds.Back);
         await CommitAsync(Own, 4);
-        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 4);
+        await clusters.Own.WhenRoundsYieldAsync(
+            _name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 4);
         await PauseTopicAsync(Output);
         await clusters.Own.RunRoundAsync(_name, RoundKinds.Back);
 
@@ -392,7 +416,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(4, await GetOffsetAsync(Source));
 
         await Own.Admin.ResumeMirrorAsync(_name, [Output]);
-        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 9);
+        await clusters.Own.WhenRoundsYieldAsync(
+            _name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 9);
         await ForceCutoverAsync(_name, Output);
     }
 
@@ -408,7 +433,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
         await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name], finish: false);
 
-        await clusters.Own.WhenRoundsYieldAsync(_name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 3);
+        await clusters.Own.WhenRoundsYieldAsync(
+            _name, MirrorEvents.Groups, () => GetOffsetAsync(Source), offset => offset == 3);
         await ForceCutoverAsync(_name);
     }
 
@@ -423,8 +449,10 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
         await Own.Admin.ReturnMirrorTopicsAsync(_name, [_name, Output], finish: false);
 
-        await clusters.Own.WhenReportedAsync(_name, MirrorEvents.Groups, status => status.Rounds.SelectMany(round => round.Notes)
-            .Any(note => note.Subject == $"group {_name}" && note.Text.Contains($"{Output}-0 up to offset 4", StringComparison.Ordinal)));
+        await clusters.Own.WhenReportedAsync(
+            _name, MirrorEvents.Groups, status => status.Rounds.SelectMany(round => round.Notes)
+                .Any(note => note.Subject == $"group {_name}"
+                    && note.Text.Contains($"{Output}-0 up to offset 4", StringComparison.Ordinal)));
         Assert.Equal(-1, await GetOffsetAsync(Source));
         await ForceCutoverAsync(_name, Output);
     }
@@ -440,7 +468,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
         var topic = Assert.Single(await ForceCutoverAsync(_name));
 
-        Assert.Contains("At least 20 are missing, in partition 0: offsets 10 to 29.", topic.Note, StringComparison.Ordinal);
+        Assert.Contains(
+            "At least 20 are missing, in partition 0: offsets 10 to 29.", topic.Note, StringComparison.Ordinal);
     }
 
     private static async Task SendAsync(MilenaClient cluster, string topic, int count)
@@ -457,7 +486,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         await Source.Admin.CreateTopicAsync(name, partitions: 1);
         await Source.Admin.CreateTopicAsync(Output, partitions: 1);
         await SendAsync(Source, name, 10);
-        await Own.Admin.StartMirrorAsync(name, TwoClusters.SettingsOf(_source, $"{name},{Output}", [("groups", $"{name}.*"), .. settings]));
+        await Own.Admin.StartMirrorAsync(
+            name, TwoClusters.SettingsOf(_source, $"{name},{Output}", [("groups", $"{name}.*"), .. settings]));
         await clusters.Own.WhenReportedAsync(name, RoundKinds.Topics, status => status.Topics.Count == 2);
         await clusters.Own.WhenCopiedAsync(name, end: 10);
         await clusters.Own.WhenCopiedAsync(Output, end: 0);
@@ -467,16 +497,24 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
     {
         var topic = $"{_name}-{suffix}";
         await Source.Admin.CreateTopicAsync(topic, partitions: 1);
-        await Own.Admin.ChangeMirrorAsync(_name, new Dictionary<string, string?> { ["topics"] = $"{_name},{Output},{topic}" });
+        await Own.Admin.ChangeMirrorAsync(
+            _name, new Dictionary<string, string?> { ["topics"] = $"{_name},{Output},{topic}" });
         await clusters.Own.WhenReportedAsync(_name, RoundKinds.Topics, status => status.Topics.Count == 3);
         await clusters.Own.WhenCopiedAsync(topic, end: 0);
         return new(topic, 0);
     }
 
-    private async Task CommitAsync(long input, TopicPartition other, long offset) => (await Source.Admin.AlterGroupOffsetsAsync(
-        _name, new Dictionary<TopicPartition, CommittedOffset> { [Input] = new(input), [other] = new(offset) })).ThrowIfFailed();
+    private async Task CommitAsync(long input, TopicPartition other, long offset) =>
+        (await Source.Admin.AlterGroupOffsetsAsync(
+            _name,
+            new Dictionary<TopicPartition, CommittedOffset>
+            {
+                [Input] = new(input),
+                [other] = new(offset),
+            })).ThrowIfFailed();
 
-    private Producer CreateProducer() => Source.CreateProducer(new() { TransactionalId = _name, TransactionTimeout = TimeSpan.FromMinutes(10) });
+    private Producer CreateProducer() =>
+        Source.CreateProducer(new() { TransactionalId = _name, TransactionTimeout = TimeSpan.FromMinutes(10) });
 
     /// <summary>Writes one result, and commits the group's offset with it.</summary>
     private async Task ProcessAsync(Producer producer, long upTo)
@@ -489,7 +527,8 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
         (await Source.Admin.ListGroupOffsetsAsync([_name], requireStable: true)).ThrowIfFailed();
     }
 
-    private Dictionary<TopicPartition, CommittedOffset> CreateInputOffsets(long offset, string metadata = "") => new() { [Input] = new(offset, metadata) };
+    private Dictionary<TopicPartition, CommittedOffset> CreateInputOffsets(long offset, string metadata = "") =>
+        new() { [Input] = new(offset, metadata) };
 
     private async Task CommitAsync(MilenaClient cluster, long offset, bool isShare = false, string? group = null)
     {

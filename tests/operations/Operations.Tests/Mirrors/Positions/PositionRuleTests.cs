@@ -21,9 +21,14 @@ public sealed class PositionRuleTests
     [InlineData(4, 4L, 110L, 0, 10, true, 4)]
     public void A_position_is_the_newest_with_results_within_the_shared_records(
         long source, long? released, long? stored, long start, long sharedEnd, bool hasFlowedBack, long expected) =>
-        Assert.Equal(expected, PositionRule.Choose(source, released, stored, new PartitionBounds(start, sharedEnd, hasFlowedBack)));
+        Assert.Equal(
+            expected,
+            PositionRule.Choose(source, released, stored, new PartitionBounds(start, sharedEnd, hasFlowedBack)));
 
-    /// <summary>An application writes one result for each record, to any of three partitions, which lag by themselves. Supervisors restart.</summary>
+    /// <summary>
+    /// An application writes one result for each record, to any of three partitions, which lag by themselves.
+    /// Supervisors restart.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
     public void No_record_without_its_result_is_skipped_and_none_is_repeated_that_a_round_had_seen_with_it(int seed)
@@ -62,16 +67,23 @@ public sealed class PositionRuleTests
                 seen.Add(results.Count);
             }
 
-            pending.Add([results.Count], outputs.ToDictionary(output => output, output => isLeaderless ? LogEnds.Unknown : new(written[output], 0)));
-            pending.Release(outputs.ToDictionary(output => output, output => new LogEnds(arrived[output], arrived[output])));
+            pending.Add(
+                [results.Count],
+                outputs.ToDictionary(
+                    output => output, output => isLeaderless ? LogEnds.Unknown : new(written[output], 0)));
+            pending.Release(
+                outputs.ToDictionary(output => output, output => new LogEnds(arrived[output], arrived[output])));
             var before = stored ?? 0;
-            stored = PositionRule.Choose(results.Count, pending.Released?[0], stored, new PartitionBounds(0, long.MaxValue));
+            stored = PositionRule.Choose(
+                results.Count, pending.Released?[0], stored, new PartitionBounds(0, long.MaxValue));
 
             var complete = results.TakeWhile(result => result.Offset < arrived[result.Partition]).Count();
             Assert.InRange(stored.Value, before, complete);
             if (seen.Count < PendingPositions<long[]>.MaxPending / 2 || (complete == results.Count && !isLeaderless))
             {
-                Assert.True(stored >= seen.LastOrDefault(position => position <= complete), $"Step {step} repeats records from {stored} on.");
+                Assert.True(
+                    stored >= seen.LastOrDefault(position => position <= complete),
+                    $"Step {step} repeats records from {stored} on.");
             }
         }
 

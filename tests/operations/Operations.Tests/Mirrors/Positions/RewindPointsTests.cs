@@ -6,7 +6,9 @@ namespace Milena.Operations.Tests.Mirrors.Positions;
 
 public sealed class RewindPointsTests
 {
-    /// <summary>Each record goes from the input through a chain of repartition topics, whose readers lag by themselves.</summary>
+    /// <summary>
+    /// Each record goes from the input through a chain of repartition topics, whose readers lag by themselves.
+    /// </summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -22,7 +24,9 @@ public sealed class RewindPointsTests
             read[0] += random.Next(1, 10);
             for (var index = topics; index > 0; index--)
             {
-                read[index] = random.Next(3) == 0 ? read[index - 1] : random.NextInt64(read[index], read[index - 1] + 1);
+                read[index] = random.Next(3) == 0
+                    ? read[index - 1]
+                    : random.NextInt64(read[index], read[index - 1] + 1);
             }
 
             Release();

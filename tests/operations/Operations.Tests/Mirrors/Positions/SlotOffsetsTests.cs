@@ -9,7 +9,8 @@ public sealed class SlotOffsetsTests
     [InlineData("io.debezium.connector.mysql.MySqlConnector", """{"lsn":7,"txId":3}""")]
     public void Only_the_offset_of_a_connector_for_PostgreSQL_forbids_skipping_to_the_slot(string type, string expected)
     {
-        var original = new ListedConnector("shop", false, new Dictionary<string, string?> { ["connector.class"] = type }, null, false);
+        var original = new ListedConnector(
+            "shop", false, new Dictionary<string, string?> { ["connector.class"] = type }, null, false);
 
         var guarded = SlotOffsets.Guard(original, new() { ["""{"server":"shop"}"""] = """{"lsn":7,"txId":3}""" });
 

@@ -38,7 +38,9 @@ public sealed partial class MigrationTests : IAsyncLifetime
     {
         await CreateMigrationAsync("make widgets", "CREATE STREAM ${name};");
         await CreateMigrationAsync("more, and \"better\"", "CREATE STREAM b; -- last\n");
-        Assert.Equal(["V000001__make_widgets.sql", "V000002__more_and_better_.sql"], ListMigrationFiles().Select(Path.GetFileName));
+        Assert.Equal(
+            ["V000001__make_widgets.sql", "V000002__more_and_better_.sql"],
+            ListMigrationFiles().Select(Path.GetFileName));
         Assert.Equal(ExitCodes.Success, await RunAsync("apply", "--next", "--define", "other=b", "--define", "name=a"));
         Assert.Equal(["CREATE STREAM a;"], _statements);
         Assert.Equal(ExitCodes.Success, await RunAsync("apply"));
@@ -46,10 +48,13 @@ public sealed partial class MigrationTests : IAsyncLifetime
         Assert.Equal(["CREATE STREAM a;", "CREATE STREAM b;"], _statements);
         Assert.Equal(
             "1 of <none>, 2 of 1",
-            string.Join(", ", new[] { "1", "2" }.Select(version => $"{version} of {_history[version].GetProperty("PREVIOUS")}")));
+            string.Join(
+                ", ",
+                new[] { "1", "2" }.Select(version => $"{version} of {_history[version].GetProperty("PREVIOUS")}")));
         Assert.Equal(ExitCodes.Success, await RunAsync("info"));
         Assert.Matches(
-            "The server has version 2.*1 +. make widgets +. MIGRATED.*2 +. more and better +. MIGRATED", _output.ToString().ReplaceLineEndings(" "));
+            "The server has version 2.*1 +. make widgets +. MIGRATED.*2 +. more and better +. MIGRATED",
+            _output.ToString().ReplaceLineEndings(" "));
     }
 
     [Fact]
@@ -57,7 +62,8 @@ public sealed partial class MigrationTests : IAsyncLifetime
     {
         await CreateMigrationAsync("first", "CREATE STREAM a;");
         Assert.Equal(ExitCodes.Success, await RunAsync("info"));
-        Assert.Matches("The server has version <none>.*1 +. first +. PENDING", _output.ToString().ReplaceLineEndings(" "));
+        Assert.Matches(
+            "The server has version <none>.*1 +. first +. PENDING", _output.ToString().ReplaceLineEndings(" "));
         Assert.Equal(ExitCodes.Success, await RunAsync("validate"));
     }
 
@@ -116,7 +122,9 @@ public sealed partial class MigrationTests : IAsyncLifetime
 
     private Task<int> RunAsync(params string[] arguments) =>
         new SqlMigrationsCommand().RunAsync(
-            arguments[0] == "new-project" ? arguments : ["--config-file", Path.Combine(_folder, "ksql-migrations.properties"), .. arguments],
+            arguments[0] == "new-project"
+                ? arguments
+                : ["--config-file", Path.Combine(_folder, "ksql-migrations.properties"), .. arguments],
             new Terminal(_output, _errors));
 
     private async Task CreateMigrationAsync(string description, string statements)
@@ -125,7 +133,8 @@ public sealed partial class MigrationTests : IAsyncLifetime
         await File.WriteAllTextAsync(ListMigrationFiles()[^1], statements);
     }
 
-    private string[] ListMigrationFiles() => [.. Directory.GetFiles(Path.Combine(_folder, "migrations"), "V*").Order(StringComparer.Ordinal)];
+    private string[] ListMigrationFiles() =>
+        [.. Directory.GetFiles(Path.Combine(_folder, "migrations"), "V*").Order(StringComparer.Ordinal)];
 
     /// <summary>A server whose table of versions is <see cref="_history"/>.</summary>
     private Task RespondAsync(HttpContext context, string body)
@@ -142,8 +151,11 @@ public sealed partial class MigrationTests : IAsyncLifetime
                 break;
             case "/query-stream":
                 var found = _history.TryGetValue(Key().Match(body).Groups[1].Value, out var row);
-                response = JsonSerializer.Serialize(new { queryId = "q", columnNames = Columns, columnTypes = Columns.Select(_ => "STRING") })
-                    + (found ? $"\n{JsonSerializer.Serialize(Columns.Select(column => row.GetProperty(column)))}\n" : "\n");
+                response = JsonSerializer.Serialize(
+                    new { queryId = "q", columnNames = Columns, columnTypes = Columns.Select(_ => "STRING") })
+                    + (found
+                        ? $"\n{JsonSerializer.Serialize(Columns.Select(column => row.GetProperty(column)))}\n"
+                        : "\n");
                 break;
             case "/inserts-stream":
                 row = JsonDocument.Parse(body.Split('\n')[1]).RootElement;
@@ -160,7 +172,8 @@ public sealed partial class MigrationTests : IAsyncLifetime
     }
 
     private bool HasTable() =>
-        _server.Requests.Any(request => request.Body.Contains("CREATE TABLE `MIGRATION_SCHEMA_VERSIONS`", StringComparison.Ordinal));
+        _server.Requests.Any(
+            request => request.Body.Contains("CREATE TABLE `MIGRATION_SCHEMA_VERSIONS`", StringComparison.Ordinal));
 
     private string Execute(string statement)
     {
@@ -172,7 +185,16 @@ public sealed partial class MigrationTests : IAsyncLifetime
         if (statement.StartsWith("DESCRIBE", StringComparison.Ordinal))
         {
             return JsonSerializer.Serialize(
-                new[] { new { sourceDescription = new { fields = Columns.Select(name => new { name, schema = new { type = "STRING" } }) } } });
+                new[]
+                {
+                    new
+                    {
+                        sourceDescription = new
+                        {
+                            fields = Columns.Select(name => new { name, schema = new { type = "STRING" } }),
+                        },
+                    },
+                });
         }
 
         if (statement.Contains("broken", StringComparison.Ordinal))

@@ -34,7 +34,8 @@ public sealed class ResultFormatTests : ShellTest
             """\u001b[2J\n"x", \u202e\u0085""",
             string.Concat(
                 lines.SkipWhile(line => !line.Contains('日', StringComparison.Ordinal))
-                    .TakeWhile(line => !line.StartsWith(" c", StringComparison.Ordinal)).Select(line => line.Split("| ")[2])));
+                    .TakeWhile(line => !line.StartsWith(" c", StringComparison.Ordinal))
+                    .Select(line => line.Split("| ")[2])));
         await TypeAsync("set cli WRAP OFF\nSELECT * FROM widgets;", width: 32);
         Assert.Equal(6, Output.Trim().Split('\n').Length);
     }
@@ -50,7 +51,8 @@ public sealed class ResultFormatTests : ShellTest
         await TypeAsync(statements);
         var output = Output;
         Assert.Contains("\\u001b[", output, StringComparison.OrdinalIgnoreCase);
-        Assert.DoesNotContain(output, character => (char.IsControl(character) && character != '\n') || character == '\u202e');
+        Assert.DoesNotContain(
+            output, character => (char.IsControl(character) && character != '\n') || character == '\u202e');
     }
 
     [Fact]
@@ -58,9 +60,16 @@ public sealed class ResultFormatTests : ShellTest
     {
         using var output = new StringWriter();
         using var screen = new Screen(new Terminal(output, output), () => 30);
-        new RowPrinter(screen, OutputFormat.Table, new TableSettings(), [new SqlColumn("ID", "STRING"), new SqlColumn("N", "BIGINT")], goesOn: true)
+        new RowPrinter(
+            screen,
+            OutputFormat.Table,
+            new TableSettings(),
+            [new SqlColumn("ID", "STRING"), new SqlColumn("N", "BIGINT")],
+            goesOn: true)
             .FlushSample();
-        Assert.Equal(" ID            |            N\n---------------+--------------\n", output.ToString().ReplaceLineEndings("\n"));
+        Assert.Equal(
+            " ID            |            N\n---------------+--------------\n",
+            output.ToString().ReplaceLineEndings("\n"));
     }
 
     [Fact]
@@ -71,12 +80,16 @@ public sealed class ResultFormatTests : ShellTest
         Assert.Equal(0, await RunAsync("--output", "csv", "-e", "SELECT * FROM widgets"));
         Assert.StartsWith("ID,WEIGHT_G,COLOUR\na,120,RED\n日本,5,\"", Output, StringComparison.Ordinal);
         Assert.Equal(0, await RunAsync("--output", "csv", "-e", "LIST STREAMS"));
-        Assert.Equal("Stream,Topic,Key format,Value format,Windowed\nWIDGETS,widgets,KAFKA,JSON,false\nmy widgets,w,KAFKA,AVRO,false\n", Output);
+        Assert.Equal(
+            "Stream,Topic,Key format,Value format,Windowed\nWIDGETS,widgets,KAFKA,JSON,false\nmy widgets,w,KAFKA,AVRO,false\n",
+            Output);
     }
 
     [Fact]
     public void No_value_in_CSV_becomes_a_formula_and_numbers_stay_numbers() =>
-        Assert.Equal("'=1+1,\"'@SUM(1,2)\",-5,-1.5E+20,a=1,", RowPrinter.FormatCsvLine(["=1+1", "@SUM(1,2)", "-5", "-1.5E+20", "a=1", ""]));
+        Assert.Equal(
+            "'=1+1,\"'@SUM(1,2)\",-5,-1.5E+20,a=1,",
+            RowPrinter.FormatCsvLine(["=1+1", "@SUM(1,2)", "-5", "-1.5E+20", "a=1", ""]));
 
     [Fact]
     public async Task Results_to_other_statements_are_tables_and_sentences()

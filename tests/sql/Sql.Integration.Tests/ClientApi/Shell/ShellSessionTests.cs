@@ -23,7 +23,9 @@ public sealed class ShellSessionTests : ShellTest
             """);
         var queries = Server.Requests.Where(request => request.Path == "/query-stream")
             .Select(request => JsonDocument.Parse(request.Body).RootElement).ToArray();
-        Assert.Equal("SELECT * FROM widgets WHERE id = 'o''clock' AND x = '${unknown}';", queries[0].GetProperty("sql").GetString());
+        Assert.Equal(
+            "SELECT * FROM widgets WHERE id = 'o''clock' AND x = '${unknown}';",
+            queries[0].GetProperty("sql").GetString());
         Assert.Equal("""{"auto.offset.reset":"earliest"}""", queries[0].GetProperty("properties").GetRawText());
         Assert.Equal("SELECT '${who}';", queries[1].GetProperty("sql").GetString());
         Assert.Equal("{}", queries[1].GetProperty("properties").GetRawText());
@@ -32,15 +34,18 @@ public sealed class ShellSessionTests : ShellTest
     [Fact]
     public async Task The_warning_about_a_setting_is_shown_once_though_the_server_repeats_it()
     {
-        await using var server = await FakeServer.StartAsync((context, _) => context.Response.WriteAsync(context.Request.Path == "/ksql"
-            ? """[{"@type":"currentStatus","commandStatus":{"status":"SUCCESS"},"warnings":[{"message":"No effect."},{"message":"Other."}]}]"""
-            : """{"warning":"No effect."}"""));
+        await using var server = await FakeServer.StartAsync(
+            (context, _) => context.Response.WriteAsync(context.Request.Path == "/ksql"
+                ? """[{"@type":"currentStatus","commandStatus":{"status":"SUCCESS"},"warnings":[{"message":"No effect."},{"message":"Other."}]}]"""
+                : """{"warning":"No effect."}"""));
         using var errors = new StringWriter();
 
         await new SqlCommand().RunAsync(
-            [server.Address, "-e", "SET 'ksql.a' = '1'; DROP STREAM a; DROP STREAM b;"], new Terminal(TextWriter.Null, errors));
+            [server.Address, "-e", "SET 'ksql.a' = '1'; DROP STREAM a; DROP STREAM b;"],
+            new Terminal(TextWriter.Null, errors));
 
-        Assert.Equal("Warning: No effect.\nWarning: Other.\nWarning: Other.\n", errors.ToString().ReplaceLineEndings("\n"));
+        Assert.Equal(
+            "Warning: No effect.\nWarning: Other.\nWarning: Other.\n", errors.ToString().ReplaceLineEndings("\n"));
     }
 
     [Theory]
@@ -100,11 +105,14 @@ public sealed class ShellSessionTests : ShellTest
         var file = Path.GetTempFileName();
         try
         {
-            await File.WriteAllTextAsync(file, "\nSELECT * FROM widgets WHERE id = 'Jürgen';", System.Text.Encoding.Latin1);
+            await File.WriteAllTextAsync(
+                file, "\nSELECT * FROM widgets WHERE id = 'Jürgen';", System.Text.Encoding.Latin1);
             Assert.Equal(ExitCodes.Success, await RunAsync("-f", file));
-            var query = JsonDocument.Parse(Server.Requests.Single(request => request.Path == "/query-stream").Body).RootElement;
+            var query =
+                JsonDocument.Parse(Server.Requests.Single(request => request.Path == "/query-stream").Body).RootElement;
             Assert.Contains("'Jürgen'", query.GetProperty("sql").GetString(), StringComparison.Ordinal);
-            Assert.Contains($"{file}: It is not in UTF-8 (line 2), and is read as windows-1252.", Errors, StringComparison.Ordinal);
+            Assert.Contains(
+                $"{file}: It is not in UTF-8 (line 2), and is read as windows-1252.", Errors, StringComparison.Ordinal);
         }
         finally
         {
@@ -151,7 +159,11 @@ public sealed class ShellSessionTests : ShellTest
     [InlineData("", "")]
     [InlineData("help\nSELECT\noutput;\nexit;", "help|SELECT\noutput;|exit;")]
     public async Task Scripts_are_divided_at_semicolons_that_are_no_text(string script, string expected) =>
-        Assert.Equal(expected, string.Join('|', await StatementReader.ReadAsync(new StringReader(script)).Select(entry => entry.Text).ToListAsync()));
+        Assert.Equal(
+            expected,
+            string.Join(
+                '|',
+                await StatementReader.ReadAsync(new StringReader(script)).Select(entry => entry.Text).ToListAsync()));
 
     [Theory]
     [InlineData("SELECT 1", false)]
@@ -161,7 +173,8 @@ public sealed class ShellSessionTests : ShellTest
     [InlineData("/* SELECT 1;", false)]
     [InlineData("exit", true)]
     [InlineData("", true)]
-    public void Enter_ends_what_is_complete(string typed, bool isComplete) => Assert.Equal(isComplete, StatementReader.IsComplete(typed));
+    public void Enter_ends_what_is_complete(string typed, bool isComplete) =>
+        Assert.Equal(isComplete, StatementReader.IsComplete(typed));
 
     [Theory]
     [InlineData("SELECT * FROM ", "WIDGETS,`my widgets`")]

@@ -55,19 +55,24 @@ public abstract class ShellTest : IAsyncLifetime
 
     private static (int Status, string Response) Respond(string path, string body) => path switch
     {
-        "/info" => (200, """{"KsqlServerInfo":{"version":"7.9.0","kafkaClusterId":"c","ksqlServiceId":"default_","serverStatus":"RUNNING"}}"""),
+        "/info" => (200,
+            """{"KsqlServerInfo":{"version":"7.9.0","kafkaClusterId":"c","ksqlServiceId":"default_","serverStatus":"RUNNING"}}"""),
         "/is_valid_property/auto.offset.reset" => (200, "true"),
         "/query" when body.Contains("PRINT", StringComparison.Ordinal) => (200, "key: \u001b[31m, value: 1\n"),
         "/query-stream" when !body.Contains("nothing", StringComparison.Ordinal) => (200, Rows),
         "/ksql" when body.Contains("LIST STREAMS", StringComparison.OrdinalIgnoreCase) =>
-            (200, """[{"@type":"streams","streams":[{"name":"WIDGETS","topic":"widgets","keyFormat":"KAFKA","valueFormat":"JSON","isWindowed":false},{"name":"my widgets","topic":"w","keyFormat":"KAFKA","valueFormat":"AVRO","isWindowed":false}]}]"""),
-        "/ksql" when body.Contains("LIST TABLES", StringComparison.OrdinalIgnoreCase) => (200, """[{"@type":"tables","tables":[]}]"""),
+            (200,
+                """[{"@type":"streams","streams":[{"name":"WIDGETS","topic":"widgets","keyFormat":"KAFKA","valueFormat":"JSON","isWindowed":false},{"name":"my widgets","topic":"w","keyFormat":"KAFKA","valueFormat":"AVRO","isWindowed":false}]}]"""),
+        "/ksql" when body.Contains("LIST TABLES", StringComparison.OrdinalIgnoreCase) =>
+            (200, """[{"@type":"tables","tables":[]}]"""),
         "/ksql" when body.Contains("LIST FUNCTIONS", StringComparison.OrdinalIgnoreCase) =>
             (200, """[{"@type":"function_names","functions":[{"name":"WEEKS","category":"TIME","type":"SCALAR"}]}]"""),
         "/ksql" when body.Contains("DESCRIBE", StringComparison.OrdinalIgnoreCase) =>
-            (200, """[{"@type":"sourceDescription","sourceDescription":{"name":"WIDGETS","type":"STREAM","extended":false,"fields":[{"name":"ID","schema":{"type":"STRING"},"type":"KEY"},{"name":"WEIGHT_G","schema":{"type":"BIGINT"}}]}}]"""),
+            (200,
+                """[{"@type":"sourceDescription","sourceDescription":{"name":"WIDGETS","type":"STREAM","extended":false,"fields":[{"name":"ID","schema":{"type":"STRING"},"type":"KEY"},{"name":"WEIGHT_G","schema":{"type":"BIGINT"}}]}}]"""),
         "/ksql" when body.Contains("CREATE", StringComparison.Ordinal) =>
-            (200, """[{"@type":"currentStatus","commandStatus":{"status":"SUCCESS","message":"Stream created"},"commandSequenceNumber":3,"warnings":[{"message":"The topic is empty"}]}]"""),
+            (200,
+                """[{"@type":"currentStatus","commandStatus":{"status":"SUCCESS","message":"Stream created"},"commandSequenceNumber":3,"warnings":[{"message":"The topic is empty"}]}]"""),
         _ => (400, """{"@type":"statement_error","error_code":40001,"message":"line 1:1: \u001b[2J means nothing"}"""),
     };
 }

@@ -3,7 +3,10 @@ using Milena.Sql.Integration.Tests.ServerApi.Postgres;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Catalogs;
 
-/// <summary>A server whose schema <c>public</c> has only the stream <c>orders</c> and the table <c>users</c>. Tests may add topics.</summary>
+/// <summary>
+/// A server whose schema <c>public</c> has only the stream <c>orders</c> and the table <c>users</c>. Tests may add
+/// topics.
+/// </summary>
 public sealed class CatalogInTest : IAsyncLifetime
 {
     public const string Collection = "The catalogue";

@@ -3,7 +3,9 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Catalogs;
 
-/// <summary>psql, pg_dump, pgcli, Active Record and Sequelize. The nightly tests have current versions of all but Debian's.</summary>
+/// <summary>
+/// psql, pg_dump, pgcli, Active Record and Sequelize. The nightly tests have current versions of all but Debian's.
+/// </summary>
 [Trait("Set", "Full")]
 [Collection(CatalogInTest.Collection)]
 public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
@@ -23,7 +25,10 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
             .SelectMany(command => endings.Select(ending => command + ending))
             .Concat(["d+ orders", "d+ topics.users", "d+ pg_class", "d+ pg_roles", "dv+", "sv orders", "df lpad", "z"]);
         var output = await PostgresInTest.RunAsync(
-            string.Concat(script.Select(command => $"\\{command}\n")), FindProgramOrSkip("psql", isCurrent), "-XA", Address);
+            string.Concat(script.Select(command => $"\\{command}\n")),
+            FindProgramOrSkip("psql", isCurrent),
+            "-XA",
+            Address);
         Assert.DoesNotContain(output.Split('\n'), line => line.Contains("ERROR", StringComparison.Ordinal));
         Assert.Contains("\"users_pkey\" PRIMARY KEY, btree (id)", output, StringComparison.Ordinal);
         Assert.Contains("Stream on the topic orders (JSON)", output, StringComparison.Ordinal);
@@ -38,13 +43,17 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
     [InlineData(true, "--statistics")]
     public async Task A_dump_loads_into_PostgreSQL_with_the_same_rows(bool isCurrent, string option)
     {
-        var dump = await PostgresInTest.RunAsync("", FindProgramOrSkip("pg_dump", isCurrent), option, $"postgresql://postgres@127.0.0.1:{catalog.Port}");
-        using var newer = isCurrent ? new PostgreSqlServer(Path.Combine(ServerProcess.FindInstalled("postgresql")!, "bin")) : null;
+        var dump = await PostgresInTest.RunAsync(
+            "", FindProgramOrSkip("pg_dump", isCurrent), option, $"postgresql://postgres@127.0.0.1:{catalog.Port}");
+        using var newer = isCurrent
+            ? new PostgreSqlServer(Path.Combine(ServerProcess.FindInstalled("postgresql")!, "bin"))
+            : null;
         var port = newer?.Port ?? real.Port;
         var database = $"dump_{Guid.NewGuid():N}";
         await PostgresInTest.PsqlAsync(port, $"CREATE DATABASE {database};");
         Task<string> RunAsync(string script, string address) =>
-            PostgresInTest.RunAsync(script, FindProgramOrSkip("psql", isCurrent), "-XqAt", "-v", "ON_ERROR_STOP=1", address);
+            PostgresInTest.RunAsync(
+                script, FindProgramOrSkip("psql", isCurrent), "-XqAt", "-v", "ON_ERROR_STOP=1", address);
 
         var copy = $"postgresql://postgres@127.0.0.1:{port}/{database}";
         Assert.DoesNotContain("ERROR", await RunAsync(dump, copy), StringComparison.Ordinal);
@@ -85,7 +94,9 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
     public async Task Active_Record_reads_the_schema_rows_and_intervals()
     {
         Skip.IfNot(TestProfile.IsNightly, "it needs the packages ruby-activerecord and ruby-pg");
-        Skip.IfNot(Directory.Exists("/usr/share/doc/ruby-activerecord") && Directory.Exists("/usr/share/doc/ruby-pg"), "they are not installed");
+        Skip.IfNot(
+            Directory.Exists("/usr/share/doc/ruby-activerecord") && Directory.Exists("/usr/share/doc/ruby-pg"),
+            "they are not installed");
         const string Program = """
             require 'active_record'
             ActiveRecord::Base.establish_connection(ARGV[0])
@@ -105,7 +116,8 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
     [SkippableFact]
     public async Task Sequelize_reads_the_schema_and_rows_in_its_time_zone()
     {
-        var modules = Path.Combine(Environment.GetEnvironmentVariable("TEST_SERVERS") ?? "", "sequelize", "node_modules");
+        var modules = Path.Combine(
+            Environment.GetEnvironmentVariable("TEST_SERVERS") ?? "", "sequelize", "node_modules");
         Skip.IfNot(Directory.Exists(modules), "TEST_SERVERS has no sequelize; the nightly .ci/run installs it");
         const string Program = """
             const {Sequelize, DataTypes} = require('sequelize');
@@ -131,7 +143,9 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
         var folder = isCurrent ? ServerProcess.FindInstalled("postgresql") : "/usr";
         Skip.If(folder is null, ServerProcess.Missing("postgresql"));
         var program = Path.Combine(folder!, "bin", name);
-        Skip.IfNot(File.Exists(program) || Environment.GetEnvironmentVariable("CI") is not null, "the package postgresql is not installed");
+        Skip.IfNot(
+            File.Exists(program) || Environment.GetEnvironmentVariable("CI") is not null,
+            "the package postgresql is not installed");
         return program;
     }
 }

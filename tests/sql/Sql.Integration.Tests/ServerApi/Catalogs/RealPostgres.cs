@@ -13,7 +13,8 @@ public sealed class RealPostgres : IDisposable
         get
         {
             Skip.IfNot(
-                PostgreSqlServer.IsInstalled || Environment.GetEnvironmentVariable("CI") is not null, "the package postgresql is not installed");
+                PostgreSqlServer.IsInstalled || Environment.GetEnvironmentVariable("CI") is not null,
+                "the package postgresql is not installed");
             return _server.Value.Port;
         }
     }
@@ -21,7 +22,8 @@ public sealed class RealPostgres : IDisposable
     /// <returns>The first column of each row.</returns>
     public async Task<List<string>> QueryAsync(string query)
     {
-        await using var connection = new NpgsqlConnection($"Host=127.0.0.1;Port={Port};Username=postgres;Pooling=false;GSS Encryption Mode=Disable");
+        await using var connection = new NpgsqlConnection(
+            $"Host=127.0.0.1;Port={Port};Username=postgres;Pooling=false;GSS Encryption Mode=Disable");
         await connection.OpenAsync();
         await using var command = new NpgsqlCommand(query, connection) { AllResultTypesAreUnknown = true };
         await using var reader = await command.ExecuteReaderAsync();

@@ -13,11 +13,15 @@ public sealed class SessionSettingTests(CatalogInTest catalog, RealPostgres real
     {
         string[] zones =
         [
-            "INTERVAL '+00:00' HOUR TO MINUTE", "INTERVAL '+05:30' HOUR TO MINUTE", "INTERVAL '-08:00' HOUR TO MINUTE", "INTERVAL '2' HOUR",
-            "INTERVAL '3 hours'", "INTERVAL '1 month'", "2", "-7", "+3", "5.5", "'-3'", "'+02:00'", "'UTC+2'", "'Asia/Tokyo'",
+            "INTERVAL '+00:00' HOUR TO MINUTE", "INTERVAL '+05:30' HOUR TO MINUTE", "INTERVAL '-08:00' HOUR TO MINUTE",
+            "INTERVAL '2' HOUR",
+            "INTERVAL '3 hours'", "INTERVAL '1 month'", "2", "-7", "+3", "5.5", "'-3'", "'+02:00'", "'UTC+2'",
+            "'Asia/Tokyo'",
         ];
         return AssertSameAsync(
-            string.Concat(zones.Select(zone => $"SET TIME ZONE {zone}; SHOW TimeZone; SELECT timestamptz '2026-05-01 12:00Z';\n")));
+            string.Concat(
+                zones.Select(
+                    zone => $"SET TIME ZONE {zone}; SHOW TimeZone; SELECT timestamptz '2026-05-01 12:00Z';\n")));
     }
 
     [SkippableTheory]
@@ -66,8 +70,8 @@ public sealed class SessionSettingTests(CatalogInTest catalog, RealPostgres real
     [SkippableFact]
     public async Task Every_setting_that_a_user_of_PostgreSQL_may_change_takes_its_default()
     {
-        // Version 16 has renamed the first. Clients set the second only where it exists, and then expect views to be refused.
-        // PostgreSQL does not let a query set the third.
+        // Version 16 has renamed the first. Clients set the second only where it exists, and then expect views to be
+        // refused. PostgreSQL does not let a query set the third.
         var statements = await real.QueryAsync("""
             SELECT format('SELECT %L FROM set_config(%L, %L, false);', name, name, current_setting(name)) FROM pg_settings
             WHERE context = 'user' AND name NOT IN ('force_parallel_mode', 'restrict_nonsystem_relation_kind', 'transaction_deferrable')
@@ -86,5 +90,6 @@ public sealed class SessionSettingTests(CatalogInTest catalog, RealPostgres real
         """);
 
     private async Task AssertSameAsync(string script) => Assert.Equal(
-        (await PostgresInTest.PsqlAsync(real.Port, script)).Split('\n'), (await PostgresInTest.PsqlAsync(catalog.Server.Port, script)).Split('\n'));
+        (await PostgresInTest.PsqlAsync(real.Port, script)).Split('\n'),
+        (await PostgresInTest.PsqlAsync(catalog.Server.Port, script)).Split('\n'));
 }

@@ -15,14 +15,21 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
         "^(pg_|has_|txid_|to_reg|current_|inet_(client|server)|acl(default|explode)|makeacl|row_security|mxid_|system_user|format_type|set_config)"
         + "|_description$|^(next|curr|last|set)val$";
 
-    /// <summary>Functions of types, indexes and PostgreSQL's own setup and tests, which its manual does not offer to users.</summary>
-    private const string InternalFunctions = "_(in|out|recv|send|old)$|^pg_(lsn|nextoid|stop_making|isolation_test|extension_config_dump)";
+    /// <summary>
+    /// Functions of types, indexes and PostgreSQL's own setup and tests, which its manual does not offer to users.
+    /// </summary>
+    private const string InternalFunctions =
+        "_(in|out|recv|send|old)$|^pg_(lsn|nextoid|stop_making|isolation_test|extension_config_dump)";
 
     /// <summary>Milena has the catalog of version 16, and Debian 12 has version 15.</summary>
     private static readonly string[] ChangedIn16 =
     [
-        "pg_catalog.pg_attribute.attstattarget int4", "pg_catalog.pg_attribute.attndims int4", "pg_catalog.pg_attribute.attinhcount int4",
-        "pg_catalog.pg_constraint.coninhcount int4", "pg_catalog.pg_subscription.substream bool", "pg_get_publication_tables(text)",
+        "pg_catalog.pg_attribute.attstattarget int4",
+        "pg_catalog.pg_attribute.attndims int4",
+        "pg_catalog.pg_attribute.attinhcount int4",
+        "pg_catalog.pg_constraint.coninhcount int4",
+        "pg_catalog.pg_subscription.substream bool",
+        "pg_get_publication_tables(text)",
     ];
 
     [SkippableFact]
@@ -133,14 +140,16 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
     [InlineData("SET DateStyle = German")]
     [InlineData("SET standard_conforming_strings = off")]
     public async Task What_must_not_seem_to_work_is_not_supported(string statement) =>
-        Assert.Equal("0A000", (await Assert.ThrowsAsync<PostgresException>(() => catalog.QueryAsync(statement))).SqlState);
+        Assert.Equal(
+            "0A000", (await Assert.ThrowsAsync<PostgresException>(() => catalog.QueryAsync(statement))).SqlState);
 
     [Fact]
     public async Task A_session_knows_the_addresses_of_its_connection()
     {
         Assert.Equal(
             [$"127.0.0.1|127.0.0.1|{catalog.Port}|t"],
-            await catalog.QueryAsync("SELECT inet_client_addr(), inet_server_addr(), inet_server_port(), inet_client_port() <> inet_server_port()"));
+            await catalog.QueryAsync(
+                "SELECT inet_client_addr(), inet_server_addr(), inet_server_port(), inet_client_port() <> inet_server_port()"));
 
         await using var binary = catalog.Server.Source.CreateCommand("SELECT inet_client_addr()");
         Assert.Equal(IPAddress.Loopback, Assert.IsAssignableFrom<IPAddress>(await binary.ExecuteScalarAsync()));
@@ -156,9 +165,13 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
 
     private async Task AssertHasAllAsync(string query)
     {
-        Skip.IfNot((await real.QueryAsync("SHOW server_version_num"))[0][..2] is "15" or "16", "Debian's PostgreSQL is neither version 15 nor 16");
+        Skip.IfNot(
+            (await real.QueryAsync("SHOW server_version_num"))[0][..2] is "15" or "16",
+            "Debian's PostgreSQL is neither version 15 nor 16");
         var expected = await real.QueryAsync(query);
         var missing = expected.Except(await catalog.QueryAsync(query)).Except(ChangedIn16).ToList();
-        Assert.True(expected.Count > 100 && missing.Count == 0, $"Of {expected.Count}, these are missing:\n{string.Join('\n', missing)}");
+        Assert.True(
+            expected.Count > 100 && missing.Count == 0,
+            $"Of {expected.Count}, these are missing:\n{string.Join('\n', missing)}");
     }
 }

@@ -4,7 +4,9 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Catalogs;
 
-/// <summary>psql, Npgsql, pgjdbc and SQLAlchemy send their own queries. For other tools, tools.sql has equivalent ones.</summary>
+/// <summary>
+/// psql, Npgsql, pgjdbc and SQLAlchemy send their own queries. For other tools, tools.sql has equivalent ones.
+/// </summary>
 [Trait("Set", "Full")]
 [Collection(CatalogInTest.Collection)]
 public sealed class ToolQueryTests(CatalogInTest catalog)
@@ -22,7 +24,9 @@ public sealed class ToolQueryTests(CatalogInTest catalog)
     public async Task A_query_like_that_of_a_tool_is_served(string name)
     {
         var lines = Cases[name].ToLookup(line => line.StartsWith("=> ", StringComparison.Ordinal));
-        Assert.Equal(lines[true].Select(line => line["=> ".Length..]), await catalog.QueryAsync(string.Join('\n', lines[false])));
+        Assert.Equal(
+            lines[true].Select(line => line["=> ".Length..]),
+            await catalog.QueryAsync(string.Join('\n', lines[false])));
     }
 
     [Theory]
@@ -31,7 +35,8 @@ public sealed class ToolQueryTests(CatalogInTest catalog)
     [InlineData("SELECT name, median(id) FROM users GROUP BY name", "42883", "function median(integer) does not exist")]
     [InlineData("SELECT city FROM orders GROUP BY id", "42803", "GROUP BY")]
     [InlineData("SELECT b.name FROM users a, users b GROUP BY a.id", "42803", "GROUP BY")]
-    [InlineData("SELECT name FROM (SELECT * FROM users UNION ALL SELECT * FROM users) u GROUP BY id", "42803", "GROUP BY")]
+    [InlineData(
+        "SELECT name FROM (SELECT * FROM users UNION ALL SELECT * FROM users) u GROUP BY id", "42803", "GROUP BY")]
     [InlineData("SELECT name FROM users GROUP BY ROLLUP (id)", "42803", "GROUP BY")]
     [InlineData("SELECT id FROM orders WHERE city = \"RED\"", "42703", "single quotes: 'RED'")]
     [InlineData("SELECT id FROM orders WHERE city IN ('a', \"it's\")", "42703", "single quotes: 'it''s'")]
@@ -103,7 +108,8 @@ public sealed class ToolQueryTests(CatalogInTest catalog)
     public async Task Npgsql_reads_the_schema(string collection, string column, string value)
     {
         await using var connection = await catalog.Server.Source.OpenConnectionAsync();
-        Assert.Contains(value, (await connection.GetSchemaAsync(collection)).Rows.Cast<DataRow>().Select(row => row[column]));
+        Assert.Contains(
+            value, (await connection.GetSchemaAsync(collection)).Rows.Cast<DataRow>().Select(row => row[column]));
     }
 
     [SkippableFact]
@@ -172,7 +178,8 @@ public sealed class ToolQueryTests(CatalogInTest catalog)
     {
         Skip.IfNot(TestProfile.IsNightly, "it needs the packages python3-sqlalchemy and python3-psycopg2");
         Skip.IfNot(
-            Directory.Exists("/usr/lib/python3/dist-packages/sqlalchemy") && Directory.Exists("/usr/lib/python3/dist-packages/psycopg2"),
+            Directory.Exists("/usr/lib/python3/dist-packages/sqlalchemy")
+                && Directory.Exists("/usr/lib/python3/dist-packages/psycopg2"),
             "the packages python3-sqlalchemy and python3-psycopg2 are not installed");
         const string Program = """
             import sys, sqlalchemy
@@ -183,6 +190,7 @@ public sealed class ToolQueryTests(CatalogInTest catalog)
                 print(found.get_table_names(), found.get_view_names(), users.primary_key.columns.keys(), db.execute(users.select()).fetchall())
             """;
         Assert.Equal(
-            "['users'] ['orders'] ['id'] [(1, 'Ann', 'annie')]", await PostgresInTest.RunAsync(Program, "/usr/bin/python3", "-", catalog.Port));
+            "['users'] ['orders'] ['id'] [(1, 'Ann', 'annie')]",
+            await PostgresInTest.RunAsync(Program, "/usr/bin/python3", "-", catalog.Port));
     }
 }

@@ -29,7 +29,9 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
             await catalog.QueryAsync(
                 """SELECT _partition, _offset, page, ms, "by"->>'name', _value IS NULL FROM topics."web.clicks" ORDER BY 1, 2"""));
         await WriteAsync("web.clicks", 1, """{"isNew": true}""");
-        Assert.Equal(["1|1"], await catalog.QueryAsync("""SELECT _partition, _offset FROM topics."web.clicks" WHERE "isNew" """));
+        Assert.Equal(
+            ["1|1"],
+            await catalog.QueryAsync("""SELECT _partition, _offset FROM topics."web.clicks" WHERE "isNew" """));
     }
 
     [Fact]
@@ -39,7 +41,8 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
         var whole = Enumerable.Repeat("""{"price": 1}""", TopicSampler.Records).ToList();
         await WriteAsync("prices", 0, [.. whole, """{"price": 0.5}""", .. whole]);
         Assert.Equal(["201"], await catalog.QueryAsync("SELECT count(*) FROM topics.prices"));
-        var error = await Assert.ThrowsAsync<PostgresException>(() => catalog.QueryAsync("SELECT sum(price) FROM topics.prices"));
+        var error = await Assert.ThrowsAsync<PostgresException>(
+            () => catalog.QueryAsync("SELECT sum(price) FROM topics.prices"));
         Assert.Equal(PostgresErrorCodes.DatatypeMismatch, error.SqlState);
         Assert.Equal(["200.5"], await catalog.QueryAsync("SELECT sum(price) FROM topics.prices"));
     }
@@ -51,7 +54,8 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
     [InlineData("topics._schemas")]
     [InlineData("public.pg_class")]
     public async Task Missing_and_internal_topics_do_not_exist(string name) => Assert.Equal(
-        PostgresErrorCodes.UndefinedTable, (await Assert.ThrowsAsync<PostgresException>(() => catalog.QueryAsync($"SELECT * FROM {name}"))).SqlState);
+        PostgresErrorCodes.UndefinedTable,
+        (await Assert.ThrowsAsync<PostgresException>(() => catalog.QueryAsync($"SELECT * FROM {name}"))).SqlState);
 
     [Fact]
     public async Task The_search_path_decides_between_a_table_and_its_topic() => Assert.Equal(
@@ -66,7 +70,10 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
     {
         var sampler = new TopicSampler(Client, null);
         UserTopics TopicsOf(params Operation[] onUsers) => new(
-            sampler, new UserPermissions(new HttpCaller(Principal.User("bob"), "127.0.0.1", new OnUsers(onUsers))), new SqlSettings(), default);
+            sampler,
+            new UserPermissions(new HttpCaller(Principal.User("bob"), "127.0.0.1", new OnUsers(onUsers))),
+            new SqlSettings(),
+            default);
         static async Task<string?> FirstColumnAsync(ICatalogHost host) =>
             (await host.GuessAsync(["users"])).GetValueOrDefault("users")?.ToColumns("users").Columns[0].Name;
 
@@ -81,7 +88,8 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
     {
         foreach (var value in values)
         {
-            await Client.Producer.PostAsync(topic, null, value is null ? null : Encoding.UTF8.GetBytes(value), partition: partition);
+            await Client.Producer.PostAsync(
+                topic, null, value is null ? null : Encoding.UTF8.GetBytes(value), partition: partition);
         }
 
         await Client.Producer.FlushAsync();
@@ -93,6 +101,7 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
         public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource) =>
             resource == Resource.Topic("users") && allowed.Contains(operation);
 
-        public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) => allowed.Contains(operation);
+        public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
+            allowed.Contains(operation);
     }
 }

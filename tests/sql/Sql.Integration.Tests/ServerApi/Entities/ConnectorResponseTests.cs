@@ -39,26 +39,35 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
         Assert.Equal(
             """{"@type":"connector_info","statementText":"CREATE SINK CONNECTOR `DW` WITH ('connector.class'='S3Connector', 'topics'='[string]', 'tasks.max'='[string]');","info":{"name":"DW","""
             + """ "config":{"connector.class":"S3Connector","topics":"widgets","tasks.max":"2","name":"DW"},"tasks":[{"connector":"DW","task":0}],"type":"sink"}}""".TrimStart(),
-            await _harness.JsonAsync("CREATE SINK CONNECTOR dw WITH ('connector.class' = 'S3Connector', 'topics' = 'widgets', 'tasks.max' = 2);"));
+            await _harness.JsonAsync(
+                "CREATE SINK CONNECTOR dw WITH ('connector.class' = 'S3Connector', 'topics' = 'widgets', 'tasks.max' = 2);"));
 
         const string again = "CREATE SINK CONNECTOR {0}dw WITH ('connector.class' = 'S3Connector')";
         Assert.Equal(
             "Connector DW already exists",
-            (await _harness.QueryAsync<WarningEntity>(again.Replace("{0}", "IF NOT EXISTS ", StringComparison.Ordinal))).Message);
-        await AssertRejectedAsync(again.Replace("{0}", "", StringComparison.Ordinal), 40900, "Connector DW already exists");
+            (await _harness.QueryAsync<WarningEntity>(again.Replace("{0}", "IF NOT EXISTS ", StringComparison.Ordinal)))
+                .Message);
+        await AssertRejectedAsync(
+            again.Replace("{0}", "", StringComparison.Ordinal), 40900, "Connector DW already exists");
     }
 
     [Fact]
     public async Task Say_what_the_worker_refuses()
     {
         await AssertRejectedAsync(
-            "CREATE SINK CONNECTOR dw WITH ('connector.class' = 'Nope')", 40000, "Failed to create connector: There is no connector Nope.");
+            "CREATE SINK CONNECTOR dw WITH ('connector.class' = 'Nope')",
+            40000,
+            "Failed to create connector: There is no connector Nope.");
         await AssertRejectedAsync("DROP CONNECTOR dw", 40400, "Failed to drop connector: Connector DW not found");
-        await AssertRejectedAsync("DESCRIBE CONNECTOR dw", 40400, "Failed to query connector status: Connector DW not found");
+        await AssertRejectedAsync(
+            "DESCRIBE CONNECTOR dw", 40400, "Failed to query connector status: Connector DW not found");
         Assert.Equal(
             "The connector DW needs the property 'connector.class'. SHOW CONNECTOR PLUGINS lists what there is.",
-            (await Assert.ThrowsAsync<SqlException>(() => _harness.EntityAsync("CREATE SINK CONNECTOR dw WITH ('topics' = 'a')"))).Message);
-        Assert.Equal("Connector 'DW' does not exist.", (await _harness.QueryAsync<WarningEntity>("DROP CONNECTOR IF EXISTS dw")).Message);
+            (await Assert.ThrowsAsync<SqlException>(
+                () => _harness.EntityAsync("CREATE SINK CONNECTOR dw WITH ('topics' = 'a')"))).Message);
+        Assert.Equal(
+            "Connector 'DW' does not exist.",
+            (await _harness.QueryAsync<WarningEntity>("DROP CONNECTOR IF EXISTS dw")).Message);
     }
 
     [Fact]
@@ -93,9 +102,13 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
     {
         var address = new Uri($"http://127.0.0.1:{FreePorts.One()}");
         using var absent = new ConnectWorker(address, Wait.Timeout);
-        var error = await Assert.ThrowsAsync<RejectedException>(() => new StatementHarness(absent).EntityAsync("SHOW CONNECTORS"));
+        var error = await Assert.ThrowsAsync<RejectedException>(
+            () => new StatementHarness(absent).EntityAsync("SHOW CONNECTORS"));
         Assert.Equal(50300, error.ErrorCode);
-        Assert.StartsWith($"Failed to list connectors: Kafka Connect does not respond at {address}", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"Failed to list connectors: Kafka Connect does not respond at {address}",
+            error.Message,
+            StringComparison.Ordinal);
     }
 
     private void MapRoutes(IEndpointRouteBuilder routes)
@@ -103,7 +116,10 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
         JsonObject Find(HttpContext context) =>
             _connectors.GetValueOrDefault(context.PathValue("name")!)
                 ?? throw new RejectedException(404, $"Connector {context.PathValue("name")} not found");
-        routes.MapGet("/connectors", context => RespondAsync(context, new JsonArray([.. _connectors.Keys.Select(name => JsonValue.Create(name))])));
+        routes.MapGet(
+            "/connectors",
+            context =>
+                RespondAsync(context, new JsonArray([.. _connectors.Keys.Select(name => JsonValue.Create(name))])));
         routes.MapPost("/connectors", async context =>
         {
             var request = (JsonObject)(await JsonNode.ParseAsync(context.Request.Body))!;
@@ -129,17 +145,23 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
         {
             ["name"] = (string)Find(context)["name"]!,
             ["connector"] = new JsonObject { ["state"] = "RUNNING", ["worker_id"] = "worker:8083" },
-            ["tasks"] = new JsonArray(new JsonObject { ["id"] = 0, ["state"] = "RUNNING", ["worker_id"] = "worker:8083" }),
+            ["tasks"] = new JsonArray(
+                new JsonObject { ["id"] = 0, ["state"] = "RUNNING", ["worker_id"] = "worker:8083" }),
             ["type"] = "sink",
         }));
         routes.MapGet(
             "/connectors/{name}/topics",
             context =>
                 RespondAsync(context,
-                    new JsonObject { [(string)Find(context)["name"]!] = new JsonObject { ["topics"] = new JsonArray("widgets") } }));
+                    new JsonObject
+                    {
+                        [(string)Find(context)["name"]!] = new JsonObject { ["topics"] = new JsonArray("widgets") },
+                    }));
         routes.MapGet(
             "/connector-plugins",
-            context => RespondAsync(context, new JsonArray(new JsonObject { ["class"] = "S3Connector", ["type"] = "sink", ["version"] = "1.0" })));
+            context => RespondAsync(
+                context,
+                new JsonArray(new JsonObject { ["class"] = "S3Connector", ["type"] = "sink", ["version"] = "1.0" })));
     }
 
     private static Task RespondAsync(HttpContext context, JsonNode json, int status = 200) =>

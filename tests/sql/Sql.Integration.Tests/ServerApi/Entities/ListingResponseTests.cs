@@ -13,13 +13,22 @@ public sealed class ListingResponseTests
     [Fact]
     public async Task List_topics_without_those_of_programs()
     {
-        foreach (var topic in new[] { "b", "a", "__consumer_offsets", "_confluent-ksql-tests_command_topic", "_schemas" })
+        foreach (var topic in new[]
+        {
+            "b",
+            "a",
+            "__consumer_offsets",
+            "_confluent-ksql-tests_command_topic",
+            "_schemas",
+        })
         {
             _harness.Memory.Partitions[topic] = 2;
         }
 
         _harness.Memory.Readers["a"] = (4, 1);
-        Assert.Equal("""{"@type":"kafka_topics","statementText":"SHOW TOPICS;","topics":[{"name":"a","replicaInfo":[1,1]},{"name":"b","replicaInfo":[1,1]}]}""", await _harness.JsonAsync("SHOW TOPICS"));
+        Assert.Equal(
+            """{"@type":"kafka_topics","statementText":"SHOW TOPICS;","topics":[{"name":"a","replicaInfo":[1,1]},{"name":"b","replicaInfo":[1,1]}]}""",
+            await _harness.JsonAsync("SHOW TOPICS"));
         Assert.Equal(
             """{"@type":"kafka_topics_extended","statementText":"SHOW TOPICS EXTENDED;","topics":[{"name":"a","replicaInfo":[1,1],"consumerCount":4,"consumerGroupCount":1},{"name":"b","replicaInfo":[1,1],"consumerCount":0,"consumerGroupCount":0}]}""",
             await _harness.JsonAsync("SHOW TOPICS EXTENDED"));
@@ -59,8 +68,12 @@ public sealed class ListingResponseTests
         Assert.Null(await _harness.EntityAsync("SET 'auto.offset.reset' = 'earliest'"));
         var list = await _harness.QueryAsync<PropertyList>("SHOW PROPERTIES");
         var values = list.Properties.ToDictionary(property => property.Name);
-        Assert.Equal(new PropertyEntity("auto.offset.reset", "KSQL", "earliest", Editable: true, "QUERY"), values["auto.offset.reset"]);
-        Assert.Equal(new PropertyEntity("ksql.service.id", "KSQL", "tests_", Editable: false, "SERVER"), values["ksql.service.id"]);
+        Assert.Equal(
+            new PropertyEntity("auto.offset.reset", "KSQL", "earliest", Editable: true, "QUERY"),
+            values["auto.offset.reset"]);
+        Assert.Equal(
+            new PropertyEntity("ksql.service.id", "KSQL", "tests_", Editable: false, "SERVER"),
+            values["ksql.service.id"]);
         Assert.Equal("[hidden]", values["ksql.schema.registry.basic.auth.user.info"].Value);
         Assert.Equal(["auto.offset.reset"], list.OverwrittenProperties);
         Assert.Contains("commit.interval.ms", list.DefaultProperties);
@@ -75,9 +88,13 @@ public sealed class ListingResponseTests
     {
         Assert.Null(await _harness.EntityAsync("DEFINE topicName = 'orders'"));
         Assert.Null(await _harness.EntityAsync("DEFINE other = '${topicName}2'"));
-        Assert.Equal("""{"@type":"variables","statementText":"SHOW VARIABLES;","variables":[{"name":"topicName","value":"orders"},{"name":"other","value":"orders2"}]}""", await _harness.JsonAsync("SHOW VARIABLES"));
+        Assert.Equal(
+            """{"@type":"variables","statementText":"SHOW VARIABLES;","variables":[{"name":"topicName","value":"orders"},{"name":"other","value":"orders2"}]}""",
+            await _harness.JsonAsync("SHOW VARIABLES"));
         Assert.Null(await _harness.EntityAsync("UNDEFINE topicName"));
-        Assert.Equal("""{"@type":"warning_entity","statementText":"UNDEFINE topicName;","message":"There is no variable 'topicName', so UNDEFINE did nothing."}""", await _harness.JsonAsync("UNDEFINE topicName"));
+        Assert.Equal(
+            """{"@type":"warning_entity","statementText":"UNDEFINE topicName;","message":"There is no variable 'topicName', so UNDEFINE did nothing."}""",
+            await _harness.JsonAsync("UNDEFINE topicName"));
     }
 
     [Fact]
@@ -109,7 +126,8 @@ public sealed class ListingResponseTests
             """{"@type":"assert_schema","statementText":"ASSERT SCHEMA SUBJECT 'a-value' ID 1;","subject":"a-value","id":1,"exists":true}""",
             await harness.JsonAsync("ASSERT SCHEMA SUBJECT 'a-value' ID 1"));
         Assert.False((await harness.QueryAsync<AssertedSchema>("ASSERT NOT EXISTS SCHEMA ID 3")).Exists);
-        var error = await Assert.ThrowsAsync<RejectedException>(() => harness.EntityAsync("ASSERT SCHEMA SUBJECT 'a-value' ID 3 TIMEOUT 0 SECONDS"));
+        var error = await Assert.ThrowsAsync<RejectedException>(
+            () => harness.EntityAsync("ASSERT SCHEMA SUBJECT 'a-value' ID 3 TIMEOUT 0 SECONDS"));
         Assert.Equal("Schema with subject name a-value id 3 does not exist", error.Message);
     }
 

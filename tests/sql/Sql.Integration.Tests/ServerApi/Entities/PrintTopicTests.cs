@@ -35,15 +35,23 @@ public sealed class PrintTopicTests
                 "rowtime: N/A, key: <null>, value: twelve, partition: 0",
                 "rowtime: N/A, key: <null>, value: <null>, partition: 0",
             ],
-            await PrintAsync([[Value("12")], [Value("13"), Value("twelve"), new(0, DateTimeOffset.FromUnixTimeMilliseconds(-1), null, null)]]));
+            await PrintAsync(
+            [
+                [Value("12")],
+                [Value("13"), Value("twelve"), new(0, DateTimeOffset.FromUnixTimeMilliseconds(-1), null, null)],
+            ]));
     }
 
     [Fact]
     public async Task Show_the_windows_of_keys()
     {
         byte[] start = ToBigEndian(1234567890123), end = ToBigEndian(1234567899999);
-        Assert.Equal(("HOPPING(KAFKA_STRING) or TUMBLING(KAFKA_STRING)", "[red@1234567890123/-]"), await PrintKeyAsync([.. "red"u8, .. start]));
-        Assert.Equal(("SESSION(KAFKA_STRING)", "[red@1234567890123/1234567899999]"), await PrintKeyAsync([.. "red"u8, .. end, .. start]));
+        Assert.Equal(
+            ("HOPPING(KAFKA_STRING) or TUMBLING(KAFKA_STRING)", "[red@1234567890123/-]"),
+            await PrintKeyAsync([.. "red"u8, .. start]));
+        Assert.Equal(
+            ("SESSION(KAFKA_STRING)", "[red@1234567890123/1234567899999]"),
+            await PrintKeyAsync([.. "red"u8, .. end, .. start]));
         Assert.Equal(("KAFKA_STRING", "a key of many letters"), await PrintKeyAsync(Utf8("a key of many letters")));
     }
 
@@ -77,12 +85,14 @@ public sealed class PrintTopicTests
     public async Task End_at_their_limit_and_skip_records_between()
     {
         PrintedRecord[] five = [Value("0"), Value("1"), Value("2"), Value("3"), Value("4")];
-        var lines = await PrintAsync([five[..2], five[2..], five], new PrintTopic("t", FromBeginning: true, Interval: 2, Limit: 3));
+        var lines = await PrintAsync(
+            [five[..2], five[2..], five], new PrintTopic("t", FromBeginning: true, Interval: 2, Limit: 3));
         Assert.Equal(["0", "2", "4"], lines.Skip(2).Select(line => line.Split("value: ")[1][..1]));
         Assert.Empty(await PrintAsync([five], new PrintTopic("t", FromBeginning: true, Interval: 1, Limit: 0)));
     }
 
-    private static PrintedRecord Value(string text) => new(0, DateTimeOffset.FromUnixTimeMilliseconds(-1), null, Utf8(text));
+    private static PrintedRecord Value(string text) =>
+        new(0, DateTimeOffset.FromUnixTimeMilliseconds(-1), null, Utf8(text));
 
     private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 
@@ -100,7 +110,9 @@ public sealed class PrintTopicTests
     }
 
     private static async Task<List<string>> PrintAsync(
-        IReadOnlyList<IReadOnlyList<PrintedRecord>> batches, PrintTopic? print = null, ISchemaRegistry? registry = null) =>
+        IReadOnlyList<IReadOnlyList<PrintedRecord>> batches,
+        PrintTopic? print = null,
+        ISchemaRegistry? registry = null) =>
         await TopicPrinter.FormatLinesAsync(
             print ?? new PrintTopic("t", FromBeginning: true, Interval: 1, Limit: null),
             batches.ToAsyncEnumerable(),

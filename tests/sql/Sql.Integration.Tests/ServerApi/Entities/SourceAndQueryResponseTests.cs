@@ -37,7 +37,8 @@ public sealed class SourceAndQueryResponseTests
     public async Task Describe_a_stream_with_its_columns_and_queries()
     {
         Assert.Equal(
-            """{"@type":"sourceDescription","statementText":"DESCRIBE widgets_red;","sourceDescription":{"name":"WIDGETS_RED","windowType":null,"readQueries":[],"writeQueries":[""" + RedQuery + """],"fields":["""
+            """{"@type":"sourceDescription","statementText":"DESCRIBE widgets_red;","sourceDescription":{"name":"WIDGETS_RED","windowType":null,"readQueries":[],"writeQueries":["""
+                + RedQuery + """],"fields":["""
             + """{"name":"ID","schema":{"type":"INTEGER","fields":null,"memberSchema":null},"type":"KEY"},{"name":"COLOUR","schema":{"type":"STRING","fields":null,"memberSchema":null}},"""
             + """{"name":"WEIGHT_G","schema":{"type":"DECIMAL","fields":null,"memberSchema":null,"parameters":{"precision":6,"scale":2}}},"""
             + """{"name":"TAGS","schema":{"type":"ARRAY","fields":null,"memberSchema":{"type":"STRING","fields":null,"memberSchema":null}}},"""
@@ -54,13 +55,15 @@ public sealed class SourceAndQueryResponseTests
         var widgets = (await _harness.QueryAsync<SourceDescriptionEntity>("DESCRIBE widgets")).SourceDescription;
         Assert.Equal(["WIDGETS_RED", "HEAVY"], widgets.SourceConstraints);
         Assert.Equal(["CSAS_WIDGETS_RED_0", "CTAS_HEAVY_1"], widgets.ReadQueries.Select(query => query.Id));
-        Assert.Equal(("HEAD", "h", "HEADER"), (widgets.Fields[^1].Name, widgets.Fields[^1].HeaderKey, widgets.Fields[^1].Type));
+        Assert.Equal(
+            ("HEAD", "h", "HEADER"), (widgets.Fields[^1].Name, widgets.Fields[^1].HeaderKey, widgets.Fields[^1].Type));
     }
 
     [Fact]
     public async Task Tell_how_far_the_queries_of_a_table_have_come()
     {
-        var table = Assert.Single((await _harness.QueryAsync<SourceDescriptionList>("DESCRIBE TABLES EXTENDED")).SourceDescriptions);
+        var table = Assert.Single(
+            (await _harness.QueryAsync<SourceDescriptionList>("DESCRIBE TABLES EXTENDED")).SourceDescriptions);
         Assert.Equal(("TUMBLING", true), (table.WindowType, table.Extended));
         var offsets = Assert.Single(table.QueryOffsetSummaries);
         Assert.Equal("group-of-CTAS_HEAVY_1", offsets.GroupId);
@@ -98,14 +101,17 @@ public sealed class SourceAndQueryResponseTests
     [Theory]
     [InlineData("SELECT colour FROM widgets WHERE weight_g > 120 EMIT CHANGES", "PUSH", "COLOUR", 0)]
     [InlineData("SELECT id, colour FROM widgets", "PULL", "ID COLOUR", 0)]
-    [InlineData("CREATE STREAM blue AS SELECT id, colour FROM widgets WHERE colour='BLUE'", "PERSISTENT", "ID COLOUR", 1)]
-    [InlineData("INSERT INTO widgets_red SELECT * FROM widgets_red", "PERSISTENT", "ID COLOUR WEIGHT_G TAGS PLACE HEAD", 1)]
+    [InlineData(
+        "CREATE STREAM blue AS SELECT id, colour FROM widgets WHERE colour='BLUE'", "PERSISTENT", "ID COLOUR", 1)]
+    [InlineData(
+        "INSERT INTO widgets_red SELECT * FROM widgets_red", "PERSISTENT", "ID COLOUR WEIGHT_G TAGS PLACE HEAD", 1)]
     public async Task Explain_a_query_without_running_it(string statement, string kind, string fields, int sinks)
     {
         var query = (await _harness.QueryAsync<QueryDescriptionEntity>($"EXPLAIN {statement}")).QueryDescription;
         Assert.Equal(
             (statement + ";", kind, fields, sinks),
-            (query.StatementText, query.QueryType, string.Join(' ', query.Fields.Select(field => field.Name)), query.Sinks.Count));
+            (query.StatementText, query.QueryType, string.Join(' ', query.Fields.Select(field => field.Name)),
+                query.Sinks.Count));
         if (kind == "PULL")
         {
             Assert.Contains("[ SOURCE ] | Schema: `ID` INTEGER KEY", query.ExecutionPlan, StringComparison.Ordinal);

@@ -16,7 +16,12 @@ internal sealed class StatementHarness
     {
         Memory = new Memory { Schemas = schemas };
         _engine = new Engine(
-            Memory, new Dictionary<string, string> { ["ksql.service.id"] = "tests_", ["ksql.schema.registry.basic.auth.user.info"] = "me:secret" });
+            Memory,
+            new Dictionary<string, string>
+            {
+                ["ksql.service.id"] = "tests_",
+                ["ksql.schema.registry.basic.auth.user.info"] = "me:secret",
+            });
         _responses = new StatementResponses(Memory, Memory, connect!, schemas, time);
     }
 
@@ -48,7 +53,8 @@ internal sealed class StatementHarness
     public async Task<string> JsonAsync(string statement)
     {
         var json = JsonSerializer.Serialize<IReadOnlyList<Entity>>(
-            [await EntityAsync(statement) ?? throw new InvalidOperationException("There is no response.")], EntityJson.Relaxed.IReadOnlyListEntity);
+            [await EntityAsync(statement) ?? throw new InvalidOperationException("There is no response.")],
+            EntityJson.Relaxed.IReadOnlyListEntity);
         return json[1..^1].Replace(""","warnings":[]}""", "}", StringComparison.Ordinal);
     }
 
@@ -57,5 +63,8 @@ internal sealed class StatementHarness
 
     public Task<Entity?> EntityAsync(string statement) =>
         _responses.RespondAsync(
-            Assert.Single(_engine.Parse(StatementTexts.Substitute(statement, Session.Variables))), _engine.Catalog, _engine.Settings, Session);
+            Assert.Single(_engine.Parse(StatementTexts.Substitute(statement, Session.Variables))),
+            _engine.Catalog,
+            _engine.Settings,
+            Session);
 }

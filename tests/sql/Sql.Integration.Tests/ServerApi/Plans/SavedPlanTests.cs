@@ -9,10 +9,13 @@ using Milena.Sql.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 
-/// <summary>Plans of statements as versions of Milena have saved them. They are in the topics of users, and have to run for ever.</summary>
+/// <summary>
+/// Plans of statements as versions of Milena have saved them. They are in the topics of users, and have to run for
+/// ever.
+/// </summary>
 /// <remarks>
-/// A file is never changed. When plans change, a new file is added, whose name has the next number. The second test writes it, for the statements of
-/// the newest one, where the variable <c>MILENA_NEW_PLANS</c> names it.
+/// A file is never changed. When plans change, a new file is added, whose name has the next number. The second test
+/// writes it, for the statements of the newest one, where the variable <c>MILENA_NEW_PLANS</c> names it.
 /// </remarks>
 public sealed class SavedPlanTests
 {
@@ -20,10 +23,16 @@ public sealed class SavedPlanTests
 
     private static readonly Guid OrdersTopic = new("0e2fd1f5-3c0f-4e0a-9d57-1a4a3ad3c8f1");
 
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Readable = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     public static TheoryData<string> Files =>
-        [.. Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "ServerApi", "Plans"), "*.jsonl").Select(path => Path.GetFileName(path)!)];
+        [
+            .. Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "ServerApi", "Plans"), "*.jsonl")
+                .Select(path => Path.GetFileName(path)!),
+        ];
 
     [Theory]
     [MemberData(nameof(Files))]
@@ -35,7 +44,10 @@ public sealed class SavedPlanTests
         foreach (var line in ReadPlanLines(file))
         {
             var statement = Assert.Single(engine.Parse((string)line["statement"]!));
-            engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement), number++, statement.Text);
+            engine.Apply(
+                SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement),
+                number++,
+                statement.Text);
         }
 
         Assert.Equal(
@@ -49,9 +61,20 @@ public sealed class SavedPlanTests
             engine.Sources.Select(source => $"{source.Name}: {source.Schema}").Order(StringComparer.Ordinal));
         Assert.Equal(["CSAS_BIG_4", "CTAS_BY_CITY_5", "INSERTQUERY_7"], engine.Queries.Select(query => query.Id));
 
-        host.Write("orders", [0, 0, 0, 7], Encoding.UTF8.GetBytes("""{"AMOUNT":12.50,"PLACE":{"CITY":"Bonn","ZIP":53111}}"""), 1000);
-        Assert.Equal(["""BIG {"AMOUNT":12.50,"PLACE":{"CITY":"Bonn","ZIP":53111}}""", """BY_CITY {"N":1}""", """copies {"AMOUNT":12.50,"PLACE":{"CITY":"Bonn","ZIP":53111}}"""],
-            host.Records.Skip(1).Select(record => $"{record.Topic} {Encoding.UTF8.GetString(record.Value!)}").Order(StringComparer.Ordinal));
+        host.Write(
+            "orders",
+            [0, 0, 0, 7],
+            Encoding.UTF8.GetBytes("""{"AMOUNT":12.50,"PLACE":{"CITY":"Bonn","ZIP":53111}}"""),
+            1000);
+        Assert.Equal(
+            [
+                """BIG {"AMOUNT":12.50,"PLACE":{"CITY":"Bonn","ZIP":53111}}""",
+                """BY_CITY {"N":1}""",
+                """copies {"AMOUNT":12.50,"PLACE":{"CITY":"Bonn","ZIP":53111}}""",
+            ],
+            host.Records.Skip(1)
+                .Select(record => $"{record.Topic} {Encoding.UTF8.GetString(record.Value!)}")
+                .Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -63,7 +86,10 @@ public sealed class SavedPlanTests
         foreach (var (number, line) in lines.Append(lines[^1]))
         {
             var statement = Assert.Single(engine.Parse((string)line["statement"]!));
-            engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement), number, statement.Text);
+            engine.Apply(
+                SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement),
+                number,
+                statement.Text);
         }
 
         Assert.Equal(["INSERTQUERY_7", "INSERTQUERY_7_2"], engine.Queries.Select(query => query.Id).TakeLast(2));
@@ -88,7 +114,11 @@ public sealed class SavedPlanTests
             }
 
             written.Add(
-                new JsonObject { ["statement"] = statement.Text + ";", ["plan"] = JsonNode.Parse(SavedPlan.Write(change)) }.ToJsonString(Readable));
+                new JsonObject
+                {
+                    ["statement"] = statement.Text + ";",
+                    ["plan"] = JsonNode.Parse(SavedPlan.Write(change)),
+                }.ToJsonString(Readable));
             engine.Apply(change, number++, statement.Text);
         }
 
@@ -108,9 +138,11 @@ public sealed class SavedPlanTests
         using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
         engine.Execute(
-            engine.Parse("CREATE STREAM orders (id INT KEY, n INT) WITH (KAFKA_TOPIC='orders', KEY_FORMAT='JSON', VALUE_FORMAT='JSON');").Single());
+            engine.Parse(
+                "CREATE STREAM orders (id INT KEY, n INT) WITH (KAFKA_TOPIC='orders', KEY_FORMAT='JSON', VALUE_FORMAT='JSON');").Single());
         engine.Execute(
-            engine.Parse("CREATE TABLE people (id INT PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='people', VALUE_FORMAT='JSON', PARTITIONS=1);")
+            engine.Parse(
+                "CREATE TABLE people (id INT PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='people', VALUE_FORMAT='JSON', PARTITIONS=1);")
                 .Single());
         var statement = engine.Parse(
             "CREATE OR REPLACE STREAM named AS SELECT orders.id AS id, name FROM orders JOIN people ON orders.id = people.id;").Single();
@@ -123,7 +155,8 @@ public sealed class SavedPlanTests
 
         engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), statement), 1, statement.Text);
         engine.Execute(statement);
-        Assert.Equal(isNew, !engine.Queries.Single().Topology.Describe().Contains("SourceKeyed", StringComparison.Ordinal));
+        Assert.Equal(
+            isNew, !engine.Queries.Single().Topology.Describe().Contains("SourceKeyed", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -131,30 +164,47 @@ public sealed class SavedPlanTests
     {
         using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
-        engine.Execute(engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
+        engine.Execute(
+            engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
         var later = engine.Parse("CREATE STREAM doubled AS SELECT n * 2 AS n FROM orders;").Single();
         var saved = JsonNode.Parse(SavedPlan.Write(engine.Prepare(later, engine.Settings)!))!.AsObject();
         Assert.True(saved.Remove("bindsAll"));
         var skipped = engine.Parse("CREATE STREAM doubled AS SELECT TWICE(n) AS n FROM orders;").Single();
-        Assert.Throws<SqlException>(() => engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), skipped), 1, skipped.Text));
+        Assert.Throws<SqlException>(
+            () => engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), skipped), 1, skipped.Text));
         engine.Execute(later);
     }
 
     [Theory]
     [InlineData("-2147483648", "INTEGER", "-2147483648", "query-with-exact-literals")]
-    [InlineData("0.12345678901234567890123456789012", "DECIMAL(33, 32)", "0.12345678901234567890123456789012", "query-with-exact-literals")]
+    [InlineData(
+        "0.12345678901234567890123456789012",
+        "DECIMAL(33, 32)",
+        "0.12345678901234567890123456789012",
+        "query-with-exact-literals")]
     [InlineData("n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.3333333333333333333333", "query")]
-    public void A_new_query_has_exact_numbers_and_earlier_nodes_wait_at_its_literals(string value, string type, string result, string kind)
+    public void A_new_query_has_exact_numbers_and_earlier_nodes_wait_at_its_literals(
+        string value, string type, string result, string kind)
     {
         var (plan, schema, record) = Run(value, value, isEarlier: false);
-        Assert.Equal((kind, $"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), ((string?)plan["change"], schema, record));
+        Assert.Equal(
+            (kind, $"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), ((string?)plan["change"], schema, record));
     }
 
     [Theory]
     [InlineData("-2147483648", "-(2147483648)", "BIGINT", "-2147483648")]
-    [InlineData("0.12345678901234567890123456789012", "0.1234567890123456789012345679", "DECIMAL(29, 28)", "0.1234567890123456789012345679")]
-    [InlineData("n / 3.00000000000000000000", "n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.3333333333333333333330")]
-    public void A_query_of_an_earlier_version_keeps_its_numbers(string value, string readEarlierAs, string type, string result)
+    [InlineData(
+        "0.12345678901234567890123456789012",
+        "0.1234567890123456789012345679",
+        "DECIMAL(29, 28)",
+        "0.1234567890123456789012345679")]
+    [InlineData(
+        "n / 3.00000000000000000000",
+        "n / 3.00000000000000000000",
+        "DECIMAL(52, 22)",
+        "33333333.3333333333333333333330")]
+    public void A_query_of_an_earlier_version_keeps_its_numbers(
+        string value, string readEarlierAs, string type, string result)
     {
         var (_, schema, record) = Run(value, readEarlierAs, isEarlier: true);
         Assert.Equal(($"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), (schema, record));
@@ -174,7 +224,9 @@ public sealed class SavedPlanTests
     {
         using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
-        engine.Execute(engine.Parse("CREATE STREAM orders (n INT, a DECIMAL(38, 18)) WITH (KAFKA_TOPIC='orders', FORMAT='JSON');").Single());
+        engine.Execute(
+            engine.Parse("CREATE STREAM orders (n INT, a DECIMAL(38, 18)) WITH (KAFKA_TOPIC='orders', FORMAT='JSON');")
+                .Single());
         var statement = engine.Parse($"CREATE TABLE t AS {query};").Single();
         var plan = JsonNode.Parse(SavedPlan.Write(engine.Prepare(statement, engine.Settings)!))!.AsObject();
         Assert.True(plan.Remove("exactNumbers"));
@@ -192,8 +244,10 @@ public sealed class SavedPlanTests
     {
         using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
-        engine.Execute(engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
-        Statement Query(string expression) => engine.Parse($"CREATE TABLE t AS SELECT n, MAX({expression}) AS v FROM orders GROUP BY n;").Single();
+        engine.Execute(
+            engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
+        Statement Query(string expression) =>
+            engine.Parse($"CREATE TABLE t AS SELECT n, MAX({expression}) AS v FROM orders GROUP BY n;").Single();
         var plan = JsonNode.Parse(SavedPlan.Write(engine.Prepare(Query(planned), engine.Settings)!))!.AsObject();
         if (isEarlier)
         {
@@ -217,5 +271,6 @@ public sealed class SavedPlanTests
     }
 
     private static IEnumerable<JsonNode> ReadPlanLines(string file) =>
-        File.ReadLines(Path.Combine(AppContext.BaseDirectory, "ServerApi", "Plans", file)).Select(line => JsonNode.Parse(line)!);
+        File.ReadLines(Path.Combine(AppContext.BaseDirectory, "ServerApi", "Plans", file))
+            .Select(line => JsonNode.Parse(line)!);
 }

@@ -11,14 +11,21 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 
-/// <summary>Plans of views as versions of Milena have saved them, with the stores and internal topics that their clusters have.</summary>
-/// <remarks>As for <see cref="SavedPlanTests"/>, a file is never changed. <c>MILENA_NEW_VIEW_PLANS</c> names a new one to write.</remarks>
+/// <summary>
+/// Plans of views as versions of Milena have saved them, with the stores and internal topics that their clusters have.
+/// </summary>
+/// <remarks>
+/// As for <see cref="SavedPlanTests"/>, a file is never changed. <c>MILENA_NEW_VIEW_PLANS</c> names a new one to write.
+/// </remarks>
 public sealed class SavedViewTests
 {
     private const string Newest = "1.jsonl";
 
     private static readonly string Folder = Checkout.PathOf("tests/sql/Sql.Integration.Tests/ServerApi/Plans/Views");
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Readable = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private static readonly string[] Statements =
     [
@@ -37,9 +44,12 @@ public sealed class SavedViewTests
     {
         using var host = new TestHost();
         var engine = host.CreateEngine();
-        foreach (var (number, line) in File.ReadLines(Path.Combine(Folder, file)).Select(line => JsonNode.Parse(line)!).Index())
+        foreach (var (number, line) in File.ReadLines(Path.Combine(Folder, file))
+            .Select(line => JsonNode.Parse(line)!)
+            .Index())
         {
-            var (_, statement, change) = CommandRecord.Read(CreateCommandRecord((string)line["statement"]!, line["plan"]!), engine);
+            var (_, statement, change) = CommandRecord.Read(
+                CreateCommandRecord((string)line["statement"]!, line["plan"]!), engine);
             var query = engine.Apply(change!, number, statement.Text);
             Assert.Null(query?.Problem);
             Assert.Equal((string?)line["state"], ListInternalTopics(query, host));
@@ -53,7 +63,8 @@ public sealed class SavedViewTests
         Assert.Equal(Statements[1], engine.Find("MEANS").Text);
         Assert.Equal(new TimeSpan(1, 0, 0, 2), engine.Queries[0].View!.Grace);
 
-        List<object?> RowsOf(string name) => [.. engine.RunPullQuery($"SELECT * FROM {name};", host).Rows.ToBlockingEnumerable().SelectMany(row => row)];
+        List<object?> RowsOf(string name) =>
+            [.. engine.RunPullQuery($"SELECT * FROM {name};", host).Rows.ToBlockingEnumerable().SelectMany(row => row)];
     }
 
     [Fact]
@@ -90,14 +101,24 @@ public sealed class SavedViewTests
         // Earlier versions have only this parser, and skip a statement that it refuses.
         Assert.Single(Parser.Parse((string)line["statement"]!, host.CreateEngine().Catalog.Types));
         line["plan"]!["view"]!["version"] = SavedView.CurrentVersion + 1;
-        Assert.Throws<LaterVersionException>(() => CommandRecord.Read(CreateCommandRecord((string)line["statement"]!, line["plan"]!), host.CreateEngine()));
+        Assert.Throws<LaterVersionException>(
+            () => CommandRecord.Read(
+                CreateCommandRecord((string)line["statement"]!, line["plan"]!), host.CreateEngine()));
     }
 
     /// <summary>The query's changelogs and repartition topics, without its id.</summary>
     private static string? ListInternalTopics(Plan? query, TestHost host) => query is null ? null : string.Join(
-        ' ', host.Topics.Select(topic => topic.Key.Split($"{query.Id}-").ElementAtOrDefault(1)).OfType<string>().Order(StringComparer.Ordinal));
+        ' ',
+        host.Topics.Select(topic => topic.Key.Split($"{query.Id}-").ElementAtOrDefault(1))
+            .OfType<string>()
+            .Order(StringComparer.Ordinal));
 
     private static ConsumedRecord<string, byte[]> CreateCommandRecord(string statement, JsonNode plan) => new(
-        "commands", 0, 0, DateTimeOffset.UnixEpoch, "", Encoding.UTF8.GetBytes(new JsonObject { ["statement"] = statement }.ToJsonString()),
+        "commands",
+        0,
+        0,
+        DateTimeOffset.UnixEpoch,
+        "",
+        Encoding.UTF8.GetBytes(new JsonObject { ["statement"] = statement }.ToJsonString()),
         [new(SavedPlan.Header, Encoding.UTF8.GetBytes(plan.ToJsonString()))]);
 }

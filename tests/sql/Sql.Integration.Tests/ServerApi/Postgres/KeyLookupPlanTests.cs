@@ -10,8 +10,10 @@ public sealed class KeyLookupPlanTests(PostgresInTest server)
     public async Task Inserted_rows_are_found_through_the_index_and_EXPLAIN_says_so()
     {
         var sql = server.Sql;
-        await sql.Client.Admin.CreateTopicAsync("ledger", 7, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
-        await sql.RunAsync("CREATE STREAM ledger (id STRING KEY, amount INT) WITH (KAFKA_TOPIC='ledger', VALUE_FORMAT='JSON');");
+        await sql.Client.Admin.CreateTopicAsync(
+            "ledger", 7, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await sql.RunAsync(
+            "CREATE STREAM ledger (id STRING KEY, amount INT) WITH (KAFKA_TOPIC='ledger', VALUE_FORMAT='JSON');");
 
         // The broker refuses a key that is not in the partition of its hash.
         await sql.RunAsync("INSERT INTO ledger VALUES ('a', 1); INSERT INTO ledger VALUES ('', 2);");
@@ -19,17 +21,24 @@ public sealed class KeyLookupPlanTests(PostgresInTest server)
 
         Assert.Equal(["[1]", "[3]"], await sql.QueryAsync("SELECT amount FROM ledger WHERE id = 'a';"));
         Assert.Equal(["8"], await QueryAsync("SELECT sum(amount) FROM ledger WHERE id = $1", ""));
-        Assert.Equal(["2"], await QueryAsync("SELECT count(*) FROM ledger a JOIN ledger b ON a.amount < b.amount WHERE a.id = 'a' AND b.id = 'c'"));
+        Assert.Equal(
+            ["2"],
+            await QueryAsync(
+                "SELECT count(*) FROM ledger a JOIN ledger b ON a.amount < b.amount WHERE a.id = 'a' AND b.id = 'c'"));
 
-        Assert.EndsWith("\nKey index lookup on LEDGER: 2 keys\n", await ExplainAsync("SELECT * FROM ledger WHERE id IN ('a', 'b') AND amount > 1"));
+        Assert.EndsWith(
+            "\nKey index lookup on LEDGER: 2 keys\n",
+            await ExplainAsync("SELECT * FROM ledger WHERE id IN ('a', 'b') AND amount > 1"));
         Assert.DoesNotContain("Key index", await ExplainAsync("SELECT * FROM ledger WHERE id = 'a' OR amount = 1"));
         Assert.DoesNotContain("Key index", await ExplainAsync("SELECT * FROM ledger WHERE id = UUID()"));
         Assert.DoesNotContain("Key index", await ExplainAsync("SELECT * FROM orders WHERE id = 1"));
 
         const string lookup = "As a pull query: Key index lookup on ledger: 1 key";
         Assert.Equal(lookup, (await QueryAsync("EXPLAIN SELECT amount FROM ledger WHERE id = 'a'"))[^1]);
-        Assert.Equal(lookup, (await QueryAsync("EXPLAIN SELECT amount FROM ledger WHERE id = $1 ORDER BY rowoffset", "a"))[^1]);
-        Assert.DoesNotContain("Key index", string.Concat(await QueryAsync("EXPLAIN SELECT city FROM orders WHERE id = 1")));
+        Assert.Equal(
+            lookup, (await QueryAsync("EXPLAIN SELECT amount FROM ledger WHERE id = $1 ORDER BY rowoffset", "a"))[^1]);
+        Assert.DoesNotContain(
+            "Key index", string.Concat(await QueryAsync("EXPLAIN SELECT city FROM orders WHERE id = 1")));
     }
 
     private async Task<string> ExplainAsync(string query) =>

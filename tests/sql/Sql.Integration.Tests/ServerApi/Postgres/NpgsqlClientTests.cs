@@ -26,16 +26,22 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     {
         object[] values =
         [
-            true, (short)-2, int.MinValue, long.MaxValue, 1.5f, double.Epsilon, 0m, -0.00001m, 10000m, 12345678.900m, decimal.MaxValue, "a'ö\\😀", "",
-            new byte[] { 0, 255 }, Guid.NewGuid(), new DateOnly(1969, 12, 31), DateOnly.MaxValue, new TimeOnly(23, 59, 59, 999, 999),
-            new DateTime(1999, 12, 31, 1, 2, 3, 4, 5), new DateTime(2026, 5, 1, 0, 0, 0, DateTimeKind.Utc), TimeSpan.FromMinutes(-1501),
+            true, (short)-2, int.MinValue, long.MaxValue, 1.5f, double.Epsilon, 0m, -0.00001m, 10000m, 12345678.900m,
+            decimal.MaxValue, "a'ö\\😀", "",
+            new byte[] { 0, 255 }, Guid.NewGuid(), new DateOnly(1969, 12, 31), DateOnly.MaxValue,
+            new TimeOnly(23, 59, 59, 999, 999),
+            new DateTime(1999, 12, 31, 1, 2, 3, 4, 5), new DateTime(2026, 5, 1, 0, 0, 0, DateTimeKind.Utc),
+            TimeSpan.FromMinutes(-1501),
             new int?[] { 1, null }, Array.Empty<string>(),
         ];
-        await using var command = server.Source.CreateCommand($"SELECT {string.Join(", ", values.Select((_, index) => $"${index + 1}"))}");
+        await using var command = server.Source.CreateCommand(
+            $"SELECT {string.Join(", ", values.Select((_, index) => $"${index + 1}"))}");
         command.Parameters.AddRange(values.Select(value => new NpgsqlParameter { Value = value }).ToArray());
         await using var reader = await command.ExecuteReaderAsync();
         Assert.True(await reader.ReadAsync());
-        Assert.Equal(values, values.Select((value, at) => (value is int?[]) ? reader.GetFieldValue<int?[]>(at) : reader.GetValue(at)));
+        Assert.Equal(
+            values,
+            values.Select((value, at) => (value is int?[]) ? reader.GetFieldValue<int?[]>(at) : reader.GetValue(at)));
     }
 
     [Fact]
@@ -44,27 +50,41 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
         await server.CreateAsync("written", "id INT KEY, seen TIMESTAMP");
         await using var connection = await server.Source.OpenConnectionAsync();
         await connection.ExecuteAsync("BEGIN; INSERT INTO written VALUES (1); ROLLBACK");
-        Assert.Equal("22012", await GetErrorStateAsync(connection, "INSERT INTO written VALUES (2); INSERT INTO written VALUES (1 / 0)"));
-        Assert.Equal("22012", await GetErrorStateAsync(connection, "INSERT INTO written VALUES (2); SELECT id / 0 FROM orders"));
+        Assert.Equal(
+            "22012",
+            await GetErrorStateAsync(connection, "INSERT INTO written VALUES (2); INSERT INTO written VALUES (1 / 0)"));
+        Assert.Equal(
+            "22012", await GetErrorStateAsync(connection, "INSERT INTO written VALUES (2); SELECT id / 0 FROM orders"));
         Assert.Equal("25006", await GetErrorStateAsync(connection, "BEGIN READ ONLY; INSERT INTO written VALUES (3)"));
         Assert.Equal("25P02", await GetErrorStateAsync(connection, "SELECT 1"));
         await connection.ExecuteAsync("COMMIT");
         await using (var transaction = await connection.BeginTransactionAsync())
         {
-            Assert.Equal(1, await connection.ExecuteAsync("INSERT INTO written (seen, id) VALUES ('2026-05-01 00:00:00.0016', @id)", new { id = 4 }));
+            Assert.Equal(
+                1,
+                await connection.ExecuteAsync(
+                    "INSERT INTO written (seen, id) VALUES ('2026-05-01 00:00:00.0016', @id)", new { id = 4 }));
             await transaction.SaveAsync("one");
             await connection.ExecuteAsync("INSERT INTO written VALUES (5)");
             await transaction.RollbackAsync("one");
-            Assert.Equal(2, await connection.ExecuteAsync("INSERT INTO written SELECT id + 10 FROM orders WHERE city = 'Oslo'"));
+            Assert.Equal(
+                2, await connection.ExecuteAsync("INSERT INTO written SELECT id + 10 FROM orders WHERE city = 'Oslo'"));
             Assert.Empty(await server.Sql.QueryAsync("SELECT * FROM written;"));
             await transaction.CommitAsync();
         }
 
-        Assert.Equal(["""[4,"2026-05-01T00:00:00.002"]""", "[11,null]", "[13,null]"], await server.Sql.QueryAsync("SELECT * FROM written;"));
+        Assert.Equal(
+            ["""[4,"2026-05-01T00:00:00.002"]""", "[11,null]", "[13,null]"],
+            await server.Sql.QueryAsync("SELECT * FROM written;"));
         var earlier = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
-        await connection.ExecuteAsync("INSERT INTO written (id, rowtime) VALUES (6, @at)", new { at = DateTime.UnixEpoch.AddMilliseconds(earlier) });
+        await connection.ExecuteAsync(
+            "INSERT INTO written (id, rowtime) VALUES (6, @at)",
+            new { at = DateTime.UnixEpoch.AddMilliseconds(earlier) });
         Assert.Equal([$"[{earlier}]"], await server.Sql.QueryAsync("SELECT ROWTIME FROM written WHERE id = 6;"));
-        Assert.Equal(7, await connection.ExecuteScalarAsync<int>("INSERT INTO written VALUES (7); SELECT id FROM written WHERE id = 7"));
+        Assert.Equal(
+            7,
+            await connection.ExecuteScalarAsync<int>(
+                "INSERT INTO written VALUES (7); SELECT id FROM written WHERE id = 7"));
     }
 
     [SkippableFact]
@@ -72,9 +92,11 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     {
         Skip.IfNot(TestProfile.IsNightly, "It takes seconds to plan.");
         var sum = string.Concat(Enumerable.Repeat("+1", 300));
-        var chain = string.Concat(Enumerable.Range(0, 240).Select(index => $", q{index + 1} AS (SELECT (SELECT x FROM q{index}){sum} x)"));
+        var chain = string.Concat(
+            Enumerable.Range(0, 240).Select(index => $", q{index + 1} AS (SELECT (SELECT x FROM q{index}){sum} x)"));
         await using var connection = await server.Source.OpenConnectionAsync();
-        var query = $"SELECT * FROM generate_series(1, 1) g, LATERAL (WITH q0 AS (SELECT g x){chain} SELECT x FROM q240) l";
+        var query =
+            $"SELECT * FROM generate_series(1, 1) g, LATERAL (WITH q0 AS (SELECT g x){chain} SELECT x FROM q240) l";
         // Whether they fit depends on the build and on the size of the stack.
         var error = await Record.ExceptionAsync(() => connection.ExecuteAsync(query));
         Assert.True(error is null or PostgresException { SqlState: "54001" }, error?.ToString());
@@ -84,7 +106,8 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     public async Task Arrays_in_the_dialect_of_ksqlDB_may_be_deeply_nested()
     {
         var deep = $"{string.Concat(Enumerable.Repeat("ARRAY[", 40))}id{new string(']', 40)}";
-        Assert.Equal(["[1]"], await server.Sql.QueryAsync($"SELECT ARRAY_LENGTH({deep}) FROM orders WHERE id = 1;").InTime());
+        Assert.Equal(
+            ["[1]"], await server.Sql.QueryAsync($"SELECT ARRAY_LENGTH({deep}) FROM orders WHERE id = 1;").InTime());
     }
 
     [Theory]
@@ -94,11 +117,16 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     [InlineData("repeat('x', 1000000)", "*, *, *, *", 4, "54000")]
     [InlineData("1", "*, *, *, *, *, *, *, *, *, *, *, *, *, *, *, *, *", 3, "54000")]
     [InlineData("repeat('x', 9000000)", "encode(convert_to(x, 'UTF8'), 'hex') x", 1, "54000")]
-    public async Task Values_that_grow_with_each_query_of_a_WITH_end_at_a_limit(string first, string next, int queries, string state)
+    public async Task Values_that_grow_with_each_query_of_a_WITH_end_at_a_limit(
+        string first, string next, int queries, string state)
     {
-        var chain = string.Concat(Enumerable.Range(0, queries).Select(index => $", q{index + 1} AS (SELECT {next} FROM q{index})"));
+        var chain = string.Concat(
+            Enumerable.Range(0, queries).Select(index => $", q{index + 1} AS (SELECT {next} FROM q{index})"));
         await using var connection = await server.Source.OpenConnectionAsync();
-        Assert.Equal(state, await GetErrorStateAsync(connection, $"WITH q0 AS (SELECT {first} x){chain} SELECT count(*) FROM q{queries}"));
+        Assert.Equal(
+            state,
+            await GetErrorStateAsync(
+                connection, $"WITH q0 AS (SELECT {first} x){chain} SELECT count(*) FROM q{queries}"));
     }
 
     [Fact]
@@ -107,9 +135,11 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
         const string Name = "x' OR name <> 'y";
         await server.CreateAsync("news", "id INT KEY, name STRING");
         await using var connection = await server.Source.OpenConnectionAsync();
-        await connection.ExecuteAsync("DECLARE fresh CURSOR WITH HOLD FOR SELECT id FROM news WHERE name = @Name EMIT CHANGES", new { Name });
+        await connection.ExecuteAsync(
+            "DECLARE fresh CURSOR WITH HOLD FOR SELECT id FROM news WHERE name = @Name EMIT CHANGES", new { Name });
         Assert.Empty(await connection.QueryAsync<int>("FETCH 5 FROM fresh WITH (timeout = '1ms')"));
-        await connection.ExecuteAsync("INSERT INTO news VALUES (1, 'tea'), (2, @Name), (3, @Name), (4, @Name)", new { Name });
+        await connection.ExecuteAsync(
+            "INSERT INTO news VALUES (1, 'tea'), (2, @Name), (3, @Name), (4, @Name)", new { Name });
         Assert.Equal([2, 3], await connection.QueryAsync<int>("FETCH 2 FROM fresh"));
         Assert.Equal([4], await connection.QueryAsync<int>("FETCH ALL FROM fresh"));
         await connection.ExecuteAsync("CLOSE fresh");
@@ -121,7 +151,8 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     {
         await using var connection = await server.Source.OpenConnectionAsync();
         await connection.ExecuteAsync("SET auto.offset.reset = 'earliest'");
-        await using (var lines = await connection.BeginTextExportAsync("COPY (SELECT id, city FROM orders EMIT CHANGES) TO STDOUT (FORMAT csv)"))
+        await using (var lines = await connection.BeginTextExportAsync(
+            "COPY (SELECT id, city FROM orders EMIT CHANGES) TO STDOUT (FORMAT csv)"))
         {
             Assert.Equal("1,Oslo", await lines.ReadLineAsync());
             await lines.CancelAsync();
@@ -142,7 +173,8 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
     public async Task A_binary_copy_is_read_value_by_value()
     {
         await using var connection = await server.Source.OpenConnectionAsync();
-        await using var rows = await connection.BeginBinaryExportAsync("COPY orders (city, amount) TO STDOUT (FORMAT BINARY)");
+        await using var rows =
+            await connection.BeginBinaryExportAsync("COPY orders (city, amount) TO STDOUT (FORMAT BINARY)");
         var read = new List<(string, decimal?)>();
         while (await rows.StartRowAsync() > 0)
         {
@@ -177,16 +209,22 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
         await server.CreateAsync("sales", "id INT KEY, city STRING, amount DECIMAL(9, 2), seen TIMESTAMP");
         await using var shop = new Shop(new DbContextOptionsBuilder().UseNpgsql(server.Source).Options);
         var day = new DateTime(2026, 5, 1, 0, 0, 0, DateTimeKind.Utc);
-        shop.AddRange(new Sale(1, "Oslo", 2.5m, day), new Sale(2, "Lima", 1, day.AddDays(1)), new Sale(3, "Oslo", 4, day.AddDays(2)));
+        shop.AddRange(
+            new Sale(1, "Oslo", 2.5m, day),
+            new Sale(2, "Lima", 1, day.AddDays(1)),
+            new Sale(3, "Oslo", 4, day.AddDays(2)));
         Assert.Equal(3, await shop.SaveChangesAsync());
 
         var sales = shop.Set<Sale>().AsNoTracking();
         var cities = new List<string> { "Oslo", "Rome" };
-        var sums = await sales.GroupBy(sale => sale.City).Select(city => new { city.Key, Sum = city.Sum(sale => sale.Amount), Count = city.Count() })
+        var sums = await sales.GroupBy(sale => sale.City)
+            .Select(city => new { city.Key, Sum = city.Sum(sale => sale.Amount), Count = city.Count() })
             .OrderByDescending(city => city.Sum).ToListAsync();
         Assert.Equal([("Oslo", 6.5m, 2), ("Lima", 1m, 1)], sums.Select(city => (city.Key, city.Sum, city.Count)));
         Assert.Equal([2], await sales.OrderBy(sale => sale.Id).Skip(1).Take(1).Select(sale => sale.Id).ToListAsync());
-        Assert.Equal(3, (await sales.SingleAsync(sale => cities.Contains(sale.City) && sale.At > day && sale.At.Year == 2026)).Id);
+        Assert.Equal(
+            3,
+            (await sales.SingleAsync(sale => cities.Contains(sale.City) && sale.At > day && sale.At.Year == 2026)).Id);
         Assert.True(await sales.AnyAsync(sale => EF.Functions.ILike(sale.City, "li%")));
     }
 

@@ -59,7 +59,8 @@ public sealed class PostgresClientTests(PostgresInTest server)
         Assert.EndsWith("|1.3|2026-05-01 12:00:00.001|", lines[0], StringComparison.Ordinal);
         Assert.Equal(
             [
-                "INSERT 0 1", lines[0], "PREPARE", "BEGIN", "A!", "B!", "INSERT 0 2", "ROLLBACK", "ERROR:  22012", "ERROR:  22012", "BEGIN",
+                "INSERT 0 1", lines[0], "PREPARE", "BEGIN", "A!", "B!", "INSERT 0 2", "ROLLBACK", "ERROR:  22012",
+                "ERROR:  22012", "BEGIN",
                 "ERROR:  25006", "ROLLBACK", "1",
             ],
             lines[1..]);
@@ -71,7 +72,8 @@ public sealed class PostgresClientTests(PostgresInTest server)
         Skip.IfNot(TestProfile.IsNightly, "it starts a PostgreSQL server");
         Skip.IfNot(PostgreSqlServer.IsInstalled, "the package postgresql is not installed");
         using var original = new PostgreSqlServer();
-        const string Rows = """(VALUES (1, E'a\tb\\c'), (2, ''), (3, NULL), (4, E'"x",\ny'), (5, '\.'), (6, 'NULL')) v(id, "Name")""";
+        const string Rows =
+            """(VALUES (1, E'a\tb\\c'), (2, ''), (3, NULL), (4, E'"x",\ny'), (5, '\.'), (6, 'NULL')) v(id, "Name")""";
         const string Script = $$"""
             SET TIME ZONE 'UTC';
             ;
@@ -101,15 +103,19 @@ public sealed class PostgresClientTests(PostgresInTest server)
               'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::uuid, NULL::int) TO STDOUT (FORMAT binary);
             """;
         Assert.Equal(
-            (await PostgresInTest.PsqlAsync(original.Port, Script)).Split('\n'), (await PostgresInTest.PsqlAsync(server.Port, Script)).Split('\n'));
+            (await PostgresInTest.PsqlAsync(original.Port, Script)).Split('\n'),
+            (await PostgresInTest.PsqlAsync(server.Port, Script)).Split('\n'));
     }
 
     [SkippableFact]
     public async Task Psycopg_reads_writes_streams_and_cancels()
     {
         Skip.IfNot(TestProfile.IsNightly, "it needs the package python3-psycopg");
-        Skip.IfNot(Directory.Exists("/usr/lib/python3/dist-packages/psycopg"), "the package python3-psycopg is not installed");
-        await server.CreateAsync("python", "id BIGINT KEY, tags ARRAY<STRING>, place STRUCT<x INT, name STRING>, counts MAP<STRING, INT>, born DATE");
+        Skip.IfNot(
+            Directory.Exists("/usr/lib/python3/dist-packages/psycopg"), "the package python3-psycopg is not installed");
+        await server.CreateAsync(
+            "python",
+            "id BIGINT KEY, tags ARRAY<STRING>, place STRUCT<x INT, name STRING>, counts MAP<STRING, INT>, born DATE");
         const string Program = """
             import datetime, decimal, sys, psycopg
             from psycopg.types.json import Jsonb

@@ -4,7 +4,9 @@ using Npgsql;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
 
-/// <summary>One SQL server for all tests of PostgreSQL's clients. It has the stream <c>orders</c>, which no test changes.</summary>
+/// <summary>
+/// One SQL server for all tests of PostgreSQL's clients. It has the stream <c>orders</c>, which no test changes.
+/// </summary>
 public sealed class PostgresInTest : IAsyncLifetime
 {
     public const string Collection = "PostgreSQL's clients";
@@ -13,8 +15,9 @@ public sealed class PostgresInTest : IAsyncLifetime
 
     public int Port { get; private set; }
 
-    public string ConnectionString => $"Host=127.0.0.1;Port={Port};Username=alice;Timeout=180;Command Timeout=180;Cancellation Timeout=180000;"
-        + "GSS Encryption Mode=Disable";
+    public string ConnectionString =>
+        $"Host=127.0.0.1;Port={Port};Username=alice;Timeout=180;Command Timeout=180;Cancellation Timeout=180000;"
+            + "GSS Encryption Mode=Disable";
 
     public NpgsqlDataSource Source { get; private set; } = null!;
 
@@ -46,7 +49,9 @@ public sealed class PostgresInTest : IAsyncLifetime
     /// <summary>Runs a script, and prints errors as their SQLSTATE.</summary>
     public static Task<string> PsqlAsync(int port, string script)
     {
-        Skip.IfNot(File.Exists("/usr/bin/psql") || Environment.GetEnvironmentVariable("CI") is not null, "the package postgresql is not installed");
+        Skip.IfNot(
+            File.Exists("/usr/bin/psql") || Environment.GetEnvironmentVariable("CI") is not null,
+            "the package postgresql is not installed");
         return RunAsync(script, "psql", "-XA", "-v", "VERBOSITY=sqlstate", $"postgresql://postgres@127.0.0.1:{port}");
     }
 
@@ -63,7 +68,8 @@ public sealed class PostgresInTest : IAsyncLifetime
     }
 
     public Task CreateAsync(string stream, string columns) =>
-        Sql.RunAsync($"CREATE STREAM {stream} ({columns}) WITH (KAFKA_TOPIC='{stream}', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        Sql.RunAsync(
+            $"CREATE STREAM {stream} ({columns}) WITH (KAFKA_TOPIC='{stream}', VALUE_FORMAT='JSON', PARTITIONS=1);");
 
     public async Task DisposeAsync()
     {

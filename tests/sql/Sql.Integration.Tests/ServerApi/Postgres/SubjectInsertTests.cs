@@ -16,7 +16,8 @@ public sealed class SubjectInsertTests(BrokerFixture broker) : IClassFixture<Bro
             """));
         await using var postgres = NpgsqlDataSource.Create(
             $"Host=127.0.0.1;Port={sql.ListenForPostgres()};Username=alice;Timeout=180;Command Timeout=180;GSS Encryption Mode=Disable");
-        Task InsertAsync(string row) => postgres.CreateCommand($"INSERT INTO orders VALUES {row}").ExecuteNonQueryAsync();
+        Task InsertAsync(string row) =>
+            postgres.CreateCommand($"INSERT INTO orders VALUES {row}").ExecuteNonQueryAsync();
 
         await sql.RunAsync("""
             CREATE STREAM orders WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='AVRO', PARTITIONS=1);
@@ -25,12 +26,18 @@ public sealed class SubjectInsertTests(BrokerFixture broker) : IClassFixture<Bro
             INSERT INTO orders (order_id, colour) VALUES (1, 'RED');
             INSERT INTO plain VALUES (2, 'BLUE');
             """);
-        await sql.SendAsync(HttpMethod.Post, "/inserts-stream", "{\"target\":\"orders\"}\n{\"order_id\":3,\"colour\":\"RED\"}\n");
+        await sql.SendAsync(
+            HttpMethod.Post, "/inserts-stream", "{\"target\":\"orders\"}\n{\"order_id\":3,\"colour\":\"RED\"}\n");
         await InsertAsync("(4, 'BLUE')");
         var refused = await Assert.ThrowsAsync<PostgresException>(() => InsertAsync("(5, 'PINK')"));
 
         Assert.Contains("colour: PINK is no value", refused.MessageText, StringComparison.Ordinal);
-        await sql.WhenRowsAsync("SELECT * FROM orders ORDER BY order_id;", """[1,"RED"]""", """[2,"BLUE"]""", """[3,"RED"]""", """[4,"BLUE"]""");
+        await sql.WhenRowsAsync(
+            "SELECT * FROM orders ORDER BY order_id;",
+            """[1,"RED"]""",
+            """[2,"BLUE"]""",
+            """[3,"RED"]""",
+            """[4,"BLUE"]""");
         Assert.Equal(registered.Id, (await sql.Schemas.GetVersionAsync("orders-value")).Id);
     }
 }

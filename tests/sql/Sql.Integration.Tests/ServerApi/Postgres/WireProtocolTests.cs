@@ -67,7 +67,8 @@ public sealed class WireProtocolTests(PostgresInTest server)
     public async Task Sessions_share_one_limit_for_what_they_keep_and_give_it_back_when_they_end()
     {
         var memory = new ServiceMemory(maxBytes: 100);
-        ClientSession Open() => new(null!, new UserPermissions(null), 1, "alice", new Dictionary<string, string>(), memory);
+        ClientSession Open() =>
+            new(null!, new UserPermissions(null), 1, "alice", new Dictionary<string, string>(), memory);
         await using var second = Open();
         await using (var first = Open())
         {
@@ -115,7 +116,10 @@ public sealed class WireProtocolTests(PostgresInTest server)
                 while (responses is not [.., "Z"])
                 {
                     var message = await Message.ReadAsync(stream, int.MaxValue, deadline);
-                    responses.Add(message.Type == 'E' ? Encoding.UTF8.GetString(message.ReadRemainingBytes().Span).Split('\0')[2][1..] : message.Type.ToString());
+                    responses.Add(
+                        message.Type == 'E'
+                            ? Encoding.UTF8.GetString(message.ReadRemainingBytes().Span).Split('\0')[2][1..]
+                            : message.Type.ToString());
                 }
             }
             catch (EndOfStreamException)

@@ -24,11 +24,13 @@ public sealed class CompactedSourceTests : IAsyncLifetime
     {
         string[] arguments =
         [
-            "--sql-listen", "127.0.0.1:0", "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
+            "--sql-listen", "127.0.0.1:0", "--set",
+            $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
             "--set", "log.cleaner.backoff.ms=20", "--set", "allow.everyone.if.no.acl.found=true",
             "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         ];
-        _cluster = await InProcessCluster.StartedAsync([new SchemasModule(), new SqlModule()], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
+        _cluster = await InProcessCluster.StartedAsync(
+            [new SchemasModule(), new SqlModule()], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
         _client = _cluster[1].CreateClient();
         _sql = new SqlClient(_cluster[1].AddressOf(SqlModule.Port)!.Authority);
     }
@@ -44,10 +46,12 @@ public sealed class CompactedSourceTests : IAsyncLifetime
     [Theory]
     [InlineData(AclPermission.Allow)]
     [InlineData(AclPermission.Deny)]
-    public async Task A_view_that_was_paused_while_a_tombstone_came_and_went_loses_the_row(AclPermission toPurgedOffsets)
+    public async Task A_view_that_was_paused_while_a_tombstone_came_and_went_loses_the_row(
+        AclPermission toPurgedOffsets)
     {
         var all = new AclRule(AclResourceType.Cluster, "kafka-cluster", "Service:sql", AclOperation.All);
-        (await _client.Admin.CreateAclsAsync([all, all with { Operation = AclOperation.ClusterAction, Permission = toPurgedOffsets }]))
+        (await _client.Admin.CreateAclsAsync(
+            [all, all with { Operation = AclOperation.ClusterAction, Permission = toPurgedOffsets }]))
             .ThrowIfFailed();
         await CreateTopicAsync("compact");
         await WriteAsync("tea", 1);
@@ -59,8 +63,11 @@ public sealed class CompactedSourceTests : IAsyncLifetime
             REFRESH MATERIALIZED VIEW total;
             PAUSE ALL;
             """);
-        var group = (await _client.Admin.ListGroupsAsync()).Single(found => found.Id.Contains("TOTAL", StringComparison.Ordinal)).Id;
-        await Wait.WhenAsync(_cluster.NextChange, () => _client.Admin.DescribeGroupAsync(group), found => found.Members.Count == 0);
+        var group = (await _client.Admin.ListGroupsAsync())
+            .Single(found => found.Id.Contains("TOTAL", StringComparison.Ordinal))
+            .Id;
+        await Wait.WhenAsync(
+            _cluster.NextChange, () => _client.Admin.DescribeGroupAsync(group), found => found.Members.Count == 0);
         Assert.Equal(111, await QueryNumberAsync("SELECT n FROM total"));
 
         await WriteAsync("milk", null);
@@ -79,9 +86,15 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         await WriteAsync("milk", 1);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Topic).ToTable("rows").ToStream().To("copy");
-        var options = new StreamsOptions { ExactlyOnce = true, MaxWaitingRecords = 1, Tables = new[] { "rows" }.ToLookup(_ => Topic) };
+        var options = new StreamsOptions
+        {
+            ExactlyOnce = true,
+            MaxWaitingRecords = 1,
+            Tables = new[] { "rows" }.ToLookup(_ => Topic),
+        };
         await using var application = builder.Start(_client, "lagging", options);
-        await Wait.WhenAsync(_cluster.NextChange, () => _client.Admin.ListGroupOffsetsAsync("lagging"), offsets => offsets.Count > 0);
+        await Wait.WhenAsync(
+            _cluster.NextChange, () => _client.Admin.ListGroupOffsetsAsync("lagging"), offsets => offsets.Count > 0);
 
         // The paused task stops its fetches as soon as a record waits.
         await application.PauseAsync();
@@ -92,7 +105,8 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         await WriteAsync("last", 1);
         application.Resume();
 
-        await using var consumer = _client.CreateConsumer<string, string>(options: new ConsumerOptions { ReadCommitted = true });
+        await using var consumer = _client.CreateConsumer<string, string>(
+            options: new ConsumerOptions { ReadCommitted = true });
         var copied = await ReadAsync(consumer, "copy", record => record.Key == "last");
         Assert.Null(copied.Last(record => record.Key == "milk").Value);
     }
@@ -102,8 +116,10 @@ public sealed class CompactedSourceTests : IAsyncLifetime
     {
         const int count = 5000;
         await CreateTopicAsync("delete");
-        await Task.WhenAll(Enumerable.Range(0, count).Select(_ => _client.SendAsync(Topic, "tea", "{}", timestamp: _time).AsTask()));
-        await _sql.ExecuteAsync("CREATE STREAM stock (item STRING KEY, n INT) WITH (KAFKA_TOPIC='stock', VALUE_FORMAT='JSON');");
+        await Task.WhenAll(
+            Enumerable.Range(0, count).Select(_ => _client.SendAsync(Topic, "tea", "{}", timestamp: _time).AsTask()));
+        await _sql.ExecuteAsync(
+            "CREATE STREAM stock (item STRING KEY, n INT) WITH (KAFKA_TOPIC='stock', VALUE_FORMAT='JSON');");
         const string query = "SELECT count(*) FROM stock WHERE item = 'tea' OR n > 0";
         Assert.Equal(count, await QueryNumberAsync(query));
 
@@ -134,25 +150,31 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         return records;
     }
 
-    private Task CreateTopicAsync(string policy) => _client.Admin.CreateTopicAsync(Topic, 1, configs: new Dictionary<string, string>
-    {
-        ["cleanup.policy"] = policy,
-        ["delete.retention.ms"] = "0",
-        ["segment.ms"] = "1",
-        ["min.cleanable.dirty.ratio"] = "0",
-    });
+    private Task CreateTopicAsync(string policy) =>
+        _client.Admin.CreateTopicAsync(Topic, 1, configs: new Dictionary<string, string>
+        {
+            ["cleanup.policy"] = policy,
+            ["delete.retention.ms"] = "0",
+            ["segment.ms"] = "1",
+            ["min.cleanable.dirty.ratio"] = "0",
+        });
 
-    /// <summary>Each record is more than <c>segment.ms</c> later than the one before, so it closes a segment and gives the cleaner work.</summary>
+    /// <summary>
+    /// Each record is more than <c>segment.ms</c> later than the one before, so it closes a segment and gives the
+    /// cleaner work.
+    /// </summary>
     private async Task<long> WriteAsync(string key, int? number)
     {
         _time = _time.AddMilliseconds(2);
-        return (await _client.SendAsync(Topic, key, number is null ? null : $$"""{"n":{{number}}}""", timestamp: _time)).Offset;
+        return (await _client.SendAsync(Topic, key, number is null ? null : $$"""{"n":{{number}}}""", timestamp: _time))
+            .Offset;
     }
 
     private Task UntilRemovedAsync(string key) => Wait.UntilAsync(async () =>
     {
         var last = await WriteAsync(Filler, 0);
-        await using var consumer = _client.CreateConsumer<string, string>(options: new ConsumerOptions { OffsetReset = OffsetReset.Earliest });
+        await using var consumer = _client.CreateConsumer<string, string>(
+            options: new ConsumerOptions { OffsetReset = OffsetReset.Earliest });
         return !(await ReadAsync(consumer, Topic, record => record.Offset == last)).Exists(record => record.Key == key);
     });
 

@@ -12,16 +12,21 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Views;
 public sealed class MaterializedViewTests(PostgresInTest server)
 {
     [Theory]
-    [InlineData("exact", "SELECT k, avg(d) AS mean, sum(d) AS total, max(seen) + interval '1 microsecond' AS last FROM {0} GROUP BY k")]
-    [InlineData("types", "SELECT seen::timestamptz - interval '7 microseconds' AS at, seen - '2020-01-01' AS age, 'NaN'::float8 AS nan, "
-        + "ARRAY[d / 3, NULL] AS parts, to_jsonb(k) AS doc, 1::smallint AS small, 'infinity'::timestamp AS never FROM {0}")]
+    [InlineData(
+        "exact",
+        "SELECT k, avg(d) AS mean, sum(d) AS total, max(seen) + interval '1 microsecond' AS last FROM {0} GROUP BY k")]
+    [InlineData(
+        "types",
+        "SELECT seen::timestamptz - interval '7 microseconds' AS at, seen - '2020-01-01' AS age, 'NaN'::float8 AS nan, "
+            + "ARRAY[d / 3, NULL] AS parts, to_jsonb(k) AS doc, 1::smallint AS small, 'infinity'::timestamp AS never FROM {0}")]
     [InlineData("keys", "SELECT d / 3 AS third, count(*) AS n FROM {0} GROUP BY 1")]
     [InlineData("bag", "SELECT count(*) AS n FROM {0} GROUP BY seen")]
     public async Task A_view_and_a_view_of_it_have_the_types_and_values_of_the_query(string name, string query)
     {
         await server.CreateAsync($"{name}_in", "k STRING, d DECIMAL(9, 2), seen TIMESTAMP");
         query = string.Format(null, query, $"{name}_in");
-        await RunAsync($"INSERT INTO {name}_in VALUES ('a', 1.10, '2026-01-01'), ('a', 2.25, '2026-01-02'), (NULL, NULL, NULL)");
+        await RunAsync(
+            $"INSERT INTO {name}_in VALUES ('a', 1.10, '2026-01-01'), ('a', 2.25, '2026-01-02'), (NULL, NULL, NULL)");
         await RunAsync($"CREATE MATERIALIZED VIEW {name}_1 AS {query}");
         await RunAsync($"CREATE MATERIALIZED VIEW {name}_2 AS SELECT * FROM {name}_1");
         await RunAsync($"INSERT INTO {name}_in VALUES ('b', 6, '2026-01-03 00:00:00.123'), ('a', 1.10, '2026-01-01')");
@@ -44,11 +49,14 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         await RunAsync("INSERT INTO again VALUES (5), (6)");
         await RunAsync("CREATE MATERIALIZED VIEW again_copy AS SELECT * FROM again_total");
 
-        Assert.Contains("takes no INSERT", await RejectAsync("INSERT INTO again_total VALUES (1)"), StringComparison.Ordinal);
+        Assert.Contains(
+            "takes no INSERT", await RejectAsync("INSERT INTO again_total VALUES (1)"), StringComparison.Ordinal);
         Assert.Equal(
             ["n integer", "0"],
-            await RunAsync("SELECT has_table_privilege('again_total', 'INSERT')::int + pg_relation_is_updatable('again_total', false) AS n"));
-        Assert.Contains("[AGAIN_COPY]", await RejectAsync("DROP MATERIALIZED VIEW again_total"), StringComparison.Ordinal);
+            await RunAsync(
+                "SELECT has_table_privilege('again_total', 'INSERT')::int + pg_relation_is_updatable('again_total', false) AS n"));
+        Assert.Contains(
+            "[AGAIN_COPY]", await RejectAsync("DROP MATERIALIZED VIEW again_total"), StringComparison.Ordinal);
         await RunAsync("DROP MATERIALIZED VIEW again_copy");
         await RunAsync("DROP MATERIALIZED VIEW again_total");
         Assert.DoesNotContain(await server.Sql.Client.Admin.ListTopicsAsync(), topic => topic.Name == "again-out");
@@ -56,13 +64,16 @@ public sealed class MaterializedViewTests(PostgresInTest server)
             () => server.Sql.Client.Admin.ListTopicsAsync(),
             topics => !topics.Any(topic => topic.Name.Contains("_AGAIN_", StringComparison.Ordinal)));
 
-        const string Create = "CREATE MATERIALIZED VIEW again_total WITH (kafka_topic = 'again-out') AS SELECT sum(n) FROM again;";
+        const string Create =
+            "CREATE MATERIALIZED VIEW again_total WITH (kafka_topic = 'again-out') AS SELECT sum(n) FROM again;";
         await server.Sql.RunAsync($"{Create} REFRESH MATERIALIZED VIEW again_total;");
         Assert.Equal(["[11]"], await server.Sql.QueryAsync("SELECT * FROM again_total;"));
-        Assert.Contains("Use DROP MATERIALIZED VIEW", await RejectAsync("DROP TABLE again_total"), StringComparison.Ordinal);
+        Assert.Contains(
+            "Use DROP MATERIALIZED VIEW", await RejectAsync("DROP TABLE again_total"), StringComparison.Ordinal);
         await server.Sql.RunAsync("DROP MATERIALIZED VIEW again_total; DROP STREAM again;");
         await server.CreateAsync("again_other", "n INT");
-        var onRecords = "CREATE MATERIALIZED VIEW again_total WITH (kafka_topic = 'again') AS SELECT sum(n) FROM again_other";
+        var onRecords =
+            "CREATE MATERIALIZED VIEW again_total WITH (kafka_topic = 'again') AS SELECT sum(n) FROM again_other";
         Assert.Contains("already has records", await RejectAsync(onRecords), StringComparison.Ordinal);
     }
 
@@ -72,12 +83,16 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         await server.CreateAsync("zoned", "n INT");
         await RunAsync("INSERT INTO zoned (rowtime, n) VALUES (date_trunc('day', now()) - interval '1 hour', 1)");
         await RunAsync(
-            "SET TIME ZONE 'Asia/Tokyo'", "CREATE MATERIALIZED VIEW zoned_hours AS SELECT extract(hour FROM rowtime)::int AS h FROM zoned");
+            "SET TIME ZONE 'Asia/Tokyo'",
+            "CREATE MATERIALIZED VIEW zoned_hours AS SELECT extract(hour FROM rowtime)::int AS h FROM zoned");
         await RunAsync("REFRESH MATERIALIZED VIEW zoned_hours");
         Assert.Equal(["h integer", "8"], await RunAsync("SELECT * FROM zoned_hours"));
 
         var described = (await server.Sql.RunAsync("DESCRIBE zoned_hours;"))[0]!["sourceDescription"]!;
-        Assert.Contains("zoned_hours WITH (time_zone = 'Asia/Tokyo') AS", (string?)described["statement"], StringComparison.Ordinal);
+        Assert.Contains(
+            "zoned_hours WITH (time_zone = 'Asia/Tokyo') AS",
+            (string?)described["statement"],
+            StringComparison.Ordinal);
         var settings = await server.Sql.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("ZONED_HOURS"));
         Assert.Equal("-1", settings["retention.ms"].Value);
     }
@@ -136,7 +151,8 @@ public sealed class MaterializedViewTests(PostgresInTest server)
 
         await using var connection = await server.Source.OpenConnectionAsync();
         await RunAsync(connection, Earliest);
-        await using var command = new NpgsqlCommand("SELECT amount::numeric / 3 FROM orders WHERE id = $1 EMIT CHANGES LIMIT 1", connection);
+        await using var command =
+            new NpgsqlCommand("SELECT amount::numeric / 3 FROM orders WHERE id = $1 EMIT CHANGES LIMIT 1", connection);
         command.Parameters.Add(new() { Value = 2 });
         Assert.Equal(2.3333333333333333m, await command.ExecuteScalarAsync());
 
@@ -155,11 +171,14 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         await using var command = new NpgsqlCommand(statement, connection) { AllResultTypesAreUnknown = true };
         await using var reader = await command.ExecuteReaderAsync(Wait.Token());
         var columns = Enumerable.Range(0, reader.FieldCount).ToList();
-        var header = string.Join('|', columns.Select(column => $"{reader.GetName(column)} {reader.GetPostgresType(column).DisplayName}"));
+        var header = string.Join(
+            '|', columns.Select(column => $"{reader.GetName(column)} {reader.GetPostgresType(column).DisplayName}"));
         var rows = new List<string>();
         while (await reader.ReadAsync(Wait.Token()))
         {
-            rows.Add(string.Join('|', columns.Select(column => reader.IsDBNull(column) ? "NULL" : reader.GetString(column))));
+            rows.Add(
+                string.Join(
+                    '|', columns.Select(column => reader.IsDBNull(column) ? "NULL" : reader.GetString(column))));
         }
 
         return [header, .. rows.Order(StringComparer.Ordinal)];
@@ -178,5 +197,6 @@ public sealed class MaterializedViewTests(PostgresInTest server)
         return result;
     }
 
-    private async Task<string> RejectAsync(string statement) => (await Assert.ThrowsAsync<PostgresException>(() => RunAsync(statement))).MessageText;
+    private async Task<string> RejectAsync(string statement) =>
+        (await Assert.ThrowsAsync<PostgresException>(() => RunAsync(statement))).MessageText;
 }

@@ -6,7 +6,9 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Views;
 
-/// <summary>A view needs Read on all that its query reads, at any depth, and the rights to create and write its topic.</summary>
+/// <summary>
+/// A view needs Read on all that its query reads, at any depth, and the rights to create and write its topic.
+/// </summary>
 public sealed class ViewAuthorizationTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
@@ -22,18 +24,26 @@ public sealed class ViewAuthorizationTests(BrokerFixture broker) : IClassFixture
         var bob = new UserPermissions(new HttpCaller(Principal.User("bob"), "127.0.0.1", new OwnTopics()));
         var none = new Dictionary<string, string>();
 
-        foreach (var query in new[] { "SELECT n FROM mine WHERE n IN (SELECT n FROM secret)", "SELECT wrong::text FROM secret" })
+        foreach (var query in new[]
         {
-            await AssertDeniedAsync("Read", () => SubmitAsync($"CREATE MATERIALIZED VIEW v WITH (kafka_topic = 'bob_v') AS {query}"));
+            "SELECT n FROM mine WHERE n IN (SELECT n FROM secret)",
+            "SELECT wrong::text FROM secret",
+        })
+        {
+            await AssertDeniedAsync(
+                "Read", () => SubmitAsync($"CREATE MATERIALIZED VIEW v WITH (kafka_topic = 'bob_v') AS {query}"));
             await AssertDeniedAsync("Read", () => SubmitAsync($"CREATE TABLE v WITH (KAFKA_TOPIC='bob_v') AS {query}"));
-            await AssertDeniedAsync("Read", () => node.QueryAsync((Select)node.Engine.Parse($"{query} EMIT CHANGES")[0], none, bob, default));
+            await AssertDeniedAsync(
+                "Read",
+                () => node.QueryAsync((Select)node.Engine.Parse($"{query} EMIT CHANGES")[0], none, bob, default));
         }
 
         await AssertDeniedAsync("Write", () => SubmitAsync("CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM mine"));
         await AssertDeniedAsync("Delete", () => SubmitAsync("DROP MATERIALIZED VIEW shared"));
         await SubmitAsync("CREATE MATERIALIZED VIEW v WITH (kafka_topic = 'bob_v') AS SELECT count(*) FROM mine");
 
-        var explained = await node.RespondAsync(new Explain(node.Engine.Queries[0].Id, null), new Session([], []), bob, default);
+        var explained =
+            await node.RespondAsync(new Explain(node.Engine.Queries[0].Id, null), new Session([], []), bob, default);
         var description = Assert.IsType<QueryDescriptionEntity>(explained).QueryDescription;
         Assert.Equal("", description.StatementText + description.ExecutionPlan + description.Topology);
         Assert.Equal("", bob.FilterVisible(node.Engine.Catalog).Find("SHARED").View!.Text);
@@ -42,7 +52,10 @@ public sealed class ViewAuthorizationTests(BrokerFixture broker) : IClassFixture
     }
 
     private static async Task AssertDeniedAsync(string operation, Func<Task> run) =>
-        Assert.Contains($"denied to {operation}", (await Assert.ThrowsAsync<RejectedException>(run)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"denied to {operation}",
+            (await Assert.ThrowsAsync<RejectedException>(run)).Message,
+            StringComparison.Ordinal);
 
     /// <summary>Allows all but Delete on the topics whose names begin with bob.</summary>
     private sealed class OwnTopics : IAuthorizer

@@ -33,17 +33,24 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
 
             // psql keeps the rows of COPY in a buffer unless that is turned off.
             using var psql = new RunningProgram(
-                "stdbuf", "-oL", "psql", "-X", "-c", "COPY (SELECT * FROM best EMIT CHANGES) TO STDOUT", $"postgresql://postgres@127.0.0.1:{port}");
+                "stdbuf", "-oL", "psql", "-X", "-c", "COPY (SELECT * FROM best EMIT CHANGES) TO STDOUT",
+                $"postgresql://postgres@127.0.0.1:{port}");
             var written = points[..(300 * (start + 1))];
             await Task.WhenAll(written[^300..].Select(score =>
-                sql.Client.SendAsync("scores", $"{score}", $$"""{"game":{{score % 5}},"points":{{score}}}""").AsTask()));
+                sql.Client.SendAsync("scores", $"{score}", $$"""{"game":{{score % 5}},"points":{{score}}}""")
+                    .AsTask()));
 
             var expected = written.GroupBy(score => score % 5)
-                .SelectMany(game => game.OrderDescending().Take(3).Select((score, index) => $"{game.Key}\t{index + 1}\t{score}")).ToHashSet();
+                .SelectMany(
+                    game => game.OrderDescending()
+                        .Take(3)
+                        .Select((score, index) => $"{game.Key}\t{index + 1}\t{score}"))
+                .ToHashSet();
             psql.AwaitOutput(() => expected.SetEquals(ApplyChanges(psql.Output)));
             Assert.Equal(
                 await PostgresInTest.PsqlAsync(port, $"{TopThree} ORDER BY 1, 2;"),
-                await PostgresInTest.PsqlAsync(port, "\\set QUIET on\nREFRESH MATERIALIZED VIEW best; SELECT * FROM best ORDER BY 1, 2;"));
+                await PostgresInTest.PsqlAsync(
+                    port, "\\set QUIET on\nREFRESH MATERIALIZED VIEW best; SELECT * FROM best ORDER BY 1, 2;"));
         }
     }
 
@@ -72,7 +79,9 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
         else if (lost == "state")
         {
             await admin.DeleteTopicAsync((await admin.ListTopicsAsync()).Select(topic => topic.Name)
-                .First(name => name.StartsWith(group, StringComparison.Ordinal) && name.EndsWith("-changelog", StringComparison.Ordinal)));
+                .First(
+                    name => name.StartsWith(group, StringComparison.Ordinal)
+                        && name.EndsWith("-changelog", StringComparison.Ordinal)));
         }
         else
         {
@@ -83,7 +92,10 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
         await sql.RunAsync("RESUME ALL; INSERT INTO s VALUES (1);");
         var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
         Assert.Contains(reason, failures.Values.Single().ErrorMessage, StringComparison.Ordinal);
-        Assert.Contains("has failed", (string?)(await sql.RejectAsync("REFRESH MATERIALIZED VIEW v;", 40001))["message"], StringComparison.Ordinal);
+        Assert.Contains(
+            "has failed",
+            (string?)(await sql.RejectAsync("REFRESH MATERIALIZED VIEW v;", 40001))["message"],
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -98,12 +110,14 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
                     CREATE STREAM s (k INT) WITH (KAFKA_TOPIC='filed_in', VALUE_FORMAT='JSON', PARTITIONS=1);
                     CREATE MATERIALIZED VIEW v WITH (kafka_topic = 'filed_out') AS SELECT {call}(k) AS n FROM s;
                     """);
-                await using var sql = await SqlInTest.StartAsync(broker, "filed_", SqlInTest.Defaults with { QueriesFile = file });
+                await using var sql =
+                    await SqlInTest.StartAsync(broker, "filed_", SqlInTest.Defaults with { QueriesFile = file });
                 var node = await sql.NodeAsync();
                 if (call == "sum")
                 {
                     var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
-                    Assert.Contains("its topic has rows", failures.Values.Single().ErrorMessage, StringComparison.Ordinal);
+                    Assert.Contains(
+                        "its topic has rows", failures.Values.Single().ErrorMessage, StringComparison.Ordinal);
                     break;
                 }
 
@@ -117,7 +131,9 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
         }
     }
 
-    /// <summary>The rows that a client has after these changes, whether they are upserts by game and place, or have ROWDIFF.</summary>
+    /// <summary>
+    /// The rows that a client has after these changes, whether they are upserts by game and place, or have ROWDIFF.
+    /// </summary>
     private static IEnumerable<string> ApplyChanges(string changes)
     {
         var rows = changes.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split('\t')).ToList();

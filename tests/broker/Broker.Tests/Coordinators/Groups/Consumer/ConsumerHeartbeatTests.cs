@@ -10,7 +10,10 @@ public sealed class ConsumerHeartbeatTests
 {
     private static readonly ConsumerGroupSettings AtOnce = new() { AssignmentInterval = new(0, 0, 15_000) };
 
-    private readonly GroupHarness _harness = new(new GroupSettings { Consumer = AtOnce }) { Cluster = TestCluster.With(("a", 4), ("b", 2)) };
+    private readonly GroupHarness _harness = new(new GroupSettings { Consumer = AtOnce })
+    {
+        Cluster = TestCluster.With(("a", 4), ("b", 2)),
+    };
 
     [Fact]
     public void A_lone_consumer_has_all_partitions_with_its_first_heartbeat()
@@ -24,7 +27,10 @@ public sealed class ConsumerHeartbeatTests
     [Fact]
     public void A_broker_that_does_not_name_the_protocol_refuses_it()
     {
-        var harness = new GroupHarness(new GroupSettings { Consumer = AtOnce with { IsServed = false } }) { Cluster = _harness.Cluster };
+        var harness = new GroupHarness(new GroupSettings { Consumer = AtOnce with { IsServed = false } })
+        {
+            Cluster = _harness.Cluster,
+        };
         Assert.Equal(ErrorCode.UnsupportedVersion, new SimulatedConsumer(harness, "group", "m1").Heartbeat().ErrorCode);
     }
 
@@ -57,11 +63,19 @@ public sealed class ConsumerHeartbeatTests
 
         consumers.Add(Consumer("m100"));
         var heldAtLeast = consumers.ToDictionary(consumer => consumer.Id, consumer => consumer.Owned.Count);
-        Settle(consumers, () => consumers.ForEach(consumer => heldAtLeast[consumer.Id] = Math.Min(heldAtLeast[consumer.Id], consumer.Owned.Count)));
+        Settle(
+            consumers,
+            () => consumers.ForEach(
+                consumer => heldAtLeast[consumer.Id] = Math.Min(heldAtLeast[consumer.Id], consumer.Owned.Count)));
 
         Assert.Equal(9, consumers[^1].Owned.Count);
-        Assert.Equal(9, before.Sum(member => member.Value.Except(consumers.Single(consumer => consumer.Id == member.Key).Owned).Count()));
-        Assert.All(consumers.SkipLast(1), consumer => Assert.True(heldAtLeast[consumer.Id] >= 9, $"{consumer.Id} had to stop."));
+        Assert.Equal(
+            9,
+            before.Sum(
+                member => member.Value.Except(consumers.Single(consumer => consumer.Id == member.Key).Owned).Count()));
+        Assert.All(
+            consumers.SkipLast(1),
+            consumer => Assert.True(heldAtLeast[consumer.Id] >= 9, $"{consumer.Id} had to stop."));
     }
 
     [Fact]
@@ -152,7 +166,9 @@ public sealed class ConsumerHeartbeatTests
         var consumer = Consumer("m1");
         consumer.Topics = [];
         consumer.Pattern = pattern;
-        Assert.Equal([TestCluster.IdOf(matching)], consumer.Heartbeat().Assignment!.TopicPartitions.Select(topic => topic.TopicId));
+        Assert.Equal(
+            [TestCluster.IdOf(matching)],
+            consumer.Heartbeat().Assignment!.TopicPartitions.Select(topic => topic.TopicId));
     }
 
     [Theory]
@@ -212,12 +228,21 @@ public sealed class ConsumerHeartbeatTests
     {
         var consumer = Consumer("m1");
         consumer.Heartbeat();
-        var listed = Assert.Single(_harness.Send(new ListGroupsRequest { TypesFilter = ["consumer"] }, 5).Respond<ListGroupsResponse>().Groups);
-        Assert.Equal(("group", "consumer", "Stable", "consumer"), (listed.GroupId, listed.ProtocolType, listed.GroupState, listed.GroupType));
+        var listed = Assert.Single(
+            _harness.Send(new ListGroupsRequest { TypesFilter = ["consumer"] }, 5)
+                .Respond<ListGroupsResponse>()
+                .Groups);
+        Assert.Equal(
+            ("group", "consumer", "Stable", "consumer"),
+            (listed.GroupId, listed.ProtocolType, listed.GroupState, listed.GroupType));
 
         var described = Assert.Single(
-            _harness.Send(new ConsumerGroupDescribeRequest { GroupIds = ["group"] }, 1).Respond<ConsumerGroupDescribeResponse>().Groups);
-        Assert.Equal(("Stable", 2, 2, "uniform"), (described.GroupState, described.GroupEpoch, described.AssignmentEpoch, described.AssignorName));
+            _harness.Send(new ConsumerGroupDescribeRequest { GroupIds = ["group"] }, 1)
+                .Respond<ConsumerGroupDescribeResponse>()
+                .Groups);
+        Assert.Equal(
+            ("Stable", 2, 2, "uniform"),
+            (described.GroupState, described.GroupEpoch, described.AssignmentEpoch, described.AssignorName));
         Assert.Equal("a", Assert.Single(Assert.Single(described.Members).Assignment.TopicPartitions).TopicName);
 
         Assert.Equal(ErrorCode.NonEmptyGroup, DeleteGroup());
@@ -227,7 +252,10 @@ public sealed class ConsumerHeartbeatTests
     }
 
     private ErrorCode DeleteGroup() =>
-        Assert.Single(_harness.Send(new DeleteGroupsRequest { GroupsNames = ["group"] }, 2).Respond<DeleteGroupsResponse>().Results).ErrorCode;
+        Assert.Single(
+            _harness.Send(new DeleteGroupsRequest { GroupsNames = ["group"] }, 2)
+                .Respond<DeleteGroupsResponse>()
+                .Results).ErrorCode;
 
     private SimulatedConsumer Consumer(string id, string? instanceId = null) => new(_harness, "group", id, instanceId);
 

@@ -6,8 +6,8 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
 
 /// <summary>
-/// Groups change their protocol while members run: a classic consumer goes on in a group of the newer protocol, and stays when that one's members are
-/// gone.
+/// Groups change their protocol while members run: a classic consumer goes on in a group of the newer protocol, and
+/// stays when that one's members are gone.
 /// </summary>
 public sealed class MigrationTests
 {
@@ -38,7 +38,8 @@ public sealed class MigrationTests
 
         var consumer = new SimulatedConsumer(harness, "group", "new");
         Assert.Empty(consumer.Heartbeat().Assignment!.TopicPartitions);
-        Assert.Equal(("consumer", GroupState.Reconciling), (ListSingleGroup(harness).GroupType, harness.Group("group").State));
+        Assert.Equal(
+            ("consumer", GroupState.Reconciling), (ListSingleGroup(harness).GroupType, harness.Group("group").State));
 
         // The classic member learns of it, gives up what it is not to have, and joins again for the rest.
         Assert.Equal(ErrorCode.RebalanceInProgress, Heartbeat(harness));
@@ -139,7 +140,9 @@ public sealed class MigrationTests
             GenerationId = _generation,
             ProtocolType = "consumer",
             ProtocolName = "cooperative-sticky",
-            Assignments = joined.Leader == _classicId ? [new() { MemberId = _classicId, Assignment = Assignment(assigns!) }] : [],
+            Assignments = joined.Leader == _classicId
+                ? [new() { MemberId = _classicId, Assignment = Assignment(assigns!) }]
+                : [],
         }, 5).Respond<SyncGroupResponse>();
         Assert.Equal(ErrorCode.None, synced.ErrorCode);
         Assert.True(ConsumerProtocolAssignment.TryRead(synced.Assignment[2..], 1, out var assignment));
@@ -156,6 +159,11 @@ public sealed class MigrationTests
         [
             0,
             1,
-            .. GroupHarness.Encode(new ConsumerProtocolAssignment { AssignedPartitions = [new() { Topic = "a", Partitions = [.. partitions] }] }, 1)
+            .. GroupHarness.Encode(
+                new ConsumerProtocolAssignment
+                {
+                    AssignedPartitions = [new() { Topic = "a", Partitions = [.. partitions] }],
+                },
+                1)
         ];
 }

@@ -8,7 +8,9 @@ namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
 /// Consumers join, leave, crash and lose responses at random, while topics grow and coordinators fail over.
 /// A failure names its seed.
 /// </summary>
-/// <remarks>The harness replays each record into a second coordinator, which must agree with the first after each step.</remarks>
+/// <remarks>
+/// The harness replays each record into a second coordinator, which must agree with the first after each step.
+/// </remarks>
 [Trait("Set", "Full")]
 public sealed class RandomizedConsumerGroupTests
 {
@@ -33,7 +35,9 @@ public sealed class RandomizedConsumerGroupTests
         for (var index = 0; index < consumerCount; index++)
         {
             var instanceId = index % 3 == 1 ? $"static{index}" : null;
-            string[] topics = seed % 2 == 0 ? ["a", "b"] : [.. TopicNames.Where(_ => random.Next(2) == 0).DefaultIfEmpty("a")];
+            string[] topics = seed % 2 == 0
+                ? ["a", "b"]
+                : [.. TopicNames.Where(_ => random.Next(2) == 0).DefaultIfEmpty("a")];
             consumers.Add(new SimulatedConsumer(harness, "group", $"m{next++}", instanceId)
             {
                 Topics = topics,
@@ -61,7 +65,8 @@ public sealed class RandomizedConsumerGroupTests
                     break;
                 case 5:
                     var name = TopicNames[random.Next(TopicNames.Length)];
-                    harness.Cluster = harness.Cluster.WithTopic(name, (harness.Cluster.FindTopic(name)?.Partitions.Length ?? 0) + 1);
+                    harness.Cluster = harness.Cluster.WithTopic(
+                        name, (harness.Cluster.FindTopic(name)?.Partitions.Length ?? 0) + 1);
                     break;
                 case < 30:
                     consumer.Reconcile();
@@ -86,7 +91,8 @@ public sealed class RandomizedConsumerGroupTests
     private static void KeepAlive(List<SimulatedConsumer> consumers, GroupHarness harness, TimeSpan time)
     {
         harness.Advance(time);
-        foreach (var consumer in consumers.Where(consumer => consumer.IsMember && harness.Now - consumer.LastHeard > TimeSpan.FromSeconds(5)))
+        foreach (var consumer in consumers.Where(
+            consumer => consumer.IsMember && harness.Now - consumer.LastHeard > TimeSpan.FromSeconds(5)))
         {
             consumer.Reconcile();
             consumer.Heartbeat();
@@ -112,8 +118,10 @@ public sealed class RandomizedConsumerGroupTests
 
     private static bool AreAllPartitionsOwned(List<SimulatedConsumer> consumers, MetadataImage cluster)
     {
-        var subscribed = SimulatedConsumer.AllOf(cluster, consumers.SelectMany(consumer => consumer.Topics).Distinct()).ToHashSet();
-        return consumers.TrueForAll(consumer => consumer.IsReconciled) && subscribed.SetEquals(consumers.SelectMany(consumer => consumer.Owned));
+        var subscribed = SimulatedConsumer.AllOf(cluster, consumers.SelectMany(consumer => consumer.Topics).Distinct())
+            .ToHashSet();
+        return consumers.TrueForAll(consumer => consumer.IsReconciled)
+            && subscribed.SetEquals(consumers.SelectMany(consumer => consumer.Owned));
     }
 
     private static void CheckInvariants(List<SimulatedConsumer> consumers, GroupHarness harness, ref int groupEpoch)

@@ -5,7 +5,9 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
 
-/// <summary>A consumer as clients build it: it gives partitions up before it takes others, and tells of each change.</summary>
+/// <summary>
+/// A consumer as clients build it: it gives partitions up before it takes others, and tells of each change.
+/// </summary>
 internal sealed class SimulatedConsumer(GroupHarness harness, string group, string id, string? instanceId = null)
 {
     private HashSet<(Guid Topic, int Partition)> _target = [];
@@ -77,7 +79,14 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
     public ConsumerGroupHeartbeatResponse Leave(int epoch = -1)
     {
         var response = harness.Send(
-            new ConsumerGroupHeartbeatRequest { GroupId = group, MemberId = Id, MemberEpoch = epoch, InstanceId = instanceId }, 1)
+            new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = group,
+                MemberId = Id,
+                MemberEpoch = epoch,
+                InstanceId = instanceId,
+            },
+            1)
             .Respond<ConsumerGroupHeartbeatResponse>();
         ResetMembership();
         return response;
@@ -152,7 +161,9 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
             return;
         }
 
-        Assert.True(response.MemberEpoch >= _highestEpoch, $"EpochsOnlyGrow: {Id} had {_highestEpoch} and gets {response.MemberEpoch}.");
+        Assert.True(
+            response.MemberEpoch >= _highestEpoch,
+            $"EpochsOnlyGrow: {Id} had {_highestEpoch} and gets {response.MemberEpoch}.");
         IsMember = true;
         Epoch = response.MemberEpoch;
         _highestEpoch = response.MemberEpoch;
@@ -161,7 +172,11 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         Interval = TimeSpan.FromMilliseconds(response.HeartbeatIntervalMs);
         if (response.Assignment is { } assignment)
         {
-            _target = [.. assignment.TopicPartitions.SelectMany(topic => topic.Partitions, (topic, partition) => (topic.TopicId, partition))];
+            _target =
+            [
+                .. assignment.TopicPartitions.SelectMany(
+                    topic => topic.Partitions, (topic, partition) => (topic.TopicId, partition)),
+            ];
         }
     }
 
@@ -170,5 +185,6 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
 
     public static IEnumerable<(Guid Topic, int Partition)> AllOf(MetadataImage cluster, IEnumerable<string> topics) =>
         topics.Select(cluster.FindTopic).OfType<TopicImage>()
-            .SelectMany(topic => Enumerable.Range(0, topic.Partitions.Length), (topic, partition) => (topic.Id, partition));
+            .SelectMany(
+                topic => Enumerable.Range(0, topic.Partitions.Length), (topic, partition) => (topic.Id, partition));
 }

@@ -13,7 +13,8 @@ internal static class TestCluster
     public static MetadataImage WithTopic(this MetadataImage image, string name, int partitions)
     {
         var id = image.FindTopic(name)?.Id ?? IdOf(name);
-        var registration = new PartitionRegistration([1], [Guid.Empty], [1], [], [], [], [], Leader: 1, LeaderEpoch: 0, PartitionEpoch: 0);
+        var registration = new PartitionRegistration(
+            [1], [Guid.Empty], [1], [], [], [], [], Leader: 1, LeaderEpoch: 0, PartitionEpoch: 0);
         var topic = new TopicImage(name, id, [.. Enumerable.Repeat(registration, partitions)]);
         return image with
         {
@@ -29,12 +30,13 @@ internal static class TestCluster
         TopicsById = image.TopicsById.Remove(image.FindTopic(name)!.Id),
     };
 
-    public static MetadataImage WithGroupSetting(this MetadataImage image, string group, string name, string value) => image with
-    {
-        Configs = image.Configs.SetItem(
-            new ConfigResource(ConfigResourceType.Group, group),
-            image.ConfigOf(new ConfigResource(ConfigResourceType.Group, group)).SetItem(name, value)),
-    };
+    public static MetadataImage WithGroupSetting(this MetadataImage image, string group, string name, string value) =>
+        image with
+        {
+            Configs = image.Configs.SetItem(
+                new ConfigResource(ConfigResourceType.Group, group),
+                image.ConfigOf(new ConfigResource(ConfigResourceType.Group, group)).SetItem(name, value)),
+        };
 
     /// <summary>The same on each run.</summary>
     public static Guid IdOf(string topic)

@@ -4,7 +4,10 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups.Streams;
 
-/// <summary>A member of the streams group "app", which reports its tasks as Java's client does. Tasks are written as in Kafka Streams: 0_1.</summary>
+/// <summary>
+/// A member of the streams group "app", which reports its tasks as Java's client does. Tasks are written as in Kafka
+/// Streams: 0_1.
+/// </summary>
 internal sealed class StreamThread(GroupHarness harness, string id, string? process = null)
 {
     public const string Group = "app";
@@ -24,7 +27,13 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
 
     /// <summary>One subtopology that counts the topic "in" in a store.</summary>
     public StreamsGroupHeartbeatRequest.TopologyStruct Topology { get; init; } =
-        new() { Subtopologies = [new() { SubtopologyId = "0", SourceTopics = ["in"], StateChangelogTopics = [new() { Name = "log" }] }] };
+        new()
+        {
+            Subtopologies =
+            [
+                new() { SubtopologyId = "0", SourceTopics = ["in"], StateChangelogTopics = [new() { Name = "log" }] },
+            ],
+        };
 
     public ushort? Port { get; init; }
 

@@ -12,7 +12,10 @@ public sealed class StreamsGroupMembershipTests
 {
     private const string App = StreamThread.Group;
 
-    private static readonly GroupSettings AtOnce = new() { Streams = new() { InitialDelay = new(0, 0, 10_000), AssignmentInterval = new(0, 0, 0) } };
+    private static readonly GroupSettings AtOnce = new()
+    {
+        Streams = new() { InitialDelay = new(0, 0, 10_000), AssignmentInterval = new(0, 0, 0) },
+    };
 
     private readonly GroupHarness _harness = new(AtOnce) { Cluster = TestCluster.With(("in", 4), ("log", 4)) };
 
@@ -44,7 +47,12 @@ public sealed class StreamsGroupMembershipTests
                 Subtopologies =
                 [
                     new() { SubtopologyId = "0", SourceTopics = ["plain"] },
-                    new() { SubtopologyId = "1", SourceTopics = ["in"], StateChangelogTopics = [new() { Name = "log" }] },
+                    new()
+                    {
+                        SubtopologyId = "1",
+                        SourceTopics = ["in"],
+                        StateChangelogTopics = [new() { Name = "log" }],
+                    },
                 ],
             },
         };
@@ -149,7 +157,8 @@ public sealed class StreamsGroupMembershipTests
         two.Leave();
         var endpoint = Assert.Single(one.Beat().PartitionsByUserEndpoint!);
         var topic = Assert.Single(endpoint.ActivePartitions);
-        Assert.Equal("1 in 0,1,2,3", $"{endpoint.UserEndpoint.Port} {topic.Topic} {string.Join(',', topic.Partitions)}");
+        Assert.Equal(
+            "1 in 0,1,2,3", $"{endpoint.UserEndpoint.Port} {topic.Topic} {string.Join(',', topic.Partitions)}");
     }
 
     [Fact]
@@ -169,19 +178,25 @@ public sealed class StreamsGroupMembershipTests
     [Fact]
     public void A_classic_consumer_with_the_id_of_a_share_group_is_turned_away()
     {
-        _harness.Send(new ShareGroupHeartbeatRequest { GroupId = "queue", MemberId = "m", SubscribedTopicNames = ["none"] }, 1);
+        _harness.Send(
+            new ShareGroupHeartbeatRequest { GroupId = "queue", MemberId = "m", SubscribedTopicNames = ["none"] }, 1);
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, JoinClassic("queue").Respond<JoinGroupResponse>().ErrorCode);
     }
 
     [Fact]
     public void A_deleted_group_leaves_no_record_that_compaction_would_keep()
     {
-        ErrorCode Delete() => _harness.Send(new DeleteGroupsRequest { GroupsNames = [App] }, 2).Respond<DeleteGroupsResponse>().Results[0].ErrorCode;
+        ErrorCode Delete() =>
+            _harness.Send(new DeleteGroupsRequest { GroupsNames = [App] }, 2)
+                .Respond<DeleteGroupsResponse>()
+                .Results[0].ErrorCode;
         var member = JoinMember("one");
         Assert.Equal(ErrorCode.NonEmptyGroup, Delete());
         member.Leave();
         Assert.Equal(ErrorCode.None, Delete());
-        Assert.All(_harness.Log.GroupBy(record => Convert.ToHexString(record.Key)), records => Assert.Null(records.Last().Value));
+        Assert.All(
+            _harness.Log.GroupBy(record => Convert.ToHexString(record.Key)),
+            records => Assert.Null(records.Last().Value));
     }
 
     [Theory]
@@ -192,8 +207,11 @@ public sealed class StreamsGroupMembershipTests
     public void No_task_has_two_owners_whatever_is_lost_and_the_group_ends_balanced(int seed)
     {
         var random = new Random(seed);
-        _harness.Cluster = TestCluster.With(("in", 9), ("log", 9)).WithGroupSetting(App, "streams.num.standby.replicas", $"{seed - 1}");
-        var members = Enumerable.Range(0, 6).Select(number => new StreamThread(_harness, $"m{number}", $"p{number % 3}")).ToArray();
+        _harness.Cluster = TestCluster.With(("in", 9), ("log", 9))
+            .WithGroupSetting(App, "streams.num.standby.replicas", $"{seed - 1}");
+        var members = Enumerable.Range(0, 6)
+            .Select(number => new StreamThread(_harness, $"m{number}", $"p{number % 3}"))
+            .ToArray();
         for (var step = 0; step < 250; step++)
         {
             var member = members[random.Next(members.Length)];
@@ -216,12 +234,16 @@ public sealed class StreamsGroupMembershipTests
             }
 
             Assert.Distinct(members.SelectMany(thread => thread.Active));
-            Assert.Distinct(members.SelectMany(thread => thread.Active.Concat(thread.Standby).Select(task => $"{thread.Process} {task}")));
+            Assert.Distinct(
+                members.SelectMany(
+                    thread => thread.Active.Concat(thread.Standby).Select(task => $"{thread.Process} {task}")));
         }
 
         Settle(members);
         Assert.All(members, member => Assert.InRange(member.Active.Length, 1, 2));
-        Assert.All(members.GroupBy(member => member.Process), threads => Assert.Equal(3, threads.Sum(member => member.Active.Length)));
+        Assert.All(
+            members.GroupBy(member => member.Process),
+            threads => Assert.Equal(3, threads.Sum(member => member.Active.Length)));
         Assert.Equal(9 * (seed - 1), members.Sum(member => member.Standby.Length));
     }
 
@@ -253,14 +275,18 @@ public sealed class StreamsGroupMembershipTests
         },
         3);
 
-    private ErrorCode Commit(string member, int epoch, int partition, TransactionalProducer? producer = null) => _harness.Send(
-        new OffsetCommitRequest
-        {
-            GroupId = App,
-            MemberId = member,
-            GenerationIdOrMemberEpoch = epoch,
-            Topics = [new() { Name = "in", Partitions = [new() { PartitionIndex = partition, CommittedOffset = 5 }] }],
-        },
-        9,
-        producer: producer).Respond<OffsetCommitResponse>().Topics[0].Partitions[0].ErrorCode;
+    private ErrorCode Commit(string member, int epoch, int partition, TransactionalProducer? producer = null) =>
+        _harness.Send(
+            new OffsetCommitRequest
+            {
+                GroupId = App,
+                MemberId = member,
+                GenerationIdOrMemberEpoch = epoch,
+                Topics =
+                [
+                    new() { Name = "in", Partitions = [new() { PartitionIndex = partition, CommittedOffset = 5 }] },
+                ],
+            },
+            9,
+            producer: producer).Respond<OffsetCommitResponse>().Topics[0].Partitions[0].ErrorCode;
 }

@@ -10,11 +10,16 @@ namespace Milena.Broker.Tests.Coordinators.Groups.Streams;
 
 public sealed class StreamsTopologyTests
 {
-    private static readonly GroupSettings AtOnce = new() { Streams = new() { InitialDelay = new(0, 0, 0), AssignmentInterval = new(0, 0, 0) } };
+    private static readonly GroupSettings AtOnce = new()
+    {
+        Streams = new() { InitialDelay = new(0, 0, 0), AssignmentInterval = new(0, 0, 0) },
+    };
 
     private readonly GroupHarness _harness = new(AtOnce) { Cluster = TestCluster.With(("a", 2), ("b", 3)) };
 
-    /// <summary>The topic a is repartitioned and joined with b; the result is repartitioned again and counted.</summary>
+    /// <summary>
+    /// The topic a is repartitioned and joined with b; the result is repartitioned again and counted.
+    /// </summary>
     private static Subtopology[] Join =>
     [
         new() { SubtopologyId = "0", SourceTopics = ["a"], RepartitionSinkTopics = ["joined"] },
@@ -31,7 +36,14 @@ public sealed class StreamsTopologyTests
             SubtopologyId = "2",
             RepartitionSourceTopics = [new() { Name = "grouped" }],
             StateChangelogTopics =
-                [new() { Name = "log", ReplicationFactor = 2, TopicConfigs = [new() { Key = "cleanup.policy", Value = "compact" }] }],
+                [
+                    new()
+                    {
+                        Name = "log",
+                        ReplicationFactor = 2,
+                        TopicConfigs = [new() { Key = "cleanup.policy", Value = "compact" }],
+                    },
+                ],
         },
     ];
 
@@ -40,12 +52,16 @@ public sealed class StreamsTopologyTests
     {
         var missing = new List<CreateTopicsRequest.CreatableTopic>();
         new GroupCoordinator(AtOnce, Guid.NewGuid, () => _harness.Cluster).Handle(
-            new CoordinatorRequest(CreateMember("one", Join).Request(), 0, "client", "/10.0.0.1", this) { TopicsToCreate = missing },
+            new CoordinatorRequest(CreateMember("one", Join).Request(), 0, "client", "/10.0.0.1", this)
+            {
+                TopicsToCreate = missing,
+            },
             _harness.Now,
             new CoordinatorEffects());
         Assert.Equal(
             ["joined 3 -1 ", "grouped 3 -1 ", "log 3 2 compact"],
-            missing.Select(topic => $"{topic.Name} {topic.NumPartitions} {topic.ReplicationFactor} {topic.Configs.SingleOrDefault()?.Value}"));
+            missing.Select(
+                topic => $"{topic.Name} {topic.NumPartitions} {topic.ReplicationFactor} {topic.Configs.SingleOrDefault()?.Value}"));
     }
 
     [Fact]
@@ -53,9 +69,13 @@ public sealed class StreamsTopologyTests
     {
         var member = CreateMember("one", Join);
         _harness.Cluster = TestCluster.With(("a", 2));
-        AssertNotReady(member, StreamsStatus.MissingSourceTopics, "The topology reads topics that do not exist: b. Create them.");
+        AssertNotReady(
+            member, StreamsStatus.MissingSourceTopics, "The topology reads topics that do not exist: b. Create them.");
         _harness.Cluster = _harness.Cluster.WithTopic("b", 3);
-        AssertNotReady(member, StreamsStatus.MissingInternalTopics, "Waiting for the creation of internal topics: grouped, joined, log");
+        AssertNotReady(
+            member,
+            StreamsStatus.MissingInternalTopics,
+            "Waiting for the creation of internal topics: grouped, joined, log");
         _harness.Cluster = _harness.Cluster.WithTopic("joined", 3).WithTopic("grouped", 3).WithTopic("log", 3);
         Assert.Empty(member.Beat().Status!);
         Assert.Equal(["0_0", "0_1", "1_0", "1_1", "1_2", "2_0", "2_1", "2_2"], member.Active);
@@ -67,7 +87,14 @@ public sealed class StreamsTopologyTests
 
     [Fact]
     public void Source_topics_that_are_joined_must_have_equally_many_partitions() => AssertNotReady(
-        CreateMember("one", new Subtopology { SubtopologyId = "0", SourceTopics = ["a", "b"], CopartitionGroups = [new() { SourceTopics = [0, 1] }] }),
+        CreateMember(
+            "one",
+            new Subtopology
+            {
+                SubtopologyId = "0",
+                SourceTopics = ["a", "b"],
+                CopartitionGroups = [new() { SourceTopics = [0, 1] }],
+            }),
         StreamsStatus.IncorrectlyPartitionedTopics,
         "Topics that are read together need equal partition counts, and these differ: a=2, b=3.");
 
@@ -81,20 +108,44 @@ public sealed class StreamsTopologyTests
             [Reading("__consumer_offsets")],
             [Reading("a/b")],
             [new() { SubtopologyId = "0", SourceTopics = ["a"], CopartitionGroups = [new() { SourceTopics = [1] }] }],
-            [new() { SubtopologyId = "0", SourceTopics = ["a"], StateChangelogTopics = [new() { Name = "log", Partitions = 2 }] }],
-            [new() { SubtopologyId = "0", RepartitionSourceTopics = [new() { Name = "loop" }], RepartitionSinkTopics = ["loop"] }],
-            [.. Enumerable.Range(0, 2_001).Select(number => new Subtopology { SubtopologyId = $"{number}", SourceTopics = ["a"] })],
+            [
+                new()
+                {
+                    SubtopologyId = "0",
+                    SourceTopics = ["a"],
+                    StateChangelogTopics = [new() { Name = "log", Partitions = 2 }],
+                },
+            ],
+            [
+                new()
+                {
+                    SubtopologyId = "0",
+                    RepartitionSourceTopics = [new() { Name = "loop" }],
+                    RepartitionSinkTopics = ["loop"],
+                },
+            ],
+            [
+                .. Enumerable.Range(0, 2_001)
+                    .Select(number => new Subtopology { SubtopologyId = $"{number}", SourceTopics = ["a"] }),
+            ],
         ];
-        Assert.All(wrong, parts => Assert.Equal(ErrorCode.StreamsInvalidTopology, CreateMember("one", parts).Beat().ErrorCode));
+        Assert.All(
+            wrong,
+            parts => Assert.Equal(ErrorCode.StreamsInvalidTopology, CreateMember("one", parts).Beat().ErrorCode));
         Assert.Empty(_harness.Log);
     }
 
     [Fact]
     public void A_topology_or_an_assignment_that_would_not_fit_into_a_batch_is_refused()
     {
-        var harness = new GroupHarness(AtOnce with { MaxBatchBytes = 4_000 }) { Cluster = TestCluster.With(("a", 500)) };
+        var harness = new GroupHarness(AtOnce with { MaxBatchBytes = 4_000 })
+        {
+            Cluster = TestCluster.With(("a", 500)),
+        };
         var large = new Subtopology { SubtopologyId = new string('x', 2_000), SourceTopics = ["a"] };
-        Assert.Equal(ErrorCode.InvalidRequest, new StreamThread(harness, "one") { Topology = new() { Subtopologies = [large] } }.Beat().ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            new StreamThread(harness, "one") { Topology = new() { Subtopologies = [large] } }.Beat().ErrorCode);
         Assert.Equal(
             ErrorCode.UnknownServerError,
             new StreamThread(harness, "one") { Topology = new() { Subtopologies = [Reading("a")] } }.Beat().ErrorCode);
@@ -104,8 +155,10 @@ public sealed class StreamsTopologyTests
     public void More_tasks_than_a_batch_can_list_are_refused_before_they_are_divided()
     {
         _harness.Cluster = TestCluster.With(("a", 500));
-        var parts = Enumerable.Range(0, 1_000).Select(number => new Subtopology { SubtopologyId = $"{number}", SourceTopics = ["a"] });
-        Assert.Contains("has 500000 tasks", CreateMember("one", [.. parts]).Beat().ErrorMessage, StringComparison.Ordinal);
+        var parts = Enumerable.Range(0, 1_000)
+            .Select(number => new Subtopology { SubtopologyId = $"{number}", SourceTopics = ["a"] });
+        Assert.Contains(
+            "has 500000 tasks", CreateMember("one", [.. parts]).Beat().ErrorMessage, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -130,13 +183,16 @@ public sealed class StreamsTopologyTests
 
     private static Subtopology Reading(string topic) => new() { SubtopologyId = "0", SourceTopics = [topic] };
 
-    private StreamThread CreateMember(string id, params Subtopology[] parts) => new(_harness, id) { Topology = new() { Subtopologies = [.. parts] } };
+    private StreamThread CreateMember(string id, params Subtopology[] parts) =>
+        new(_harness, id) { Topology = new() { Subtopologies = [.. parts] } };
 
     private void AssertNotReady(StreamThread member, StreamsStatus code, string detail)
     {
         var response = member.Beat();
         var status = Assert.Single(response.Status!);
-        Assert.Equal((code, detail, 5_000), ((StreamsStatus)status.StatusCode, status.StatusDetail, response.HeartbeatIntervalMs));
+        Assert.Equal(
+            (code, detail, 5_000),
+            ((StreamsStatus)status.StatusCode, status.StatusDetail, response.HeartbeatIntervalMs));
         Assert.Empty(member.Active);
         Assert.Equal(GroupState.NotReady, _harness.Group(StreamThread.Group).State);
     }

@@ -21,7 +21,9 @@ public sealed class BalancePlanTests
         var after = plan.Aggregate(image, Clusters.After);
         Assert.All(after.Brokers.Keys, id => Assert.InRange(after.CountReplicas(id), 86, 94));
         Assert.All(after.Brokers.Keys, id => Assert.InRange(after.CountPreferredLeaders(id), 28, 32));
-        Assert.All(after.TopicsById.Values, topic => Assert.InRange(topic.Partitions.Count(partition => partition.Replicas.Contains(4)), 12, 17));
+        Assert.All(
+            after.TopicsById.Values,
+            topic => Assert.InRange(topic.Partitions.Count(partition => partition.Replicas.Contains(4)), 12, 17));
     }
 
     [Fact]
@@ -30,7 +32,9 @@ public sealed class BalancePlanTests
         var image = Brokers(1, 2, 3, 4).WithTopics(60, 1, 1, 2, 3).Apply(Images.Topic("large", Images.Orders)).Apply(
             [
                 .. Enumerable.Range(0, 60)
-                    .Select(index => Images.Partition(Images.Orders, index, 1 + (index % 3), 1 + ((index + 1) % 3), 1 + ((index + 2) % 3)))
+                    .Select(
+                        index => Images.Partition(
+                            Images.Orders, index, 1 + (index % 3), 1 + ((index + 1) % 3), 1 + ((index + 2) % 3)))
             ]);
         var after = BalancePlanner.Plan(image, Even()).Aggregate(image, Clusters.After);
         var ofLarge = after.FindTopic("large")!.Partitions.Count(partition => partition.Replicas.Contains(4));
@@ -42,7 +46,9 @@ public sealed class BalancePlanTests
     public void A_broker_is_emptied_to_the_racks_that_have_none_yet_and_onto_the_emptiest()
     {
         var image = Images.WithBrokers((1, "a"), (2, "b"), (3, "b"), (4, "a")).Apply(
-            Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 2, 1), Images.Partition(Images.Orders, 1, 1, 3),
+            Images.Topic("orders", Images.Orders),
+            Images.Partition(Images.Orders, 0, 2, 1),
+            Images.Partition(Images.Orders, 1, 1, 3),
             Images.Partition(Images.Orders, 2, 2, 3));
         var plan = BalancePlanner.Plan(image, Emptying(1));
         Assert.Equal(["orders-0 2,4", "orders-1 3,4"], plan.Select(Describe).Order());
@@ -56,7 +62,9 @@ public sealed class BalancePlanTests
     public void The_next_leader_is_one_that_has_the_records_and_leads_least()
     {
         var image = Brokers(1, 2, 3, 4).Apply(
-            Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1, 2, 3), Images.Partition(Images.Orders, 1, 2, 3),
+            Images.Topic("orders", Images.Orders),
+            Images.Partition(Images.Orders, 0, 1, 2, 3),
+            Images.Partition(Images.Orders, 1, 2, 3),
             Images.Partition(Images.Orders, 2, 2, 3));
         Assert.Equal(["orders-0 3,4,2"], BalancePlanner.Plan(image, Emptying(1)).Select(Describe));
     }
@@ -104,8 +112,15 @@ public sealed class BalancePlanTests
             var image = Clusters.Random(random);
             var leaving = image.Brokers.Keys.Where(_ => random.Next(5) == 0).ToImmutableSortedSet();
             var resting = image.Brokers.Keys.Where(_ => random.Next(10) == 0).ToImmutableSortedSet();
-            var held = image.All().Where(_ => random.Next(15) == 0).Select(entry => (entry.Topic.Id, entry.Index)).ToHashSet();
-            var goal = new BalanceGoal(leaving, random.Next(3) > 0) { Resting = resting, IsHeld = (topic, index) => held.Contains((topic, index)) };
+            var held = image.All()
+                .Where(_ => random.Next(15) == 0)
+                .Select(entry => (entry.Topic.Id, entry.Index))
+                .ToHashSet();
+            var goal = new BalanceGoal(leaving, random.Next(3) > 0)
+            {
+                Resting = resting,
+                IsHeld = (topic, index) => held.Contains((topic, index)),
+            };
             var plan = BalancePlanner.Plan(image, goal);
             try
             {
@@ -118,7 +133,8 @@ public sealed class BalancePlanTests
         }
     }
 
-    private static MetadataImage Brokers(params int[] ids) => Images.WithBrokers([.. ids.Select(id => (id, (string?)null))]);
+    private static MetadataImage Brokers(params int[] ids) =>
+        Images.WithBrokers([.. ids.Select(id => (id, (string?)null))]);
 
     private static BalanceGoal Even() => new([], Even: true);
 

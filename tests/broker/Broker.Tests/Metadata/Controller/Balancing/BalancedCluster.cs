@@ -30,7 +30,11 @@ internal sealed class BalancedCluster
 
     /// <summary>The topics are on the first three brokers. A broker that joins needs no settling time.</summary>
     public static BalancedCluster Of(int brokers, int topics = 2, int partitions = 12) => new(
-        Images.Of([.. Enumerable.Range(1, brokers).Select(id => Images.Broker(id, epoch: id)), Clusters.Setting(OwnBrokerSettings.SettleMs, "0")])
+        Images.Of(
+        [
+            .. Enumerable.Range(1, brokers).Select(id => Images.Broker(id, epoch: id)),
+            Clusters.Setting(OwnBrokerSettings.SettleMs, "0"),
+        ])
             .WithTopics(topics, partitions, 1, 2, 3));
 
     public BalancedCluster Enable()
@@ -73,17 +77,24 @@ internal sealed class BalancedCluster
     public void Synchronize(Func<int, bool>? partitions = null)
     {
         foreach (var (topic, index, partition)
-            in Image.All().Where(entry => IsUnfenced(entry.Partition.Leader) && partitions?.Invoke(entry.Index) != false).ToList())
+            in Image.All()
+                .Where(entry => IsUnfenced(entry.Partition.Leader) && partitions?.Invoke(entry.Index) != false)
+                .ToList())
         {
             Synchronize(topic, index, partition);
         }
     }
 
-    /// <summary>The leader of each partition that moves finds its new replicas in sync, unless one of them is away.</summary>
+    /// <summary>
+    /// The leader of each partition that moves finds its new replicas in sync, unless one of them is away.
+    /// </summary>
     public void CatchUp(int max = int.MaxValue)
     {
         foreach (var (topic, index, partition)
-            in UnderWay.Where(entry => entry.Partition.AddingReplicas.All(IsUnfenced) && IsUnfenced(entry.Partition.Leader)).Take(max).ToList())
+            in UnderWay.Where(
+                entry => entry.Partition.AddingReplicas.All(IsUnfenced) && IsUnfenced(entry.Partition.Leader))
+                .Take(max)
+                .ToList())
         {
             Synchronize(topic, index, partition);
         }
@@ -107,7 +118,14 @@ internal sealed class BalancedCluster
     {
         var request = new AlterPartitionReassignmentsRequest
         {
-            Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = partition, Replicas = target is null ? null : [.. target] }] }],
+            Topics =
+            [
+                new()
+                {
+                    Name = topic,
+                    Partitions = [new() { PartitionIndex = partition, Replicas = target is null ? null : [.. target] }],
+                },
+            ],
         };
         var decision = AlterPartitionReassignmentsDecision.Decide(Image, request, Decisions.Context());
         Apply([.. decision.Records]);
@@ -139,7 +157,12 @@ internal sealed class BalancedCluster
                             NewIsrWithEpochs =
                             [
                                 .. partition.Replicas.Where(IsUnfenced)
-                                    .Select(id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = Image.Brokers[id].Epoch })
+                                    .Select(
+                                        id => new AlterPartitionRequest.BrokerState
+                                        {
+                                            BrokerId = id,
+                                            BrokerEpoch = Image.Brokers[id].Epoch,
+                                        })
                             ],
                         },
                     ],

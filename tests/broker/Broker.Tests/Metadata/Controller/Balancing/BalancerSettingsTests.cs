@@ -38,7 +38,8 @@ public sealed class BalancerSettingsTests
     {
         Assert.Equal(
             (false, 10, TimeSpan.FromMinutes(1)),
-            (BalancerSettings.IsEnabled(Image), BalancerSettings.PartitionsInFlight(Image), BalancerSettings.Settle(Image)));
+            (BalancerSettings.IsEnabled(Image), BalancerSettings.PartitionsInFlight(Image),
+                BalancerSettings.Settle(Image)));
         var image = Set("", "milena.balancer.settle.ms", "9223372036854775807").Image;
         Assert.InRange(BalancerSettings.Settle(image), TimeSpan.FromDays(20), TimeSpan.MaxValue);
         Assert.Equal([2], BalancerSettings.Leaving(Set("2", "milena.broker.decommission", "True").Image));
@@ -49,11 +50,13 @@ public sealed class BalancerSettingsTests
     public void Each_is_of_one_broker_or_of_all_and_never_of_both() =>
         Assert.All(
             OwnBrokerSettings.All,
-            setting => Assert.NotEqual(DynamicBrokerSettings.IsOfOneBroker(setting.Name), DynamicBrokerSettings.IsOfAllBrokers(setting.Name)));
+            setting => Assert.NotEqual(
+                DynamicBrokerSettings.IsOfOneBroker(setting.Name), DynamicBrokerSettings.IsOfAllBrokers(setting.Name)));
 
     [Fact]
     public void No_configuration_file_has_them_since_nodes_could_differ() =>
-        Assert.All(OwnBrokerSettings.All, setting => Assert.NotNull(StaticSettings.Check(setting.Name, setting.Default!)));
+        Assert.All(
+            OwnBrokerSettings.All, setting => Assert.NotNull(StaticSettings.Check(setting.Name, setting.Default!)));
 
     private static (ErrorCode Error, MetadataImage Image) Set(string broker, string name, string value)
     {
@@ -61,10 +64,16 @@ public sealed class BalancerSettingsTests
         {
             Resources =
             [
-                new() { ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = broker, Configs = [new() { Name = name, Value = value }] }
+                new()
+                {
+                    ResourceType = (sbyte)ConfigResourceType.Broker,
+                    ResourceName = broker,
+                    Configs = [new() { Name = name, Value = value }],
+                }
             ],
         };
         var decision = AlterConfigsDecision.Decide(Image, request, Decisions.Context());
-        return (((IncrementalAlterConfigsResponse)decision.Response).Responses.Single().ErrorCode, Image.Apply([.. decision.Records]));
+        return (((IncrementalAlterConfigsResponse)decision.Response).Responses.Single().ErrorCode,
+            Image.Apply([.. decision.Records]));
     }
 }

@@ -17,14 +17,19 @@ public sealed class BrokerDrainTests
         cluster.Apply(Clusters.Leaving(3));
         Assert.Equal(8, cluster.Round());
         Assert.Empty(cluster.UnderWay);
-        Assert.DoesNotContain(cluster.Image.All(), entry => entry.Partition.Leader == 3 || entry.Partition.Replicas[0] == 3);
+        Assert.DoesNotContain(
+            cluster.Image.All(), entry => entry.Partition.Leader == 3 || entry.Partition.Replicas[0] == 3);
         Assert.Equal(24, Progress(cluster).Replicas);
         cluster.Settle(maxUnderWay: 10);
         Assert.Equal((0, true), (cluster.Image.CountReplicas(3), Progress(cluster).IsEmpty));
         Assert.Equal((12, 12), (cluster.Image.CountReplicas(4), cluster.Image.CountReplicas(5)));
         Assert.All(cluster.Image.All(), entry => Assert.Equal(3, entry.Partition.Isr.Length));
         Assert.Equal(
-            ["Broker 3 is to be emptied, of 24 replicas", "Broker 3 holds no replica any more: it can be stopped and unregistered"], cluster.Notes);
+            [
+                "Broker 3 is to be emptied, of 24 replicas",
+                "Broker 3 holds no replica any more: it can be stopped and unregistered",
+            ],
+            cluster.Notes);
     }
 
     [Fact]
@@ -41,8 +46,10 @@ public sealed class BrokerDrainTests
         };
         var decision = CreateTopicsDecision.Decide(image, request, Decisions.Context());
         Assert.Equal(
-            [ErrorCode.None, ErrorCode.InvalidReplicationFactor], ((CreateTopicsResponse)decision.Response).Topics.Select(topic => topic.ErrorCode));
-        Assert.All(decision.Records.OfType<PartitionRecord>(), partition => Assert.DoesNotContain(2, partition.Replicas));
+            [ErrorCode.None, ErrorCode.InvalidReplicationFactor],
+            ((CreateTopicsResponse)decision.Response).Topics.Select(topic => topic.ErrorCode));
+        Assert.All(
+            decision.Records.OfType<PartitionRecord>(), partition => Assert.DoesNotContain(2, partition.Replicas));
         image = Images.Of(
             Images.Broker(1),
             Images.Broker(2),
@@ -50,7 +57,8 @@ public sealed class BrokerDrainTests
             Images.Topic(TopicNames.ConsumerOffsets, Images.Orders),
             Images.Partition(Images.Orders, 0, 1));
         Assert.Empty(InternalTopics.Reconcile(image, Decisions.Context()));
-        Assert.Single(InternalTopics.Reconcile(image.Apply(Clusters.Leaving(2, isLeaving: false)), Decisions.Context()));
+        Assert.Single(
+            InternalTopics.Reconcile(image.Apply(Clusters.Leaving(2, isLeaving: false)), Decisions.Context()));
     }
 
     [Fact]
@@ -96,7 +104,11 @@ public sealed class BrokerDrainTests
         cluster.Apply(Clusters.Leaving(3));
         cluster.Settle();
         Assert.Equal((0, 24), (cluster.Image.CountReplicas(3), cluster.Image.CountReplicas(4)));
-        cluster.Apply([.. UnregisterBrokerDecision.Decide(cluster.Image, new UnregisterBrokerRequest { BrokerId = 3 }, Decisions.Context()).Records]);
+        cluster.Apply(
+        [
+            .. UnregisterBrokerDecision.Decide(
+                cluster.Image, new UnregisterBrokerRequest { BrokerId = 3 }, Decisions.Context()).Records,
+        ]);
         Assert.Empty(cluster.Image.ConfigOf(ConfigResource.Broker(3)));
         cluster.Apply(Images.Broker(3, epoch: 77));
         Assert.False(BalancerSettings.IsLeaving(cluster.Image, 3));
@@ -121,7 +133,8 @@ public sealed class BrokerDrainTests
     public void A_broker_that_is_marked_while_replicas_move_to_it_gets_none_of_them()
     {
         var cluster = BalancedCluster.Of(5);
-        cluster.Apply(Clusters.Leaving(3), Images.Config(ConfigResource.AllBrokers, OwnBrokerSettings.PartitionsInFlight, "24"));
+        cluster.Apply(
+            Clusters.Leaving(3), Images.Config(ConfigResource.AllBrokers, OwnBrokerSettings.PartitionsInFlight, "24"));
         cluster.Round();
         cluster.Round();
         var toFour = cluster.UnderWay.Count(entry => entry.Partition.AddingReplicas.Contains(4));
@@ -130,7 +143,9 @@ public sealed class BrokerDrainTests
         cluster.Round();
         Assert.DoesNotContain(cluster.UnderWay, entry => entry.Partition.AddingReplicas.Contains(4));
         cluster.Settle();
-        Assert.Equal((0, 0, 24), (cluster.Image.CountReplicas(3), cluster.Image.CountReplicas(4), cluster.Image.CountReplicas(5)));
+        Assert.Equal(
+            (0, 0, 24),
+            (cluster.Image.CountReplicas(3), cluster.Image.CountReplicas(4), cluster.Image.CountReplicas(5)));
     }
 
     [Fact]
@@ -179,7 +194,9 @@ public sealed class BrokerDrainTests
             cluster.Settle();
             cluster.Wait(Respect);
             cluster.Settle();
-            Assert.True(cluster.Image.CountReplicas(3) == 0 && !cluster.UnderWay.Any(), $"Seed {seed}: {cluster.Image.CountReplicas(3)} replicas are left.");
+            Assert.True(
+                cluster.Image.CountReplicas(3) == 0 && !cluster.UnderWay.Any(),
+                $"Seed {seed}: {cluster.Image.CountReplicas(3)} replicas are left.");
             Assert.All(cluster.Image.All(), entry => Assert.Equal(3, entry.Partition.Replicas.Length));
         }
     }
@@ -211,7 +228,10 @@ public sealed class BrokerDrainTests
                 cluster.Reassign(topic.Name, index, null);
                 break;
             case 6 when !cluster.UnderWay.Any():
-                cluster.Reassign(topic.Name, index, [.. cluster.Image.Brokers.Keys.Where(broker => broker != 3).OrderBy(_ => random.Next()).Take(3)]);
+                cluster.Reassign(
+                    topic.Name,
+                    index,
+                    [.. cluster.Image.Brokers.Keys.Where(broker => broker != 3).OrderBy(_ => random.Next()).Take(3)]);
                 break;
             default:
                 cluster.Wait(TimeSpan.FromSeconds(random.Next(60)));
@@ -219,5 +239,6 @@ public sealed class BrokerDrainTests
         }
     }
 
-    private static DecommissionProgress Progress(BalancedCluster cluster) => Assert.Single(DecommissionProgress.Of(cluster.Image));
+    private static DecommissionProgress Progress(BalancedCluster cluster) =>
+        Assert.Single(DecommissionProgress.Of(cluster.Image));
 }

@@ -3,7 +3,9 @@ using Milena.Settings;
 
 namespace Milena.Broker.Tests.Metadata.Controller.Balancing;
 
-/// <summary>Three brokers that lead eight of twenty-four partitions each, until one of them goes and comes again.</summary>
+/// <summary>
+/// Three brokers that lead eight of twenty-four partitions each, until one of them goes and comes again.
+/// </summary>
 public sealed class PreferredLeaderTests
 {
     private const int Preferred = 8;
@@ -70,7 +72,8 @@ public sealed class PreferredLeaderTests
             Assert.Equal(0, _cluster.ReturnLeaders());
         }
 
-        _cluster.Wait(TimeSpan.FromSeconds(StaticSettings.Defaults.GetLong("leader.imbalance.check.interval.seconds") - 2));
+        _cluster.Wait(
+            TimeSpan.FromSeconds(StaticSettings.Defaults.GetLong("leader.imbalance.check.interval.seconds") - 2));
         Assert.Equal(0, _cluster.ReturnLeaders());
         Assert.Equal(Preferred, _cluster.ReturnLeaders());
     }
@@ -88,10 +91,12 @@ public sealed class PreferredLeaderTests
     [Fact]
     public void Nothing_is_given_back_where_leaders_are_not_balanced()
     {
-        var settings = new StaticSettings(new Dictionary<string, string> { ["auto.leader.rebalance.enable"] = "false" });
+        var settings =
+            new StaticSettings(new Dictionary<string, string> { ["auto.leader.rebalance.enable"] = "false" });
         Leave(1);
         RejoinInSync(1);
-        Assert.Equal(0, _cluster.ReturnLeaders(settings) + _cluster.ReturnLeaders(settings) + _cluster.ReturnLeaders(settings));
+        Assert.Equal(
+            0, _cluster.ReturnLeaders(settings) + _cluster.ReturnLeaders(settings) + _cluster.ReturnLeaders(settings));
     }
 
     [Fact]

@@ -68,7 +68,11 @@ public sealed class RebalanceTests
     {
         var cluster = BalancedCluster.Of(4);
         cluster.Kill(2);
-        cluster.Apply([.. UnregisterBrokerDecision.Decide(cluster.Image, new UnregisterBrokerRequest { BrokerId = 2 }, Decisions.Context()).Records]);
+        cluster.Apply(
+        [
+            .. UnregisterBrokerDecision.Decide(
+                cluster.Image, new UnregisterBrokerRequest { BrokerId = 2 }, Decisions.Context()).Records,
+        ]);
         cluster.Settle();
         Assert.Equal(24, cluster.Image.CountReplicas(2));
         cluster.Enable().Settle(maxUnderWay: 10);
@@ -87,7 +91,8 @@ public sealed class RebalanceTests
             Images.Partition(Images.Orders, 1, 1),
             Images.Partition(Images.Orders, 2, 1));
         cluster.Settle();
-        Assert.Equal([1, 1, 1], cluster.Image.FindTopic("orders")!.Partitions.Select(partition => partition.Replicas.Single()));
+        Assert.Equal(
+            [1, 1, 1], cluster.Image.FindTopic("orders")!.Partitions.Select(partition => partition.Replicas.Single()));
         cluster.Apply(Images.Broker(5, epoch: 5));
         cluster.Settle();
         Assert.All(cluster.Image.Brokers.Keys, id => Assert.InRange(cluster.Image.CountReplicas(id), 14, 16));
@@ -129,7 +134,9 @@ public sealed class RebalanceTests
         Assert.Equal(3, cluster.Enable().Round());
         Assert.Equal(before, cluster.Image.FindTopic("topic-0")!.Partitions.Take(7));
         cluster.Settle(maxUnderWay: 10);
-        Assert.All(cluster.Image.FindTopic("topic-0")!.Partitions.Take(7), partition => Assert.False(Reassignment.IsInProgress(partition)));
+        Assert.All(
+            cluster.Image.FindTopic("topic-0")!.Partitions.Take(7),
+            partition => Assert.False(Reassignment.IsInProgress(partition)));
         Assert.All(cluster.Image.Brokers.Keys, id => Assert.InRange(cluster.Image.CountReplicas(id), 14, 15));
     }
 
@@ -173,13 +180,15 @@ public sealed class RebalanceTests
     {
         var cluster = BalancedCluster.Of(4).Enable();
         var directory = cluster.Image.Brokers[4].LogDirectories.Single();
-        cluster.Apply(new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [directory] });
+        cluster.Apply(
+            new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [directory] });
         cluster.Settle();
         Assert.Equal(0, cluster.Image.CountReplicas(4));
         cluster.Apply(new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [] });
         Assert.Equal(10, cluster.Round());
         cluster.CatchUp();
-        cluster.Apply(new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [directory] });
+        cluster.Apply(
+            new BrokerRegistrationChangeRecord { BrokerId = 4, BrokerEpoch = 4, CordonedLogDirs = [directory] });
         cluster.Settle();
         Assert.Equal(10, cluster.Image.CountReplicas(4));
     }

@@ -7,7 +7,9 @@ internal abstract class Application(string name, Deployment deployment) : IAsync
 {
     public string Name => name;
 
-    /// <summary>The service within which it runs all the time; null for a client, which runs only in <see cref="RunAsync"/>.</summary>
+    /// <summary>
+    /// The service within which it runs all the time; null for a client, which runs only in <see cref="RunAsync"/>.
+    /// </summary>
     public ServicePort? Service => Names.ServiceOf(name);
 
     public string Input => deployment.NameOf(Names.InputOf(name));
@@ -37,7 +39,9 @@ internal abstract class Application(string name, Deployment deployment) : IAsync
     /// <summary>Sets it up at the first source. Its topics exist.</summary>
     public virtual Task CreateAsync() => Task.CompletedTask;
 
-    /// <summary>Does some work, and completes when it has processed all that it can read, and has stored its position.</summary>
+    /// <summary>
+    /// Does some work, and completes when it has processed all that it can read, and has stored its position.
+    /// </summary>
     public abstract Task RunAsync();
 
     /// <summary>Completes when it has nothing left to do by itself.</summary>

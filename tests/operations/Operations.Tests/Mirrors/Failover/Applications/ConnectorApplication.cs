@@ -48,6 +48,8 @@ internal abstract class ConnectorApplication(string name, Deployment deployment)
     protected Task<JsonNode?> SendAsync(HttpMethod method, string path, JsonNode? body = null) =>
         Deployment.Active.SendAsync(ConnectModule.Port, method, $"connectors/{Id}/{path}", body);
 
-    private async Task<bool> IsReadyAsync() => (await Deployment.Target!.Admin.DescribeMirrorsAsync(Deployment.Mirror))[0].Rounds
-        .SelectMany(round => round.Notes).Any(note => note.Subject == Id && note.Text.StartsWith("It is ready", StringComparison.Ordinal));
+    private async Task<bool> IsReadyAsync() =>
+        (await Deployment.Target!.Admin.DescribeMirrorsAsync(Deployment.Mirror))[0].Rounds
+            .SelectMany(round => round.Notes)
+            .Any(note => note.Subject == Id && note.Text.StartsWith("It is ready", StringComparison.Ordinal));
 }

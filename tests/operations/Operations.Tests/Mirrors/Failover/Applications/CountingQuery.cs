@@ -3,19 +3,25 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
-/// <summary>A query with state, which counts the records of each partition exactly once. Each row names its newest record.</summary>
+/// <summary>
+/// A query with state, which counts the records of each partition exactly once. Each row names its newest record.
+/// </summary>
 internal sealed class CountingQuery(string name, Deployment deployment) : Application(name, deployment)
 {
     private readonly Query _query = new(name, deployment);
 
     public override Task CreateAsync() => _query.CreateAsync(
-        "TABLE", "SELECT part AS k, AS_VALUE(part) AS part, MAX(id) AS id, COUNT(*) AS n FROM orders GROUP BY part", isExactlyOnce: true);
+        "TABLE",
+        "SELECT part AS k, AS_VALUE(part) AS part, MAX(id) AS id, COUNT(*) AS n FROM orders GROUP BY part",
+        isExactlyOnce: true);
 
     public override Task RunAsync() => DrainAsync();
 
-    // The input is read each time: Kafka confirms a commit before its markers are written, so its last record may still change.
+    // The input is read each time: Kafka confirms a commit before its markers are written, so its last record may still
+    // change.
     public override Task DrainAsync() => Wait.UntilAsync(
-        async () => (Last: (await Deployment.Active.ReadLastAsync(Input)).ConvertAll(record => record.Id), Rows: await ReadRowsAsync()),
+        async () => (Last: (await Deployment.Active.ReadLastAsync(Input)).ConvertAll(record => record.Id),
+            Rows: await ReadRowsAsync()),
         state => !state.Last.Except(state.Rows.Select(row => row.Id)).Any(),
         state => $"{Name} has not counted {string.Join(", ", state.Last)}: {string.Join(", ", state.Rows.Select(row => row.Value.ToJsonString()))}");
 
@@ -24,7 +30,8 @@ internal sealed class CountingQuery(string name, Deployment deployment) : Applic
     public override Task StartAtTargetAsync(bool isForced) => _query.ResumeAsync();
 
     public override async Task CheckAsync() =>
-        History.StateMatchesTheRecords(Input, (await ReadRowsAsync()).ToDictionary(row => (int)row.Value["part"]!, row => (int)row.Value["n"]!));
+        History.StateMatchesTheRecords(
+            Input, (await ReadRowsAsync()).ToDictionary(row => (int)row.Value["part"]!, row => (int)row.Value["n"]!));
 
     private async Task<List<StoredRecord>> ReadRowsAsync() =>
         [.. (await Deployment.Active.ReadCommittedAsync(Output)).GroupBy(row => row.Key).Select(rows => rows.Last())];

@@ -2,13 +2,16 @@ using Milena.Client;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
-/// <summary>Copies records to another topic, in transactions with its positions. The mirror does not know what it writes.</summary>
+/// <summary>
+/// Copies records to another topic, in transactions with its positions. The mirror does not know what it writes.
+/// </summary>
 internal sealed class ExactlyOnceCopier(string name, Deployment deployment) : ConsumerGroup(name, deployment)
 {
     protected override async Task ProcessAsync(
         MilenaClient client, Consumer<string, byte[]> consumer, IReadOnlyList<ConsumedRecord<string, byte[]>> batch)
     {
-        await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = Id, TransactionTimeout = TimeSpan.FromMinutes(15) });
+        await using var producer = client.CreateProducer(
+            new ProducerOptions { TransactionalId = Id, TransactionTimeout = TimeSpan.FromMinutes(15) });
         await using var transaction = await producer.BeginTransactionAsync();
         foreach (var record in batch)
         {

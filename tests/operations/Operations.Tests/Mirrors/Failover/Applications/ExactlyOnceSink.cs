@@ -3,7 +3,9 @@ using Microsoft.Data.Sqlite;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
-/// <summary>A JDBC sink that keeps its offsets in its database. Not even a forced switch may make it write a record twice.</summary>
+/// <summary>
+/// A JDBC sink that keeps its offsets in its database. Not even a forced switch may make it write a record twice.
+/// </summary>
 internal sealed class ExactlyOnceSink(string name, Deployment deployment) : ConnectorApplication(name, deployment)
 {
     protected override JsonObject Settings => new()

@@ -3,7 +3,10 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
-/// <summary>A source connector that reads a growing file. Every line has to reach its topic, also one that was lost with a cluster.</summary>
+/// <summary>
+/// A source connector that reads a growing file. Every line has to reach its topic, also one that was lost with a
+/// cluster.
+/// </summary>
 internal sealed class FileSource(string name, Deployment deployment) : ConnectorApplication(name, deployment)
 {
     private const int LinesPerRun = 5;
@@ -34,7 +37,8 @@ internal sealed class FileSource(string name, Deployment deployment) : Connector
 
     public override Task DrainAsync() => Wait.UntilAsync(
         () => SendAsync(HttpMethod.Get, "offsets"),
-        found => found!["offsets"]!.AsArray().Any(entry => (long?)entry!["offset"]!["position"] == new FileInfo(FilePath).Length));
+        found => found!["offsets"]!.AsArray()
+            .Any(entry => (long?)entry!["offset"]!["position"] == new FileInfo(FilePath).Length));
 
     protected override Task<List<int>> ReadResultsAsync() => ReadOutputAsync();
 

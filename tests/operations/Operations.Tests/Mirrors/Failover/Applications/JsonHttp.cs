@@ -10,10 +10,14 @@ internal static class JsonHttp
 {
     /// <summary>Makes a request of a site's service, on a connection of its own.</summary>
     /// <exception cref="HttpRequestException">The service responds with an error.</exception>
-    public static async Task<JsonNode?> SendAsync(this Site site, ServicePort service, HttpMethod method, string path, JsonNode? body = null)
+    public static async Task<JsonNode?> SendAsync(
+        this Site site, ServicePort service, HttpMethod method, string path, JsonNode? body = null)
     {
         using var http = new HttpClient { BaseAddress = site.UrlOf(service), Timeout = Wait.Timeout };
-        using var request = new HttpRequestMessage(method, path) { Content = body is null ? null : JsonContent.Create(body) };
+        using var request = new HttpRequestMessage(method, path)
+        {
+            Content = body is null ? null : JsonContent.Create(body),
+        };
         using var response = await http.SendAsync(request);
         var text = await response.Content.ReadAsStringAsync();
         if (!response.IsSuccessStatusCode)

@@ -33,13 +33,15 @@ internal sealed class Query(string name, Deployment deployment)
     {
         await ExecuteAsync(site, $"PAUSE {_id};");
         await Wait.UntilAsync(async () => (await site.Admin.ListGroupsAsync()).All(group => group.State == "Empty"
-            || !group.Id.Contains(site.SqlServiceId, StringComparison.Ordinal) || !group.Id.Contains(_id, StringComparison.Ordinal)));
+            || !group.Id.Contains(site.SqlServiceId, StringComparison.Ordinal)
+            || !group.Id.Contains(_id, StringComparison.Ordinal)));
     }
 
     public Task ResumeAsync() => ExecuteAsync(deployment.Active, $"RESUME {_id};");
 
     /// <summary>Waits until the mirror has resumed the query.</summary>
-    public Task WhenResumedAsync() => Wait.WhenAsync(() => deployment.Target!.RunRoundAsync(Deployment.Mirror), async () => !await IsPausedAsync());
+    public Task WhenResumedAsync() =>
+        Wait.WhenAsync(() => deployment.Target!.RunRoundAsync(Deployment.Mirror), async () => !await IsPausedAsync());
 
     public async Task<bool> IsPausedAsync()
     {

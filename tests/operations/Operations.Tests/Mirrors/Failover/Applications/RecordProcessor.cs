@@ -4,7 +4,9 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
 /// <summary>An application with one result for each record.</summary>
-/// <remarks>Only a forced switch may repeat a record, and only one that was processed after the mirror last had everything.</remarks>
+/// <remarks>
+/// Only a forced switch may repeat a record, and only one that was processed after the mirror last had everything.
+/// </remarks>
 internal abstract class RecordProcessor(string name, Deployment deployment) : Application(name, deployment)
 {
     private readonly HashSet<int> _copied = [];
@@ -38,9 +40,13 @@ internal abstract class RecordProcessor(string name, Deployment deployment) : Ap
 
     protected virtual bool MayRepeat(int id) => _repeatable.Contains(id);
 
-    protected async Task<List<int>> ReadOutputAsync() => (await Deployment.Active.ReadCommittedAsync(Output)).ConvertAll(record => record.Id);
+    protected async Task<List<int>> ReadOutputAsync() =>
+        (await Deployment.Active.ReadCommittedAsync(Output)).ConvertAll(record => record.Id);
 
-    /// <summary>Waits for the result of the last record of each partition. Whether earlier ones were skipped is for the invariants to say.</summary>
+    /// <summary>
+    /// Waits for the result of the last record of each partition. Whether earlier ones were skipped is for the
+    /// invariants to say.
+    /// </summary>
     protected async Task WhenLastRecordsAreProcessedAsync()
     {
         var last = (await Deployment.Active.ReadLastAsync(Input)).ConvertAll(record => record.Id);

@@ -3,7 +3,9 @@ using Milena.Data.Modules;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
-/// <summary>Registers a new schema in each run. Serializers and records keep the id of a schema, even if the registry is lost.</summary>
+/// <summary>
+/// Registers a new schema in each run. Serializers and records keep the id of a schema, even if the registry is lost.
+/// </summary>
 internal sealed class SchemaAuthor(string name, Deployment deployment) : Application(name, deployment)
 {
     private readonly List<(long Id, string Owner)> _ids = [];
@@ -12,7 +14,8 @@ internal sealed class SchemaAuthor(string name, Deployment deployment) : Applica
     {
         var type = $"Schema{_ids.Count + 1}";
         var schema = new JsonObject { ["schema"] = $$"""{"type":"record","name":"{{type}}","fields":[]}""" };
-        var response = await Deployment.Active.SendAsync(RegistryModule.Port, HttpMethod.Post, $"subjects/{type}/versions", schema);
+        var response = await Deployment.Active.SendAsync(
+            RegistryModule.Port, HttpMethod.Post, $"subjects/{type}/versions", schema);
         _ids.Add(((long)response!["id"]!, type));
     }
 

@@ -10,13 +10,19 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
 {
     private readonly Recorded<int> _results = [];
 
-    /// <summary>Records whose acknowledgement has failed, and those from Kafka, whose stored start offset trails the acknowledgements.</summary>
+    /// <summary>
+    /// Records whose acknowledgement has failed, and those from Kafka, whose stored start offset trails the
+    /// acknowledgements.
+    /// </summary>
     private readonly HashSet<int> _mayComeAgain = [];
     private (CancellationTokenSource Leaving, Task Work)? _member;
 
     public override Task CreateAsync() => Site.Admin.AlterConfigsAsync(
         ConfigResource.Group(Id),
-        [ConfigChange.Set("share.auto.offset.reset", "earliest"), ConfigChange.Set("share.isolation.level", "read_committed")]);
+        [
+            ConfigChange.Set("share.auto.offset.reset", "earliest"),
+            ConfigChange.Set("share.isolation.level", "read_committed"),
+        ]);
 
     public override async Task RunAsync()
     {
@@ -27,7 +33,8 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
             History.PositionsLieWithinTheLog(Name, starts, await Site.EndsAsync(Input));
         }
 
-        var unread = (await Site.ReadLastAsync(Input)).Where(last => last.Offset >= starts.GetValueOrDefault(last.Partition).Offset)
+        var unread = (await Site.ReadLastAsync(Input))
+            .Where(last => last.Offset >= starts.GetValueOrDefault(last.Partition).Offset)
             .Select(last => last.Id).Except(_results).ToList();
         if (unread.Count > 0)
         {
@@ -42,7 +49,8 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
     {
         Move();
         StartMember(spansCutover: true);
-        return Wait.UntilAsync(async () => (await Site.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (Id, "Stable")));
+        return Wait.UntilAsync(
+            async () => (await Site.Admin.ListGroupsAsync()).Any(group => (group.Id, group.State) == (Id, "Stable")));
     }
 
     public override async Task StartAtTargetAsync(bool isForced)
@@ -79,7 +87,8 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
     private async Task WorkAsync(Site site, bool spansCutover, CancellationToken leaving)
     {
         await using var client = site.Connect();
-        await using var consumer = client.CreateShareConsumer<string, byte[]>([Input], Id, new() { MaxWait = TimeSpan.FromMilliseconds(100) });
+        await using var consumer = client.CreateShareConsumer<string, byte[]>(
+            [Input], Id, new() { MaxWait = TimeSpan.FromMilliseconds(100) });
         while (true)
         {
             var ids = (await consumer.NextBatchAsync(leaving)).Select(record => IdOf(record.Value)).ToList();

@@ -8,7 +8,8 @@ internal sealed class StatelessQuery(string name, Deployment deployment) : Recor
 
     private bool IsExactlyOnce => Name == Names.ExactFilter;
 
-    public override Task CreateAsync() => _query.CreateAsync("STREAM", "SELECT id FROM orders WHERE id > 0", IsExactlyOnce);
+    public override Task CreateAsync() =>
+        _query.CreateAsync("STREAM", "SELECT id FROM orders WHERE id > 0", IsExactlyOnce);
 
     public override Task RunAsync() => DrainAsync();
 
@@ -20,7 +21,9 @@ internal sealed class StatelessQuery(string name, Deployment deployment) : Recor
         }
         catch (TimeoutException e)
         {
-            throw new TimeoutException($"{e.Message}\nResults: {string.Join(", ", await ReadResultsAsync())}\n{await _query.DescribeAsync()}", e);
+            throw new TimeoutException(
+                $"{e.Message}\nResults: {string.Join(", ", await ReadResultsAsync())}\n{await _query.DescribeAsync()}",
+                e);
         }
     }
 

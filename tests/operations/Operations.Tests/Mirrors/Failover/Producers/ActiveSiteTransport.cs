@@ -13,7 +13,8 @@ internal sealed class ActiveSiteTransport(Deployment deployment) : ITransport
     public static MilenaClient Connect(Deployment deployment) =>
         MilenaClient.Connect(new ActiveSiteTransport(deployment), deployment.Active.Address, Site.Options);
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         var site = deployment.Active;
         return new Connection(await site.OpenConnectionAsync(), () => deployment.Active != site);
@@ -27,7 +28,8 @@ internal sealed class ActiveSiteTransport(Deployment deployment) : ITransport
 
         public short VersionOf(ApiKey key) => connection.VersionOf(key);
 
-        public Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public Task<Answer<T>> AskAsync<T>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage => hasMoved()
             ? Task.FromException<Answer<T>>(new IOException("The address has moved."))
             : connection.AskAsync<T>(key, request, timeout, cancellation);

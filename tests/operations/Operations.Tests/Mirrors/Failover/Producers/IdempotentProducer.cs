@@ -7,7 +7,9 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
 
-/// <summary>An idempotent producer on the wire. It keeps its id and its sequences when another cluster responds, as Java's does.</summary>
+/// <summary>
+/// An idempotent producer on the wire. It keeps its id and its sequences when another cluster responds, as Java's does.
+/// </summary>
 /// <remarks>When a broker rejects a sequence, it raises its epoch and starts all sequences at zero.</remarks>
 internal sealed class IdempotentProducer(string name, Deployment deployment) : ModelProducer
 {
@@ -29,16 +31,20 @@ internal sealed class IdempotentProducer(string name, Deployment deployment) : M
         {
             var request = new InitProducerIdRequest { TransactionalId = null, ProducerId = -1, ProducerEpoch = -1 };
             var response = await Wait.UntilAsync(
-                () => RequestAsync<InitProducerIdResponse>(ApiKey.InitProducerId, request), response => response.ErrorCode == ErrorCode.None);
+                () => RequestAsync<InitProducerIdResponse>(ApiKey.InitProducerId, request),
+                response => response.ErrorCode == ErrorCode.None);
             _id = response.ProducerId;
             _epoch = response.ProducerEpoch;
             Ids.Add((response.ProducerId, $"instance {Ids.Count + 1} of {name}"));
         }
 
-        foreach (var batch in records.GroupBy(record => record.Partition).SelectMany(partition => partition.Chunk(BatchRecords)))
+        foreach (var batch in records.GroupBy(record => record.Partition)
+            .SelectMany(partition => partition.Chunk(BatchRecords)))
         {
             var response = await Wait.UntilAsync(
-                () => ProduceAsync(batch), response => response.ErrorCode == ErrorCode.None, found => $"{found.ErrorCode}");
+                () => ProduceAsync(batch),
+                response => response.ErrorCode == ErrorCode.None,
+                found => $"{found.ErrorCode}");
             _sequences[batch[0].Partition] = _sequences.GetValueOrDefault(batch[0].Partition) + batch.Length;
             foreach (var (index, record) in batch.Index())
             {
@@ -54,17 +60,28 @@ internal sealed class IdempotentProducer(string name, Deployment deployment) : M
             {
                 Acks = -1,
                 TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
-                TopicData = [new() { TopicId = topic.Id, PartitionData = [new() { Index = index, Records = new(BuildBatch(batch)) }] }],
+                TopicData =
+                [
+                    new()
+                    {
+                        TopicId = topic.Id,
+                        PartitionData = [new() { Index = index, Records = new(BuildBatch(batch)) }],
+                    },
+                ],
             };
-            var response = (await RequestAsync<ProduceResponse>(ApiKey.Produce, request)).Responses[0].PartitionResponses[0];
+            var response =
+                (await RequestAsync<ProduceResponse>(ApiKey.Produce, request)).Responses[0].PartitionResponses[0];
             if (response.ErrorCode is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId)
             {
                 _epoch++;
                 _sequences.Clear();
             }
-            else if (response.ErrorCode is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition))
+            else if (response.ErrorCode is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower
+                or ErrorCode.UnknownTopicOrPartition))
             {
-                throw new ClientException(response.ErrorCode, $"{name} cannot write {batch[0]}: {response.ErrorCode}. {response.ErrorMessage}");
+                throw new ClientException(
+                    response.ErrorCode,
+                    $"{name} cannot write {batch[0]}: {response.ErrorCode}. {response.ErrorMessage}");
             }
 
             return response;
@@ -95,7 +112,10 @@ internal sealed class IdempotentProducer(string name, Deployment deployment) : M
         };
         foreach (var record in batch)
         {
-            builder.Add(record.Timestamp.ToUnixTimeMilliseconds(), Encoding.UTF8.GetBytes(record.Key), Encoding.UTF8.GetBytes(record.Value));
+            builder.Add(
+                record.Timestamp.ToUnixTimeMilliseconds(),
+                Encoding.UTF8.GetBytes(record.Key),
+                Encoding.UTF8.GetBytes(record.Value));
         }
 
         return builder.Build();

@@ -1,6 +1,8 @@
 namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
 
-/// <summary>A producer that is not restarted at a switch: its bootstrap address leads to whichever cluster is active.</summary>
+/// <summary>
+/// A producer that is not restarted at a switch: its bootstrap address leads to whichever cluster is active.
+/// </summary>
 internal abstract class ModelProducer : IAsyncDisposable
 {
     /// <summary>Sends records, and notes in each its offset and its outcome.</summary>

@@ -4,8 +4,12 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
 
-/// <summary>Milena's transactional producer. A transaction stays open over steps, topics, and forced switches.</summary>
-/// <remarks>Another cluster may reject the instance. The transaction then counts as aborted, and a new instance takes over.</remarks>
+/// <summary>
+/// Milena's transactional producer. A transaction stays open over steps, topics, and forced switches.
+/// </summary>
+/// <remarks>
+/// Another cluster may reject the instance. The transaction then counts as aborted, and a new instance takes over.
+/// </remarks>
 internal sealed class TransactionalProducer(string name, Deployment deployment) : ModelProducer
 {
     private readonly List<SentRecord> _open = [];
@@ -49,7 +53,8 @@ internal sealed class TransactionalProducer(string name, Deployment deployment) 
 
         try
         {
-            await (commit ? _transaction.CommitAsync() : _transaction.AbortAsync()).InTime($"{name} ends its transaction");
+            await (commit ? _transaction.CommitAsync() : _transaction.AbortAsync())
+                .InTime($"{name} ends its transaction");
         }
         catch (ClientException) when (HasMoved)
         {

@@ -14,10 +14,12 @@ internal sealed class Writers : IAsyncDisposable
         _deployment = deployment;
         _producers[Names.Plain] = new PlainProducer(deployment);
         Array.ForEach(Names.IdempotentProducers, name => _producers[name] = new IdempotentProducer(name, deployment));
-        Array.ForEach(Names.TransactionalProducers, name => _producers[name] = new TransactionalProducer(name, deployment));
+        Array.ForEach(
+            Names.TransactionalProducers, name => _producers[name] = new TransactionalProducer(name, deployment));
     }
 
-    public IEnumerable<(long Id, string Owner)> ProducerIds => _producers.Values.OfType<IdempotentProducer>().SelectMany(producer => producer.Ids);
+    public IEnumerable<(long Id, string Owner)> ProducerIds =>
+        _producers.Values.OfType<IdempotentProducer>().SelectMany(producer => producer.Ids);
 
     private History History => _deployment.History;
 
@@ -25,11 +27,14 @@ internal sealed class Writers : IAsyncDisposable
     public async Task WriteAsync(string producer, string topic, int count)
     {
         var partitions = (await _deployment.Active.Admin.DescribeTopicAsync(topic)).Partitions.Count;
-        await _producers[producer].WriteAsync([.. Enumerable.Range(0, count).Select(_ => History.Add(new(topic, History.LastId % partitions)))]);
+        await _producers[producer].WriteAsync(
+            [.. Enumerable.Range(0, count).Select(_ => History.Add(new(topic, History.LastId % partitions)))]);
     }
 
     /// <summary>Writes to each partition, up to an offset that no cluster has used before.</summary>
-    /// <remarks>An application that has skipped records still gets the last one, so its run ends without a timeout.</remarks>
+    /// <remarks>
+    /// An application that has skipped records still gets the last one, so its run ends without a timeout.
+    /// </remarks>
     public async Task TopUpAsync(string topic)
     {
         const int MarkerOffsets = 3;
@@ -79,7 +84,9 @@ internal sealed class Writers : IAsyncDisposable
             return;
         }
 
-        var topics = History.Records.Where(record => record.IsTransactional).Select(record => record.Partition.Topic).Distinct();
+        var topics = History.Records.Where(record => record.IsTransactional)
+            .Select(record => record.Partition.Topic)
+            .Distinct();
         foreach (var topic in topics)
         {
             await _deployment.Active.WhenTransactionsHaveEndedAsync(topic);

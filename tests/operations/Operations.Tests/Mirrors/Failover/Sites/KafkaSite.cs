@@ -9,7 +9,10 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Sites;
 
-/// <summary>One run's part of a Kafka that all runs share. A node without a broker stands in for ksqlDB and for Kafka's Connect worker.</summary>
+/// <summary>
+/// One run's part of a Kafka that all runs share. A node without a broker stands in for ksqlDB and for Kafka's Connect
+/// worker.
+/// </summary>
 /// <param name="run">Stands in the names of all its topics and groups.</param>
 internal sealed class KafkaSite(int port, string run, IEnumerable<ServicePort> services) : Site(port, services)
 {
@@ -29,8 +32,11 @@ internal sealed class KafkaSite(int port, string run, IEnumerable<ServicePort> s
 
         string[] settings =
         [
-            $"ksql.service.id={SqlServiceId}", $"connect.group.id=workers-{run}", $"connect.config.storage.topic=configs-{run}",
-            $"connect.offset.storage.topic=offsets-{run}", $"connect.status.storage.topic=status-{run}",
+            $"ksql.service.id={SqlServiceId}",
+            $"connect.group.id=workers-{run}",
+            $"connect.config.storage.topic=configs-{run}",
+            $"connect.offset.storage.topic=offsets-{run}",
+            $"connect.status.storage.topic=status-{run}",
         ];
         string[] arguments =
         [
@@ -38,7 +44,8 @@ internal sealed class KafkaSite(int port, string run, IEnumerable<ServicePort> s
             "--bootstrap-server", Address, "--data", _folder.FullName, .. ArgumentsWith(settings),
         ];
         var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, arguments), []);
-        _node = await MilenaNode.StartAsync(configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
+        _node = await MilenaNode.StartAsync(
+            configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
     }
 
     /// <summary>Ends the services. The broker goes on, for the other runs.</summary>
@@ -51,7 +58,9 @@ internal sealed class KafkaSite(int port, string run, IEnumerable<ServicePort> s
     public override async ValueTask DisposeAsync()
     {
         await KillAsync();
-        var topics = (await Admin.ListTopicsAsync()).Select(topic => topic.Name).Where(name => name.Contains(run, StringComparison.Ordinal));
+        var topics = (await Admin.ListTopicsAsync())
+            .Select(topic => topic.Name)
+            .Where(name => name.Contains(run, StringComparison.Ordinal));
         (await Admin.DeleteTopicsAsync(topics)).ThrowIfFailed();
         _folder.Delete(recursive: true);
         await base.DisposeAsync();

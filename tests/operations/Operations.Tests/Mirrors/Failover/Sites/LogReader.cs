@@ -14,10 +14,13 @@ internal sealed record StoredRecord(TopicPartition Partition, long Offset, strin
     public int Id => (int)Value["id"]!;
 
     /// <summary>SQL writes the names of columns in capitals.</summary>
-    public static JsonNode ParseValue(ReadOnlySpan<byte> json) => JsonNode.Parse(json, new JsonNodeOptions { PropertyNameCaseInsensitive = true })!;
+    public static JsonNode ParseValue(ReadOnlySpan<byte> json) =>
+        JsonNode.Parse(json, new JsonNodeOptions { PropertyNameCaseInsensitive = true })!;
 }
 
-/// <summary>Reads whole topics by plain fetches: a consumer cannot say that it has reached an end that is no record.</summary>
+/// <summary>
+/// Reads whole topics by plain fetches: a consumer cannot say that it has reached an end that is no record.
+/// </summary>
 internal static class LogReader
 {
     public static async Task<List<StoredRecord>> ReadCommittedAsync(this Site site, string topic) =>
@@ -25,7 +28,11 @@ internal static class LogReader
 
     /// <summary>The last committed record of each partition that has one.</summary>
     public static async Task<List<StoredRecord>> ReadLastAsync(this Site site, string topic) =>
-        [.. (await site.ReadCommittedAsync(topic)).GroupBy(record => record.Partition).Select(records => records.Last())];
+        [
+            .. (await site.ReadCommittedAsync(topic))
+                .GroupBy(record => record.Partition)
+                .Select(records => records.Last()),
+        ];
 
     /// <summary>All records below the last stable offsets, the aborted ones too.</summary>
     public static async Task<List<StoredRecord>> ReadStableAsync(this Site site, string topic)
@@ -38,7 +45,10 @@ internal static class LogReader
             for (var offset = starts.GetValueOrDefault(partition.Partition)?.Offset ?? 0; offset < end;)
             {
                 using var response = await connection.AskAsync<FetchResponse>(
-                    ApiKey.Fetch, await CreateFetchRequestAsync(site, partition, offset), Wait.Timeout, CancellationToken.None);
+                    ApiKey.Fetch,
+                    await CreateFetchRequestAsync(site, partition, offset),
+                    Wait.Timeout,
+                    CancellationToken.None);
                 offset = Unpack(response.Message.Responses[0].Partitions[0], partition, offset, records);
             }
         }
@@ -49,25 +59,31 @@ internal static class LogReader
     public static Task<IBrokerConnection> OpenConnectionAsync(this Site site) =>
         new TcpTransport().ConnectAsync("127.0.0.1", site.Port, "model-test", Wait.Timeout, CancellationToken.None);
 
-    private static async Task<FetchRequest> CreateFetchRequestAsync(Site site, TopicPartition partition, long offset) => new()
-    {
-        IsolationLevel = 1,
-        Topics =
-        [
-            new()
-            {
-                TopicId = (await site.Admin.DescribeTopicAsync(partition.Topic)).Id,
-                Partitions = [new() { Partition = partition.Partition, FetchOffset = offset, PartitionMaxBytes = 16 << 20 }],
-            },
-        ],
-    };
+    private static async Task<FetchRequest> CreateFetchRequestAsync(Site site, TopicPartition partition, long offset) =>
+        new()
+        {
+            IsolationLevel = 1,
+            Topics =
+            [
+                new()
+                {
+                    TopicId = (await site.Admin.DescribeTopicAsync(partition.Topic)).Id,
+                    Partitions =
+                    [
+                        new() { Partition = partition.Partition, FetchOffset = offset, PartitionMaxBytes = 16 << 20 },
+                    ],
+                },
+            ],
+        };
 
     /// <returns>The offset of the next fetch.</returns>
-    private static long Unpack(FetchResponse.PartitionData data, TopicPartition partition, long offset, List<StoredRecord> records)
+    private static long Unpack(
+        FetchResponse.PartitionData data, TopicPartition partition, long offset, List<StoredRecord> records)
     {
         if (data.ErrorCode != ErrorCode.None || data.Records.IsEmpty)
         {
-            throw new InvalidDataException($"{partition} gives no records at {offset}, below its last stable offset: {data.ErrorCode}.");
+            throw new InvalidDataException(
+                $"{partition} gives no records at {offset}, below its last stable offset: {data.ErrorCode}.");
         }
 
         var aborted = (data.AbortedTransactions ?? []).ToList();
@@ -76,7 +92,8 @@ internal static class LogReader
             rest = rest[header.SizeInBytes..])
         {
             offset = header.NextOffset;
-            Predicate<FetchResponse.AbortedTransaction> covers = found => found.ProducerId == header.ProducerId && found.FirstOffset < offset;
+            Predicate<FetchResponse.AbortedTransaction> covers =
+                found => found.ProducerId == header.ProducerId && found.FirstOffset < offset;
             if (header.IsControl)
             {
                 aborted.RemoveAll(covers);
@@ -85,7 +102,8 @@ internal static class LogReader
 
             Assert.Equal(CompressionCodec.None, header.Codec);
             var isAborted = header.IsTransactional && aborted.Exists(covers);
-            for (var reader = new RecordReader(rest[RecordBatchHeader.Size..header.SizeInBytes]); reader.TryRead(out var record);)
+            for (var reader = new RecordReader(rest[RecordBatchHeader.Size..header.SizeInBytes]); reader.TryRead(
+                out var record);)
             {
                 var key = Encoding.UTF8.GetString(record.Key);
                 var value = StoredRecord.ParseValue(record.Value);

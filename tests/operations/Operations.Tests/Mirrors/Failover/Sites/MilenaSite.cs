@@ -13,9 +13,14 @@ internal sealed class MilenaSite(IEnumerable<ServicePort> services) : Site(FreeP
     /// <summary>Short intervals, by Kafka's names.</summary>
     public static readonly string[] BrokerSettings =
     [
-        "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
-        "share.coordinator.state.topic.num.partitions=1", "group.share.min.heartbeat.interval.ms=200", "group.share.heartbeat.interval.ms=200",
-        "log.cleaner.backoff.ms=200", "log.cleaner.dedupe.buffer.size=2097152",
+        "group.initial.rebalance.delay.ms=0",
+        "offsets.topic.num.partitions=1",
+        "transaction.state.log.num.partitions=1",
+        "share.coordinator.state.topic.num.partitions=1",
+        "group.share.min.heartbeat.interval.ms=200",
+        "group.share.heartbeat.interval.ms=200",
+        "log.cleaner.backoff.ms=200",
+        "log.cleaner.dedupe.buffer.size=2097152",
     ];
 
     private readonly InProcessCluster _cluster = new(1) { Modules = NodeModules.All };
@@ -28,7 +33,8 @@ internal sealed class MilenaSite(IEnumerable<ServicePort> services) : Site(FreeP
 
     public override async Task StartAsync()
     {
-        var node = await _cluster.StartAsync(1, more: ["--listen", Address, .. ArgumentsWith([.. BrokerSettings, $"{NodeKeys.DiskReserve}=0"])]);
+        var node = await _cluster.StartAsync(
+            1, more: ["--listen", Address, .. ArgumentsWith([.. BrokerSettings, $"{NodeKeys.DiskReserve}=0"])]);
         await node.WhenBrokersAreAsync([1]);
     }
 
@@ -42,7 +48,9 @@ internal sealed class MilenaSite(IEnumerable<ServicePort> services) : Site(FreeP
 
     /// <summary>Starts a round of each of the mirror's copiers now, and waits until all have succeeded.</summary>
     public Task RunRoundAsync(string mirror) =>
-        _cluster[1].Context.Get<MirrorsService>().WhenRoundCompletesAsync(mirror, kind: null, skipPause: true).InTime("a round of each copier");
+        _cluster[1].Context.Get<MirrorsService>()
+            .WhenRoundCompletesAsync(mirror, kind: null, skipPause: true)
+            .InTime("a round of each copier");
 
     public override async ValueTask DisposeAsync()
     {

@@ -19,8 +19,11 @@ internal abstract class Site : IAsyncDisposable
 
     private static readonly string[] ServiceSettings =
     [
-        "connect.offset.flush.interval.ms=200", "connect.offset.storage.partitions=1", "connect.status.storage.partitions=1",
-        "ksql.streams.commit.interval.ms=100", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
+        "connect.offset.flush.interval.ms=200",
+        "connect.offset.storage.partitions=1",
+        "connect.status.storage.partitions=1",
+        "ksql.streams.commit.interval.ms=100",
+        $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
     ];
 
     private readonly MilenaClient _client;
@@ -62,7 +65,8 @@ internal abstract class Site : IAsyncDisposable
 
     /// <summary>Markers are written after the commit has returned.</summary>
     public Task WhenTransactionsHaveEndedAsync(string topic) => Wait.UntilAsync(
-        async () => (await EndsAsync(topic, isStable: true)).Values.Sum() == (await EndsAsync(topic)).Values.Sum(), () => topic);
+        async () => (await EndsAsync(topic, isStable: true)).Values.Sum() == (await EndsAsync(topic)).Values.Sum(),
+        () => topic);
 
     public virtual ValueTask DisposeAsync() => _client.DisposeAsync();
 

@@ -8,12 +8,16 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Sites;
 
-/// <summary>A proxy between one mirror and its source. It holds back the records of chosen topics, while all other requests pass.</summary>
+/// <summary>
+/// A proxy between one mirror and its source. It holds back the records of chosen topics, while all other requests
+/// pass.
+/// </summary>
 /// <remarks>Disposing it loses the source for this mirror alone, so one Kafka can serve many runs.</remarks>
 internal sealed class SourceLink : IDisposable
 {
     /// <summary>
-    /// The source responds at once while it has records. Without a delay, a mirror that gets none of them would fetch without rest.
+    /// The source responds at once while it has records. Without a delay, a mirror that gets none of them would fetch
+    /// without rest.
     /// </summary>
     private static readonly TimeSpan Latency = TimeSpan.FromMilliseconds(100);
 
@@ -40,7 +44,9 @@ internal sealed class SourceLink : IDisposable
 
     public bool Limits(Guid topic) => _limits.ContainsKey(topic);
 
-    /// <summary>Passes only batches that begin below the limit of their partition. Partitions without a limit get none.</summary>
+    /// <summary>
+    /// Passes only batches that begin below the limit of their partition. Partitions without a limit get none.
+    /// </summary>
     public void Limit(Guid topic, IReadOnlyDictionary<int, long> limits) => _limits.TryAdd(topic, limits);
 
     public void Heal() => _limits.Clear();
@@ -124,7 +130,8 @@ internal sealed class SourceLink : IDisposable
         {
             if (_limits.TryGetValue(topic.TopicId, out var limits))
             {
-                topic.Partitions.ForEach(data => isTrimmed |= Trim(data, limits.GetValueOrDefault(data.PartitionIndex)));
+                topic.Partitions.ForEach(
+                    data => isTrimmed |= Trim(data, limits.GetValueOrDefault(data.PartitionIndex)));
             }
         }
 
@@ -145,7 +152,8 @@ internal sealed class SourceLink : IDisposable
     {
         var batches = data.Records.Memory;
         var kept = 0;
-        while (kept < batches.Length && RecordBatchHeader.TryRead(batches.Span[kept..], out var header) == ErrorCode.None)
+        while (kept < batches.Length
+            && RecordBatchHeader.TryRead(batches.Span[kept..], out var header) == ErrorCode.None)
         {
             if (header.BaseOffset >= limit)
             {
