@@ -80,7 +80,8 @@ public sealed class Arguments
         return value;
     }
 
-    /// <exception cref="CommandException">There are words beside the options.</exception>
+    /// <summary>Verifies that no positional arguments were given.</summary>
+    /// <exception cref="CommandException">There is a positional argument.</exception>
     public void NoWords()
     {
         if (_words.Count > 0)

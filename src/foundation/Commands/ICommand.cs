@@ -3,7 +3,7 @@ namespace Milena.Commands;
 /// <summary>A command of the program <c>milena</c> that parses its own arguments.</summary>
 public interface ICommand
 {
-    /// <summary>The words that choose it, such as <c>schema check</c>.</summary>
+    /// <summary>The words that select this command, such as <c>schema check</c>.</summary>
     string Name { get; }
 
     /// <summary>A line for the list of commands.</summary>
@@ -46,7 +46,7 @@ public static class ExitCodes
 {
     public const int Success = 0;
 
-    /// <summary>The node cannot continue, or the response to a request is no.</summary>
+    /// <summary>The node cannot continue, or a request or check has a negative result.</summary>
     public const int Failure = 1;
 
     /// <summary>The arguments, the configuration, a port or a directory is wrong.</summary>

@@ -17,10 +17,10 @@ public static class SafeText
             .. "\u2028\u2029\u202A\u202B\u202C\u202D\u202E\u2066\u2067\u2068\u2069"
         ]);
 
-    /// <summary>Text that stays on its line: control characters become escapes as JSON has them.</summary>
+    /// <summary>Escapes text for display on one line. Control characters become JSON-style escapes.</summary>
     public static string Line(string text) => Escape(text, allowed: "");
 
-    /// <summary>Text that may have several lines.</summary>
+    /// <summary>Escapes text like <see cref="Line"/>, but preserves line breaks and tabs.</summary>
     public static string Lines(string text) => Escape(text.ReplaceLineEndings("\n"), allowed: "\n\t");
 
     private static string Escape(string text, string allowed)

@@ -15,7 +15,9 @@ internal static class BrowserRequests
     private const string FetchSite = "Sec-Fetch-Site";
     private const string FetchMode = "Sec-Fetch-Mode";
 
-    /// <summary>"Mozilla" is not among them, because PowerShell and monitoring tools use it too.</summary>
+    /// <summary>
+    /// User-Agent tokens that identify a browser. "Mozilla" is omitted because PowerShell and monitoring tools send it.
+    /// </summary>
     private static readonly string[] BrowserProducts = ["Gecko", "AppleWebKit/", "Chrome/", "Firefox/"];
 
     public static bool IsFromBrowser(IHeaderDictionary headers)
@@ -35,8 +37,8 @@ internal static class BrowserRequests
     /// </summary>
     public static bool IsThroughTlsProxy(IHeaderDictionary headers)
     {
-        // A page can set the proxy's header, so the browser must confirm it. Browsers send Sec-Fetch-Site only over TLS
-        // or to localhost.
+        // A page can forge X-Forwarded-Proto, so a header that only the browser controls must confirm TLS. Browsers
+        // send Sec-Fetch-Site only over TLS or to localhost.
         var isConfirmed = headers.ContainsKey(FetchSite)
             || headers.Origin.ToString().StartsWith("https://", StringComparison.Ordinal);
         return isConfirmed && headers["X-Forwarded-Proto"].ToString() is "https" or "wss";
@@ -50,7 +52,8 @@ internal static class BrowserRequests
 
     private static bool NegotiatesLikeBrowser(IHeaderDictionary headers)
     {
-        // The fetch of Node.js negotiates alike. It sends Sec-Fetch-Mode without Sec-Fetch-Site, which no browser does.
+        // Node.js's fetch() sends browser-like Accept headers. Unlike a browser, it sends Sec-Fetch-Mode without
+        // Sec-Fetch-Site.
         if (!headers.ContainsKey(HeaderNames.AcceptLanguage) || headers.ContainsKey(FetchMode))
         {
             return false;

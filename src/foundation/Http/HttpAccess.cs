@@ -125,7 +125,8 @@ public static class HttpAccess
 
         // Use the connection's address, not forwarding headers, because any client can send those.
         var host = HostOf(context.Connection.RemoteIpAddress);
-        // Earlier middleware may have authenticated the request by a session, and then also ends it with that session.
+        // Earlier middleware may have authenticated the request from a session. That middleware is then responsible for
+        // ending the request when the session ends.
         var sessionCaller = context.Caller();
         HttpCaller caller;
         if (security.Logins is { } logins)

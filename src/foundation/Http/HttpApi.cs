@@ -9,8 +9,8 @@ namespace Milena.Http;
 /// <summary>What one port serves: the registry, for example.</summary>
 /// <param name="Name">For log lines, such as <c>schema registry</c>.</param>
 /// <param name="MediaTypes">
-/// Those that the API reads and writes, the preferred one first; empty where it responds in JSON whatever a client
-/// sends and accepts. A route that has others says so with a <see cref="ServedTypes"/>.
+/// The media types that the API reads and writes, the preferred type first. If empty, the API responds in JSON and
+/// ignores Content-Type and Accept. A route can override the list with <see cref="ServedTypes"/>.
 /// </param>
 /// <param name="Map">Adds the routes. Values in paths are read with <see cref="HttpPaths.PathValue"/>.</param>
 public sealed record HttpApi(string Name, IReadOnlyList<string> MediaTypes, Action<IEndpointRouteBuilder> Map)

@@ -95,8 +95,8 @@ public sealed partial class HttpHost : IAsyncDisposable
         _rateLimiter?.Dispose();
     }
 
-    /// <param name="sockets">Kestrel closes them when it stops.</param>
-    /// <param name="ready">Connections wait for it; null to serve them at once.</param>
+    /// <param name="sockets">The bound listening sockets. Kestrel closes them when it stops.</param>
+    /// <param name="ready">Connections are held until this task completes; null to serve them at once.</param>
     private static async Task<HttpHost> ServeAsync(
         IReadOnlyList<Socket> sockets,
         Task? ready,
@@ -130,7 +130,7 @@ public sealed partial class HttpHost : IAsyncDisposable
         HttpLimits limits,
         HttpSecurity? security)
     {
-        // The default is the working directory, which may be gone when a node loads a server.
+        // The content root defaults to the working directory, which may have been deleted since the node started.
         var builder = WebApplication.CreateEmptyBuilder(
             new WebApplicationOptions { ContentRootPath = AppContext.BaseDirectory });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options =>
@@ -181,7 +181,7 @@ public sealed partial class HttpHost : IAsyncDisposable
 
         application.Use((context, next) =>
         {
-            // Without a route, report that error instead of refusing the request's media types.
+            // If no route matches, the client should get the routing error rather than a media type error.
             var route = context.GetEndpoint() as RouteEndpoint;
             var mediaTypes = route?.Metadata.GetMetadata<ServedTypes>()?.MediaTypes ?? api.MediaTypes;
             JsonExchange.Negotiate(context, mediaTypes, mayReject: route is not null);
@@ -224,7 +224,9 @@ public sealed partial class HttpHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Goes by the status, because some APIs write their own errors.</summary>
+    /// <summary>
+    /// Adds Retry-After to a 503 response. It checks the status code because some APIs write errors instead of throwing.
+    /// </summary>
     private static Task AddRetryAfter(object state)
     {
         if (state is HttpResponse { StatusCode: StatusCodes.Status503ServiceUnavailable, Headers.RetryAfter.Count: 0 } response)

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace Milena.Http;
 
 /// <summary>
-/// Endpoint metadata: serves a route's requests that cost less than the move to a service thread and back.
+/// Endpoint metadata: a fast path for requests that are cheaper to serve than to dispatch to a service thread.
 /// </summary>
 /// <param name="TryRespondAsync">
 /// Gets the request of an authenticated client, and its whole body. Returns false, without having responded or changed
@@ -16,17 +16,18 @@ namespace Milena.Http;
 public sealed record InlineHandler(Func<HttpContext, byte[], ValueTask<bool>> TryRespondAsync)
 {
     /// <summary>
-    /// A larger body goes to the route's handler. So does one that needs a reservation, is chunked, or arrives in
-    /// pieces.
+    /// The largest body that is handled inline. A request also falls back to the route's regular handler if its body
+    /// needs a memory reservation, is chunked, or does not arrive in one read.
     /// </summary>
     public int MaxBodyBytes { get; init; } = 4 << 10;
 
     /// <summary>
-    /// Whether the client may be silent within the body for any time. Kestrel must know that before the first read.
+    /// Whether the client may pause indefinitely while sending the body. Kestrel's minimum data rate must then be
+    /// disabled before the first read.
     /// </summary>
     public bool AllowsPauses { get; init; }
 
-    internal async Task RespondAsync(HttpContext context, RequestDelegate otherwise)
+    internal async Task RespondAsync(HttpContext context, RequestDelegate fallbackHandler)
     {
         if (await ReadWholeBodyAsync(context) is { } body)
         {
@@ -38,7 +39,7 @@ public sealed record InlineHandler(Func<HttpContext, byte[], ValueTask<bool>> Tr
             context.Request.Body = new MemoryStream(body, writable: false);
         }
 
-        await otherwise(context);
+        await fallbackHandler(context);
     }
 
     /// <returns>Null if the body is left unread.</returns>

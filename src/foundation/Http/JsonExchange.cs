@@ -12,7 +12,8 @@ public static class JsonExchange
     private const int CharsPerChoice = 100;
 
     /// <summary>
-    /// A client sends the same list of accepted types each time, and parsing it costs more than a short request.
+    /// Caches the media type chosen for each Accept header. A client repeats the same header, and parsing it costs more
+    /// than serving a short request.
     /// </summary>
     private static readonly BoundedCache<(string Accept, IReadOnlyList<string> Served), string?> Choices =
         new(MaxCachedChars);

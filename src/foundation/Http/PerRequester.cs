@@ -93,6 +93,7 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
         _ = Task.Run(async () => await entry.Value.DisposeAsync());
     }
 
+    /// <summary>A lease on a cached object, which is not evicted until the lease is disposed.</summary>
     public sealed class Share : IDisposable
     {
         private readonly PerRequester<T> _owner;
@@ -124,7 +125,7 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
 
         public int Uses { get; set; }
 
-        /// <summary>Null while it is in use.</summary>
+        /// <summary>The timer that evicts the idle entry; null while the entry is in use.</summary>
         public ITimer? Expiry { get; set; }
     }
 }

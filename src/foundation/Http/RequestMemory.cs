@@ -5,8 +5,8 @@ using Milena.Model;
 namespace Milena.Http;
 
 /// <summary>
-/// What one request holds of <see cref="ServiceMemory"/> until its handler returns: its body, also parsed, and its
-/// buffers.
+/// A request's reservation in the <see cref="ServiceMemory"/> budget. It covers the raw body, the parsed body and
+/// buffers, and is released when the handler returns.
 /// </summary>
 /// <remarks>
 /// Over the budget, its methods throw a <see cref="RejectedException"/> with status 503, or 413 if a retry cannot help.
@@ -14,12 +14,14 @@ namespace Milena.Http;
 public sealed class RequestMemory : IDisposable
 {
     /// <summary>
-    /// Smaller bodies and schemas need no reservation, so that an operator can end the work that holds the budget.
+    /// Bodies and schemas up to this size need no reservation. An operator can therefore still send a request to stop
+    /// the work that has exhausted the budget.
     /// </summary>
     internal const int FreeBytes = 16 << 10;
 
     /// <summary>
-    /// For each byte of a body: a buffer that has doubled, the text in UTF-16, and the record that is made of it.
+    /// The memory reserved per body byte. It covers a buffer that grows by doubling, the UTF-16 text and the resulting
+    /// record.
     /// </summary>
     internal const int BytesPerByte = 6;
 
@@ -67,7 +69,7 @@ public sealed class RequestMemory : IDisposable
     /// </summary>
     public void AllowStreamedBody()
     {
-        // The limit is fixed once an inline handler has looked at the body, which is then far below it.
+        // The limit is read-only once an inline handler has started reading. Such a body is far below the limit anyway.
         if (_context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {
             limit.MaxRequestBodySize = null;

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Milena.Http;
 
 /// <summary>
-/// Gives a request a span only if its client sent a trace, or traces are collected. The records that it writes carry
-/// that span.
+/// Creates a span for a request only if the client sent a trace context or tracing is enabled. Records that the request
+/// produces carry the span's context.
 /// </summary>
 internal static class RequestTraces
 {
@@ -17,7 +17,7 @@ internal static class RequestTraces
     /// </summary>
     public static ILoggerFactory WithoutRequestLog(ILoggerFactory logs) => new FilteredLogs(logs);
 
-    /// <returns>A span that the caller ends; null if the request needs none, or has that of ASP.NET Core.</returns>
+    /// <returns>A span that the caller must stop; null if none is needed or ASP.NET Core has already started one.</returns>
     public static Activity? Start(HttpRequest request)
     {
         if (Activity.Current is { HasRemoteParent: false, Recorded: false })
@@ -43,7 +43,7 @@ internal static class RequestTraces
         return span.Start();
     }
 
-    /// <summary>Gives a request's span what ASP.NET Core leaves out, by OpenTelemetry's names.</summary>
+    /// <summary>Adds the OpenTelemetry status and route tags that ASP.NET Core does not set.</summary>
     public static void Describe(Activity span, HttpContext context)
     {
         var status = context.Response.StatusCode;

@@ -8,7 +8,8 @@ using Milena.Platform;
 namespace Milena.Http;
 
 /// <summary>
-/// Kestrel's sockets, which leave new connections in the backlog while the <see cref="DescriptorReserve"/> is short.
+/// Wraps Kestrel's socket transport to stop accepting connections while file descriptors are scarce. New connections
+/// wait in the listen backlog until the <see cref="DescriptorReserve"/> is restored.
 /// </summary>
 internal sealed class ReserveKeepingTransport(SocketTransportFactory sockets, int reserve) : IConnectionListenerFactory
 {
@@ -33,7 +34,7 @@ internal sealed class ReserveKeepingTransport(SocketTransportFactory sockets, in
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
-            // Kestrel ends an accept by unbinding, and not by the token.
+            // Kestrel stops a pending accept by unbinding the listener, not by cancelling the token.
             while (!_isUnbound && !DescriptorReserve.TryRestore(reserve))
             {
                 await Task.Delay(DescriptorReserve.RetryInterval, cancellationToken);

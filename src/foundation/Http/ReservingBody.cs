@@ -4,11 +4,11 @@ namespace Milena.Http;
 
 /// <summary>A request's body that reserves memory for each piece before a parser gets it.</summary>
 /// <remarks>
-/// Nothing is reserved for bytes that are only announced, or a few slow clients would hold the whole budget.
+/// Memory is reserved as bytes arrive, not from Content-Length. Otherwise a few slow clients could exhaust the budget.
 /// </remarks>
 internal sealed class ReservingBody(Stream body, long? announcedBytes, RequestMemory memory) : Stream
 {
-    /// <summary>A parsed value of JSON costs this much, however short its text is.</summary>
+    /// <summary>The estimated overhead of a parsed JSON value, regardless of the length of its text.</summary>
     private const int BytesPerValue = 32;
 
     private const int BytesPerContainer = 128;
@@ -60,6 +60,7 @@ internal sealed class ReservingBody(Stream body, long? announcedBytes, RequestMe
         }
 
         _readBytes += piece.Length;
+        // Estimate the number of JSON values, objects and arrays from the punctuation.
         long valueCount = piece.Count((byte)',');
         long containerCount = piece.Count((byte)'{') + piece.Count((byte)'[');
         _unreservedBytes += ((long)piece.Length * RequestMemory.BytesPerByte)

@@ -6,13 +6,13 @@ namespace Milena.Metrics;
 /// Measures durations: their count, their sum, and their distribution over the last minutes. Thread-safe; recording
 /// costs two additions, or one for a duration of zero.
 /// </summary>
-/// <remarks>The histogram has four steps per power of two, so a quantile is at most a quarter too high.</remarks>
+/// <remarks>The histogram has four buckets per power of two, so a quantile is at most 25% too high.</remarks>
 public sealed class Durations(TimeProvider time)
 {
     private const int StepsInDoubling = 4;
     private const int Doublings = 32;
 
-    /// <summary>The first step holds the durations of zero.</summary>
+    /// <summary>Includes an extra first bucket for durations of zero.</summary>
     private const int Steps = 1 + (StepsInDoubling * Doublings);
 
     /// <summary>
@@ -42,17 +42,17 @@ public sealed class Durations(TimeProvider time)
     {
         lock (_windowLock)
         {
-            long[] steps = [.. Enumerable.Range(0, Steps).Select(step => Interlocked.Read(ref _countsByStep[step]))];
+            long[] bucketCounts = [.. Enumerable.Range(0, Steps).Select(bucket => Interlocked.Read(ref _countsByStep[bucket]))];
             var ticks = Interlocked.Read(ref _ticks);
             if (time.GetElapsedTime(_startedAt) >= Window)
             {
                 _startedAt = time.GetTimestamp();
                 _atWindowBefore = _atWindow;
-                _atWindow = (steps, ticks);
+                _atWindow = (bucketCounts, ticks);
             }
 
-            long[] recentCounts = [.. steps.Zip(_atWindowBefore.Steps, (now, before) => now - before)];
-            return new Reading(steps.Sum(), ticks, recentCounts, ticks - _atWindowBefore.Ticks);
+            long[] recentCounts = [.. bucketCounts.Zip(_atWindowBefore.Steps, (now, before) => now - before)];
+            return new Reading(bucketCounts.Sum(), ticks, recentCounts, ticks - _atWindowBefore.Ticks);
         }
     }
 
@@ -64,20 +64,20 @@ public sealed class Durations(TimeProvider time)
         }
 
         var microseconds = (ulong)Math.Max(1, duration.Ticks / TimeSpan.TicksPerMicrosecond);
-        var doubling = BitOperations.Log2(microseconds);
-        var stepInDoubling = (int)(microseconds * StepsInDoubling >> doubling) - StepsInDoubling;
-        return Math.Min(1 + (doubling * StepsInDoubling) + stepInDoubling, Steps - 1);
+        var exponent = BitOperations.Log2(microseconds);
+        var subBucket = (int)(microseconds * StepsInDoubling >> exponent) - StepsInDoubling;
+        return Math.Min(1 + (exponent * StepsInDoubling) + subBucket, Steps - 1);
     }
 
-    private static TimeSpan GetUpperBound(int step)
+    private static TimeSpan GetUpperBound(int bucket)
     {
-        if (step == 0)
+        if (bucket == 0)
         {
             return TimeSpan.Zero;
         }
 
-        var mantissa = 1 + ((step % StepsInDoubling) / (double)StepsInDoubling);
-        var exponent = step / StepsInDoubling;
+        var mantissa = 1 + ((bucket % StepsInDoubling) / (double)StepsInDoubling);
+        var exponent = bucket / StepsInDoubling;
         return TimeSpan.FromMicroseconds(Math.ScaleB(mantissa, exponent));
     }
 
@@ -108,15 +108,15 @@ public sealed class Durations(TimeProvider time)
         {
             var totalCount = _recentCounts.Sum();
             var rank = Math.Min(Math.Max((long)Math.Ceiling(quantile * totalCount), 1), totalCount);
-            var step = 0;
+            var bucket = 0;
             var cumulativeCount = _recentCounts[0];
             while (cumulativeCount < rank)
             {
-                step++;
-                cumulativeCount += _recentCounts[step];
+                bucket++;
+                cumulativeCount += _recentCounts[bucket];
             }
 
-            return GetUpperBound(step);
+            return GetUpperBound(bucket);
         }
 
         /// <summary>The reading of both sets of durations together.</summary>

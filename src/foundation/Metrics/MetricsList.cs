@@ -6,7 +6,7 @@ public sealed class MetricsList : MetricsText
     private readonly List<Metric> _metrics = [];
     private readonly Dictionary<string, Metric> _byName = [];
 
-    /// <param name="Rises">Whether it only grows.</param>
+    /// <param name="Rises">Whether the metric is monotonic, like a counter.</param>
     public sealed record Metric(string Name, string Help, bool Rises)
     {
         public List<(double Value, KeyValuePair<string, object?>[] Labels)> Values { get; } = [];

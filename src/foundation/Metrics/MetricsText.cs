@@ -38,7 +38,7 @@ public class MetricsText
         return this;
     }
 
-    /// <summary>Writes the head of a metric.</summary>
+    /// <summary>Writes the HELP and TYPE lines of a metric.</summary>
     protected virtual void Begin(string name, string type, string help)
     {
         var escapedHelp = help.Replace("\\", "\\\\", StringComparison.Ordinal)

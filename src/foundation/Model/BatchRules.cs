@@ -19,7 +19,7 @@ public readonly record struct BatchRules()
     public long TimestampBeforeMaxMs { get; init; } = long.MaxValue;
 
     /// <summary>How many milliseconds a record's timestamp may lie after <see cref="NowMs"/>.</summary>
-    public long TimestampAfterMaxMs { get; init; } = 3_600_000;
+    public long TimestampAfterMaxMs { get; init; } = TimeSpan.MillisecondsPerHour;
 
     /// <summary>The topic's <c>compression.type</c>; null is <c>producer</c>, which keeps the sender's.</summary>
     public CompressionCodec? TargetCodec { get; init; }
@@ -31,12 +31,12 @@ public readonly record struct BatchRules()
     public bool FromCoordinator { get; init; }
 
     /// <summary>
-    /// The batch is copied from another log: it has its base offset, and may lack the records of any or all of its
-    /// offsets.
+    /// Whether the batch is copied from another log with its original offsets. It may then have a nonzero base offset,
+    /// gaps between offsets, or no records at all.
     /// </summary>
     public bool KeepsOffsets { get; init; }
 
-    /// <summary>A condition of the topic's own for each record; null for none.</summary>
+    /// <summary>An additional, topic-specific check of each record; null for none.</summary>
     public IRecordCheck? RecordCheck { get; init; }
 
     /// <summary>

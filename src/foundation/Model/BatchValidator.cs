@@ -3,17 +3,18 @@ using System.Buffers.Binary;
 namespace Milena.Model;
 
 /// <summary>
-/// Checks one batch as Kafka does before it appends it, in a single walk, and corrects in place what Kafka corrects.
+/// Validates a batch in a single pass before it is appended, and applies the same corrections as Kafka.
 /// </summary>
 /// <remarks>
-/// Corrected: a wrong maximum timestamp, LogAppendTime where the topic wants it (both rewrite the CRC), the codec where
-/// the topic has its own. Kafka leaves the offset deltas of uncompressed records unchecked; here a gap is refused in
-/// every codec, because lookups rely on them.
+/// The validator fixes a wrong maximum timestamp and applies LogAppendTime if the topic uses it; both update the CRC.
+/// It recompresses the batch if the topic specifies another codec. Kafka does not check the offset deltas of
+/// uncompressed records. This validator rejects gaps with every codec, because lookups rely on the deltas.
 /// </remarks>
 public static class BatchValidator
 {
     private const int MaxRecordErrorsInMessage = 3;
 
+    /// <summary>The results of one pass over the records of a batch.</summary>
     private struct Walk
     {
         public long MaxTimestamp;
@@ -101,6 +102,7 @@ public static class BatchValidator
         return message.Length == 0 ? ErrorCode.None : ErrorCode.InvalidRecord;
     }
 
+    /// <returns>An error message, or an empty string if the header is valid.</returns>
     private static string FindHeaderProblem(in RecordBatchHeader header, in BatchRules rules)
     {
         if (!Compression.IsKnown(header.Codec))
@@ -157,7 +159,7 @@ public static class BatchValidator
         walk = new Walk { MaxTimestamp = RecordBatchHeader.None };
         var checkTimestamps = rules.TimestampType == TimestampType.CreateTime;
         var claimsAppendTime = header.TimestampType == TimestampType.LogAppendTime;
-        // Saturating: the defaults reach to the ends of a long.
+        // The limits may be long.MaxValue, so saturate instead of overflowing.
         var earliest = SubtractSaturating(rules.NowMs, rules.TimestampBeforeMaxMs);
         var latest = AddSaturating(rules.NowMs, rules.TimestampAfterMaxMs);
         var check = rules.RecordCheck;

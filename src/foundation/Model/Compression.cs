@@ -66,7 +66,8 @@ public static class Compression
     };
 
     /// <summary>
-    /// The default bound: <see cref="MaxExpansion"/> times the packed size, between the smallest and the largest bound.
+    /// The default limit on the decompressed size: <see cref="MaxExpansion"/> times the compressed size, clamped to
+    /// <see cref="MinDecompressedBound"/> and <see cref="MaxDecompressedBound"/>.
     /// </summary>
     public static int DecompressedBound(int compressedBytes) =>
         (int)Math.Clamp((long)compressedBytes * MaxExpansion, MinDecompressedBound, MaxDecompressedBound);
@@ -84,8 +85,8 @@ public static class Compression
     /// <summary>Unpacks <paramref name="input"/> into a pooled buffer that the caller disposes.</summary>
     /// <returns>
     /// <see cref="ErrorCode.MessageTooLarge"/> when the payload unpacks to more than <paramref name="maxOutputBytes"/>,
-    /// <see cref="ErrorCode.CorruptMessage"/> when it is no valid stream of the codec; both with a reason, and nothing
-    /// is then held.
+    /// <see cref="ErrorCode.CorruptMessage"/> when it is not valid for the codec. In both cases,
+    /// <paramref name="reason"/> is set and there is no buffer to dispose.
     /// </returns>
     public static ErrorCode Decompress(
         CompressionCodec codec,
@@ -99,6 +100,7 @@ public static class Compression
         var buffer = new PooledBytes((int)Math.Min(maxOutputBytes, estimatedBytes));
         try
         {
+            // Each decoder returns an error message, or an empty string on success.
             reason = codec switch
             {
                 CompressionCodec.None => CopyUncompressed(input, buffer, maxOutputBytes),
@@ -224,9 +226,9 @@ public static class Compression
         output.Append(compressed.GetBuffer().AsSpan(0, (int)compressed.Length));
     }
 
-    // In one go, with the output as the window: a streaming decoder would allocate the window that a hostile frame
-    // header asks for. Frames written as a stream do not say their content's size, so a too small output is retried
-    // larger.
+    // Decompresses in a single call, which uses the output buffer as the window. A streaming decoder would allocate
+    // whatever window size a malicious frame header requests. Frames that were written as a stream do not declare their
+    // content size, so the call is retried with a larger buffer until the output fits.
     private static string DecompressZstd(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
         _zstdDecompressor ??= new Decompressor();

@@ -6,9 +6,9 @@ namespace Milena.Model;
 
 /// <summary>CRC-32C (Castagnoli). The check value of "123456789" is 0xE3069283.</summary>
 /// <remarks>
-/// The processor's instruction has a latency of three cycles and a throughput of one, so large inputs are cut in three
-/// lanes that are computed side by side and then joined: a lane's CRC is moved past the bytes that follow it by a table
-/// of the linear map "append <see cref="LaneBytes"/> zero bytes".
+/// The CPU's CRC instruction has a latency of three cycles, but one can start every cycle. Large inputs are therefore
+/// split into three lanes whose CRCs are computed in an interleaved loop. To combine them, a lane's CRC is advanced as
+/// if <see cref="LaneBytes"/> zero bytes had been appended, using a lookup table, and XORed with the next lane's CRC.
 /// </remarks>
 public static class Crc32C
 {
@@ -67,10 +67,11 @@ public static class Crc32C
             ^ table[768 + (crc >> 24)];
     }
 
-    // The map is linear over GF(2): its value for a byte is the xor of its values for the byte's bits.
+    // Builds one table of 256 entries for each of the four bytes of a CRC. Appending zeros is linear over GF(2), so the
+    // entry for a byte value is the XOR of the results for its individual bits.
     private static uint[] BuildShiftTable(int zeroBytes)
     {
-        Span<uint> images = stackalloc uint[32];
+        Span<uint> shiftedBits = stackalloc uint[32];
         for (var bit = 0; bit < 32; bit++)
         {
             var crc = 1u << bit;
@@ -78,10 +79,10 @@ public static class Crc32C
             {
                 crc = (crc & 1) != 0 ? (crc >> 1) ^ ReflectedPolynomial : crc >> 1;
             }
-            images[bit] = crc;
+            shiftedBits[bit] = crc;
         }
         var table = new uint[4 * 256];
-        for (var lane = 0; lane < 4; lane++)
+        for (var byteIndex = 0; byteIndex < 4; byteIndex++)
         {
             for (var value = 0; value < 256; value++)
             {
@@ -90,10 +91,10 @@ public static class Crc32C
                 {
                     if ((value & (1 << bit)) != 0)
                     {
-                        sum ^= images[(lane * 8) + bit];
+                        sum ^= shiftedBits[(byteIndex * 8) + bit];
                     }
                 }
-                table[(lane * 256) + value] = sum;
+                table[(byteIndex * 256) + value] = sum;
             }
         }
         return table;

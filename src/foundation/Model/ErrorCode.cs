@@ -387,7 +387,7 @@ public enum ErrorCode : short
     /// <summary>The node is a voter already.</summary>
     DuplicateVoter = 126,
 
-    /// <summary>The node is no voter.</summary>
+    /// <summary>The node is not a voter.</summary>
     VoterNotFound = 127,
 
     /// <summary>The pattern of a subscription cannot be parsed.</summary>

@@ -7,7 +7,7 @@ namespace Milena.Model;
 public static class ErrorText
 {
     /// <summary>
-    /// Characters that an error text may have: in UTF-8 still short enough for a string of the protocol.
+    /// The maximum length in characters. Even when encoded as UTF-8, such a message fits in a protocol string.
     /// </summary>
     public const int MaxLength = 4_000;
 

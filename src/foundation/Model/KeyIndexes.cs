@@ -6,7 +6,7 @@ public static class KeyIndexes
     /// <summary>The topic setting that turns the index on.</summary>
     public const string Setting = "milena.key.index";
 
-    /// <summary>The topic setting that rejects plain producers.</summary>
+    /// <summary>The topic setting that allows only conditional appends and rejects ordinary producers.</summary>
     public const string ConditionalOnlySetting = "milena.key.conditional.only";
 
     /// <summary>The header of an append's last record by which the leader recognizes a retry.</summary>

@@ -11,6 +11,6 @@ public static class KeyVersion
     /// <summary>Append only if the key has no record. A tombstone is a record.</summary>
     public const long None = -1;
 
-    /// <summary>Append whatever the key's version is.</summary>
+    /// <summary>Append regardless of the key's version.</summary>
     public const long Any = -2;
 }

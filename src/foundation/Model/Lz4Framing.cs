@@ -5,7 +5,8 @@ using K4os.Hash.xxHash;
 namespace Milena.Model;
 
 /// <summary>
-/// The LZ4 frame format, decoded straight into the output: blocks are small and the bound is known before each.
+/// Reads and writes the LZ4 frame format. Blocks are decoded directly into the output buffer, because they are small
+/// and their maximum size is known in advance.
 /// </summary>
 /// <remarks>
 /// Decompression returns the reason of a failure, or an empty string. A frame's header is:
@@ -83,8 +84,7 @@ internal static class Lz4Framing
         output.Append(EndMark);
     }
 
-    // Level 9 is Kafka's default and stands for the fast coder there; every other level is the high-compression coder's
-    // own.
+    // In Kafka, the default level 9 selects the fast encoder. Any other level selects the high-compression encoder.
     private static LZ4Level GetEncoderLevel(int level)
     {
         if (level == Compression.DefaultLz4Level)
@@ -214,6 +214,7 @@ internal static class Lz4Framing
         var written = history.IsEmpty ? LZ4Codec.Decode(block, target) : LZ4Codec.Decode(block, target, history);
         if (written < 0)
         {
+            // The decoder does not say why it failed. If the size limit shortened the target, assume that was the cause.
             if (capacity < maxBlock)
             {
                 throw new PayloadTooLargeException(maxOutputBytes);

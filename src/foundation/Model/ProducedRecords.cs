@@ -22,10 +22,12 @@ public static class ProducedRecords
 
     /// <summary>Finds the one batch that Produce v3 and up must hold, as Kafka splits the field.</summary>
     /// <param name="length">
-    /// Bytes of the batch from the field's start. An incomplete batch behind it is dropped, as Kafka does.
+    /// The size of the batch in bytes. As in Kafka, an incomplete batch that follows it is ignored.
     /// </param>
-    /// <returns><see cref="ErrorCode.InvalidRecord"/> for no whole batch, several, or another magic than 2;
-    /// <see cref="ErrorCode.CorruptMessage"/> for a length or magic that no format has.</returns>
+    /// <returns>
+    /// <see cref="ErrorCode.InvalidRecord"/> unless there is exactly one complete batch with magic 2;
+    /// <see cref="ErrorCode.CorruptMessage"/> if a length or magic is invalid in every format version.
+    /// </returns>
     public static ErrorCode FindBatch(ReadOnlySpan<byte> records, out int length, out string message)
     {
         length = 0;

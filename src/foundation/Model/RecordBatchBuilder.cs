@@ -67,8 +67,7 @@ public sealed class RecordBatchBuilder : IDisposable
     public int UncompressedBytes => _batch.Length;
 
     /// <summary>
-    /// The records as they lie in a batch without compression, for <see cref="RecordReader"/>. Valid until one is
-    /// added.
+    /// The encoded, uncompressed records, for <see cref="RecordReader"/>. The span is valid until a record is added.
     /// </summary>
     public ReadOnlySpan<byte> Records => _batch.Span[RecordBatchHeader.Size..];
 
@@ -89,9 +88,9 @@ public sealed class RecordBatchBuilder : IDisposable
 
     /// <summary>Adds a record at the next offset.</summary>
     /// <param name="timestampMs">
-    /// UTC milliseconds since 1970. The first record's becomes the batch's base timestamp.
+    /// UTC milliseconds since 1970. The timestamp of the first record becomes the batch's base timestamp.
     /// </param>
-    /// <param name="key">Null and empty differ.</param>
+    /// <param name="key">The key. A null key is encoded differently from an empty key.</param>
     public RecordBatchBuilder Add(
         long timestampMs, byte[]? key, byte[]? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null) =>
         Add(timestampMs, key, key is null, value, value is null, headers);
@@ -111,6 +110,7 @@ public sealed class RecordBatchBuilder : IDisposable
         }
 
         var timestampDelta = timestampMs - _baseTimestamp;
+        // The leading 1 is the record's attributes byte.
         var size = 1 + Varint.SizeOfInt64(timestampDelta) + Varint.SizeOfInt32(_nextOffsetDelta)
             + GetEncodedSize(key, isKeyNull) + GetEncodedSize(value, isValueNull)
             + Varint.SizeOfInt32(headers?.Count ?? 0);
@@ -152,7 +152,8 @@ public sealed class RecordBatchBuilder : IDisposable
     public byte[] Build() => Seal().ToArray();
 
     /// <summary>
-    /// As <see cref="Build"/>, without a copy: the bytes are this builder's, until it is disposed or used again.
+    /// Like <see cref="Build"/>, but returns the builder's own buffer instead of a copy. The memory is valid until the
+    /// builder is disposed or used again.
     /// </summary>
     public Memory<byte> Seal()
     {

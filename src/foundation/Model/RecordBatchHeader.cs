@@ -31,7 +31,7 @@ public enum TimestampType
 /// 53    int32   baseSequence
 /// 57    int32   recordCount
 /// </code>
-/// Base offset and leader epoch lie before the CRC's range, so a broker stamps them without touching it.
+/// The CRC does not cover the base offset and leader epoch, so a broker can set them without recomputing it.
 /// </remarks>
 public readonly record struct RecordBatchHeader(
     long BaseOffset,
@@ -98,7 +98,7 @@ public readonly record struct RecordBatchHeader(
     /// <summary>The <see cref="BatchLength"/> of a batch without records, in bytes.</summary>
     public const int MinBatchLength = Size - LogOverhead;
 
-    /// <summary>No producer, no timestamp, no sequence: -1 in the field.</summary>
+    /// <summary>The field value for an absent producer, timestamp or sequence number.</summary>
     public const int None = -1;
 
     /// <summary>The bits of the attributes that name the codec.</summary>
@@ -183,7 +183,7 @@ public readonly record struct RecordBatchHeader(
         return hasValidLength ? ErrorCode.None : ErrorCode.CorruptMessage;
     }
 
-    /// <summary>Writes all 61 bytes, the CRC as it stands in the header.</summary>
+    /// <summary>Writes all 61 bytes. <see cref="Crc"/> is written as is, not recomputed.</summary>
     public void Write(Span<byte> bytes)
     {
         BinaryPrimitives.WriteInt64BigEndian(bytes, BaseOffset);

@@ -37,8 +37,10 @@ public readonly ref struct RecordView
 }
 
 /// <summary>Walks the records of an uncompressed section without allocating.</summary>
-/// <remarks>After <see cref="TryRead"/> returned false: <see cref="Failed"/> tells bad bytes from the end, and
-/// <see cref="Position"/> how far the walk came.</remarks>
+/// <remarks>
+/// When <see cref="TryRead"/> returns false, <see cref="Failed"/> distinguishes corrupt data from the end of the
+/// section, and <see cref="Position"/> is the end of the last valid record.
+/// </remarks>
 public ref struct RecordReader(ReadOnlySpan<byte> records)
 {
     private readonly ReadOnlySpan<byte> _records = records;
@@ -86,7 +88,8 @@ public ref struct RecordReader(ReadOnlySpan<byte> records)
 
         var body = _records.Slice(position, length);
         var end = position + length;
-        position = 1;     // attributes: one unused byte
+        // From here on, the position is relative to the body. Skip its first byte, the unused attributes.
+        position = 1;
         if (body.Length < 1
             || !Varint.TryReadInt64(body, ref position, out var timestampDelta)
             || !Varint.TryReadInt32(body, ref position, out var offsetDelta)
@@ -185,10 +188,10 @@ public ref struct RecordHeaderReader(ReadOnlySpan<byte> headers)
 /// <summary>The key of a control record: int16 version, int16 type.</summary>
 public enum ControlRecordType : short
 {
-    /// <summary>Ends a transaction whose records are dropped.</summary>
+    /// <summary>Ends an aborted transaction.</summary>
     Abort = 0,
 
-    /// <summary>Ends a transaction whose records count.</summary>
+    /// <summary>Ends a committed transaction.</summary>
     Commit = 1,
 
     /// <summary>Begins the epoch of a new leader in the metadata log.</summary>

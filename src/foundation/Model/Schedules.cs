@@ -15,7 +15,7 @@ internal static class Schedules
     public const string AfterHeader = "milena.deliver.after";
     public const string KeyHeader = "milena.deliver.key";
 
-    /// <summary>The scheduler's transactional ids begin with it.</summary>
+    /// <summary>The prefix of the scheduler's transactional ids.</summary>
     public const string TransactionalIdPrefix = "milena-scheduler-";
 
     public const int MaxKeyBytes = 1024;
@@ -23,7 +23,10 @@ internal static class Schedules
 
     private const long DayMs = 86_400_000;
 
-    /// <summary>In 1973. A smaller number is a time in seconds, and would be delivered at once.</summary>
+    /// <summary>
+    /// The smallest accepted Unix time in milliseconds, a date in 1973. A smaller number was probably meant as seconds,
+    /// and would cause immediate delivery.
+    /// </summary>
     public const long MinEpochMs = 100_000_000_000;
 
     private const int MaxTimeBytes = 64;

@@ -5,14 +5,14 @@ using System.Globalization;
 namespace Milena.Model;
 
 /// <summary>
-/// A forced cutover of a topic: from its start offsets on, the lost cluster may have had other records at the same
-/// offsets.
+/// The point at which a topic's history diverged because of a forced cutover from a lost cluster. From the start offsets
+/// onward, the lost cluster may hold different records at the same offsets.
 /// </summary>
 /// <param name="Id">
 /// The time of the cutover in seconds since 1970, so that clusters which do not know of each other choose different
 /// ids.
 /// </param>
-/// <param name="StartOffsets">By partition.</param>
+/// <param name="StartOffsets">The first offset that may differ, indexed by partition.</param>
 internal sealed record TopicFork(long Id, ImmutableArray<long> StartOffsets)
 {
     /// <returns>0 for a partition that is not listed, such as one that was added after the cutover.</returns>
@@ -36,14 +36,14 @@ internal sealed class TopicForks
     private const int MaxForks = 100;
     private const long InvalidNumber = -1;
 
-    /// <summary>An id with its colon and semicolon.</summary>
+    /// <summary>The length of a ten-digit id plus its colon and semicolon.</summary>
     private const int IdLength = 12;
 
     private TopicForks(ImmutableArray<TopicFork> all) => All = all;
 
     public static TopicForks None { get; } = new([]);
 
-    /// <summary>In the order of their ids.</summary>
+    /// <summary>All forks, ordered by id.</summary>
     public ImmutableArray<TopicFork> All { get; }
 
     /// <exception cref="FormatException">The text is no value of <see cref="Setting"/>.</exception>
@@ -88,7 +88,7 @@ internal sealed class TopicForks
         return true;
     }
 
-    /// <summary>Adds a fork after all others, whatever the clocks of the clusters say.</summary>
+    /// <summary>Appends a fork. It gets the highest id even if this cluster's clock is behind.</summary>
     public TopicForks Add(DateTimeOffset time, IEnumerable<long> startOffsets)
     {
         var nextFreeId = All.IsEmpty ? 0 : All[^1].Id + 1;
@@ -106,8 +106,8 @@ internal sealed class TopicForks
             All.Select(fork => $"{FormatNumber(fork.Id)}:{string.Join(',', fork.StartOffsets.Select(FormatNumber))}"));
 
     /// <summary>
-    /// Leaves out the offsets that do not fit, first those of older forks. A sink then repeats records, and never skips
-    /// one.
+    /// Drops start offsets, those of the oldest forks first, until the text fits <see cref="MaxLength"/>. A dropped
+    /// offset reads as 0, so a sink may process records again but never skips any.
     /// </summary>
     private static TopicForks TrimToMaxLength(List<TopicFork> forks)
     {

@@ -7,7 +7,8 @@ namespace Milena.Model;
 public static class TopicNames
 {
     /// <summary>
-    /// A folder name is topic, dash, partition and perhaps a suffix; 249 leaves space for them in 255.
+    /// The maximum length of a topic name. A partition's folder name appends a dash, the partition number and sometimes
+    /// a suffix, and must fit in 255 characters.
     /// </summary>
     public const int MaxLength = 249;
 
@@ -36,7 +37,7 @@ public static class TopicNames
     /// <summary>Whether a topic may have this name. <see cref="TryValidate"/> also gives the reason.</summary>
     public static bool IsValid(string? name) => TryValidate(name, out _);
 
-    /// <summary>False with a sentence for the client when <paramref name="name"/> cannot be a topic.</summary>
+    /// <summary>Validates a topic name. On failure, <paramref name="reason"/> is the message for the client.</summary>
     public static bool TryValidate(string? name, out string reason)
     {
         reason = name switch
@@ -51,6 +52,8 @@ public static class TopicNames
         return reason.Length == 0;
     }
 
-    /// <summary>Names with equal keys collide: metric names cannot tell '.' from '_'.</summary>
+    /// <summary>
+    /// Normalizes a topic name to detect collisions. Names that differ only in '.' and '_' have the same metric names.
+    /// </summary>
     public static string CollisionKey(string name) => name.Replace('.', '_');
 }

@@ -17,6 +17,7 @@ public static class Uuid
     public static Guid New(Random random)
     {
         Span<byte> bytes = stackalloc byte[Bytes];
+        // Reserved ids begin with a zero byte. The top six bits of the first byte form the first base64 digit.
         do random.NextBytes(bytes);
         while (bytes[0] == 0 || bytes[0] >> 2 == DashDigit);
         return new Guid(bytes, bigEndian: true);

@@ -12,7 +12,7 @@ public static class Varint
     public const int MaxBytes64 = 10;
 
     /// <summary>
-    /// Reads an unsigned 32-bit number and moves the position behind it. Returns false if it is cut off or too long.
+    /// Reads an unsigned 32-bit number and advances the position. Returns false if it is truncated or too long.
     /// </summary>
     public static bool TryReadUnsigned(ReadOnlySpan<byte> bytes, scoped ref int position, out uint value)
     {
@@ -25,13 +25,13 @@ public static class Varint
     }
 
     /// <summary>
-    /// Reads an unsigned 64-bit number and moves the position behind it. Returns false if it is cut off or too long.
+    /// Reads an unsigned 64-bit number and advances the position. Returns false if it is truncated or too long.
     /// </summary>
     public static bool TryReadUnsigned64(ReadOnlySpan<byte> bytes, scoped ref int position, out ulong value)
     {
         value = 0;
         var index = position;
-        for (var shift = 0; shift < 70; shift += 7)
+        for (var shift = 0; shift < MaxBytes64 * 7; shift += 7)
         {
             if ((uint)index >= (uint)bytes.Length)
             {
@@ -122,7 +122,7 @@ public static class Varint
     {
         value = 0;
         var index = position;
-        for (var shift = 0; shift < 35; shift += 7)
+        for (var shift = 0; shift < MaxBytes32 * 7; shift += 7)
         {
             if ((uint)index >= (uint)bytes.Length)
             {

@@ -4,12 +4,12 @@ namespace Milena.ObjectStorage;
 
 /// <summary>The objects below a prefix in a bucket of S3, Azure Blob Storage or Google Cloud Storage.</summary>
 /// <remarks>
-/// Thread-safe. A rejection or a missing response is a <see cref="StoreException"/> that says what to do. Callers give
-/// names, which leave out the prefix; the stores get keys, which have it.
+/// Thread-safe. If the store rejects a request or does not respond, methods throw a <see cref="StoreException"/> with
+/// advice for the user. An object's name is relative to the prefix; its key is the prefix followed by the name.
 /// </remarks>
 public abstract class Bucket : IDisposable
 {
-    /// <summary><see cref="PutAsync"/> sends larger objects in parts of this size. S3 takes 10,000 of them.</summary>
+    /// <summary><see cref="PutAsync"/> sends larger objects in parts of this size. S3 allows 10,000 parts.</summary>
     public const int PartBytes = 8 << 20;
 
     private readonly BucketSettings _settings;
@@ -20,7 +20,7 @@ public abstract class Bucket : IDisposable
     public abstract string Where { get; }
 
     /// <summary>
-    /// What query engines call the bucket with its prefix, without a slash at the end: <c>s3://lake</c>.
+    /// The URI of the bucket and prefix as query engines expect it, without a trailing slash: <c>s3://lake</c>.
     /// </summary>
     public string Address => $"{Root}/{_settings.Prefix}".TrimEnd('/');
 
@@ -28,14 +28,14 @@ public abstract class Bucket : IDisposable
     private protected abstract string Root { get; }
 
     /// <summary>
-    /// Whether the store says that the bucket does not exist. Other errors prove nothing: many credentials may write
-    /// but not list.
+    /// Whether the store reports that the bucket does not exist. Other errors return false, because credentials often
+    /// permit writing but not listing.
     /// </summary>
     public async Task<bool> IsMissingAsync(CancellationToken cancellation)
     {
         try
         {
-            await ListPageAsync(_settings.Prefix, null, 1, cancellation).ConfigureAwait(false);
+            await ListPageAsync(_settings.Prefix, token: null, max: 1, cancellation).ConfigureAwait(false);
             return false;
         }
         catch (IOException e)
@@ -45,7 +45,7 @@ public abstract class Bucket : IDisposable
     }
 
     /// <summary>Writes an object, replacing any of the same name. Completes when the object is durable.</summary>
-    /// <param name="content">Knows its length, and is read once.</param>
+    /// <param name="content">A stream that supports <see cref="Stream.Length"/>. It is read once.</param>
     public async Task PutAsync(string name, Stream content, CancellationToken cancellation)
     {
         await using var upload = Upload(name, PartBytes, content.Length);
@@ -95,7 +95,7 @@ public abstract class Bucket : IDisposable
     /// <exception cref="FileNotFoundException">There is no such object.</exception>
     public async Task<string> CopyToAsync(string name, Stream destination, CancellationToken cancellation)
     {
-        using var response = await GetAsync(GetKey(name), null, cancellation).ConfigureAwait(false);
+        using var response = await GetAsync(GetKey(name), range: null, cancellation).ConfigureAwait(false);
         return await ReadBodyAsync(
             response,
             async stop =>
@@ -123,7 +123,7 @@ public abstract class Bucket : IDisposable
     }
 
     /// <summary>Writes a small object, unless another program has changed it since it was read.</summary>
-    /// <param name="before">What was read; null where there was no object.</param>
+    /// <param name="before">The version that the caller read; null if the object did not exist.</param>
     /// <returns>Whether it is written.</returns>
     /// <remarks>
     /// Stores with conditional writes compare and write atomically. For other stores the object is only read again just
@@ -144,7 +144,7 @@ public abstract class Bucket : IDisposable
         }
         catch (StoreException e) when (e.Status == HttpStatusCode.NotImplemented)
         {
-            await PutWholeAsync(GetKey(name), bytes, null, cancellation).ConfigureAwait(false);
+            await PutWholeAsync(GetKey(name), bytes, condition: null, cancellation).ConfigureAwait(false);
         }
         catch (IOException e)
             when (e is FileNotFoundException
@@ -162,14 +162,15 @@ public abstract class Bucket : IDisposable
     /// <summary>
     /// Whether the store compares and writes atomically for <see cref="TryReplaceAsync"/>. Some ignore the condition.
     /// </summary>
-    /// <param name="name">Of an object that is written and deleted to find that out.</param>
+    /// <param name="name">The name of a temporary object that is written and deleted as a probe.</param>
     public async Task<bool> HasConditionsAsync(string name, CancellationToken cancellation)
     {
         var hasRejected = false;
-        await PutWholeAsync(GetKey(name), new byte[1], null, cancellation).ConfigureAwait(false);
+        await PutWholeAsync(GetKey(name), new byte[1], condition: null, cancellation).ConfigureAwait(false);
         try
         {
-            await PutWholeAsync(GetKey(name), new byte[1], new Condition(null), cancellation).ConfigureAwait(false);
+            // The object now exists, so a store that supports conditions must reject this create-only write.
+            await PutWholeAsync(GetKey(name), new byte[1], new Condition(Tag: null), cancellation).ConfigureAwait(false);
         }
         catch (StoreException e)
             when (e.Status is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict
@@ -233,7 +234,7 @@ public abstract class Bucket : IDisposable
     /// <summary>Rounds a part size to one that the store accepts.</summary>
     private protected virtual int FitPart(int bytes) => bytes;
 
-    /// <summary>Completes when the headers have come.</summary>
+    /// <summary>Starts a download. Completes when the response headers have arrived.</summary>
     /// <param name="range">The first and the last byte; null for all.</param>
     private protected abstract Task<Download> GetAsync(
         string key, (long First, long Last)? range, CancellationToken cancellation);
@@ -246,7 +247,7 @@ public abstract class Bucket : IDisposable
 
     private protected abstract void Close();
 
-    /// <summary>What an error in the middle of a response means; null if it does not come from the store.</summary>
+    /// <summary>Translates an error from reading a response. Returns null if the store did not cause it.</summary>
     private protected virtual IOException? Explain(Exception error)
     {
         var isNetworkError =
@@ -255,8 +256,8 @@ public abstract class Bucket : IDisposable
     }
 
     /// <summary>
-    /// Has a timeout apart from that of the headers, so that a silent store is noticed soon and a large object still
-    /// has time.
+    /// Reads a response body with its own size-dependent timeout. The timeout for the headers can thus be short enough
+    /// to detect an unresponsive store quickly, while a large download still has enough time.
     /// </summary>
     private Task<T> ReadBodyAsync<T>(
         Download response, Func<CancellationToken, Task<T>> read, CancellationToken cancellation) =>
@@ -268,7 +269,7 @@ public abstract class Bucket : IDisposable
             Explain,
             cancellation);
 
-    /// <summary>A write happens only if the object has this tag, or with null only if there is no object.</summary>
+    /// <summary>A write precondition: the object must have this tag or, if the tag is null, must not exist.</summary>
     internal sealed record Condition(string? Tag);
 
     /// <param name="Response">Owns the body.</param>

@@ -21,6 +21,7 @@ public sealed record BucketAddress(string Scheme, string Bucket, string Prefix)
     /// <returns>Null if the text is no such address.</returns>
     public static BucketAddress? Parse(string text)
     {
+        // "s3://bucket/a/b" splits into "s3:", "", "bucket" and "a/b".
         var parts = text.Split('/', 4);
         if (parts is not [$"{S3}:" or $"{Azure}:" or $"{Gcs}:", "", { Length: > 0 } bucket, ..]
             || bucket.AsSpan().IndexOfAny("@:?#%") >= 0)
@@ -29,7 +30,7 @@ public sealed record BucketAddress(string Scheme, string Bucket, string Prefix)
         }
 
         var prefix = parts.Length > 3 ? parts[3].Trim('/') : "";
-        // Azure's tools take a signature after a question mark. It must not become a part of names and messages.
+        // Azure's tools accept a SAS token after '?'. Reject it, or the secret would appear in object names and messages.
         var scheme = parts[0][..^1];
         if (scheme == Azure && prefix.Contains('?', StringComparison.Ordinal))
         {
@@ -40,7 +41,7 @@ public sealed record BucketAddress(string Scheme, string Bucket, string Prefix)
     }
 
     /// <summary>
-    /// Whether the text may hold credentials, where other tools accept them. Messages must not show it then.
+    /// Whether the address may embed credentials (user info or a SAS signature). Messages must not show such an address.
     /// </summary>
     public static bool MayHoldCredentials(string text) =>
         text.Contains('@', StringComparison.Ordinal) || text.Contains("sig=", StringComparison.Ordinal);

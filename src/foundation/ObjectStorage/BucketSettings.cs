@@ -4,13 +4,13 @@ using Milena.Platform;
 
 namespace Milena.ObjectStorage;
 
-/// <summary>What the settings of all stores have.</summary>
+/// <summary>The settings common to all object stores.</summary>
 public abstract record BucketSettings
 {
     /// <summary>The name of the bucket. Azure calls it a container.</summary>
     public required string Bucket { get; init; }
 
-    /// <summary>What the names of all objects begin with: empty, or with a slash at its end.</summary>
+    /// <summary>The prefix of all object keys. It is empty or ends with a slash.</summary>
     public required string Prefix { get; init; }
 
     /// <summary>The URL of the server; null for that of the public cloud.</summary>

@@ -1,6 +1,6 @@
 namespace Milena.ObjectStorage;
 
-/// <summary>Limits the time of requests, and turns their errors into those of this project.</summary>
+/// <summary>Applies timeouts to object store requests and translates their exceptions.</summary>
 internal static class Deadline
 {
     public static readonly TimeSpan ToConnect = TimeSpan.FromSeconds(10);
@@ -8,9 +8,10 @@ internal static class Deadline
     /// <summary>Transfers slower than this time out.</summary>
     private const double MinBytesPerSecond = 50_000;
 
-    /// <param name="least">The time for a request without bytes; null for no limit.</param>
-    /// <param name="bytes">The most bytes that the request transfers.</param>
-    /// <param name="explain">Gives null for errors that stay as they are.</param>
+    /// <param name="least">The base timeout, to which the transfer time is added; null for no timeout.</param>
+    /// <param name="bytes">The maximum number of bytes that the request transfers.</param>
+    /// <param name="where">Describes the bucket in error messages.</param>
+    /// <param name="explain">Translates an exception, or returns null to let it propagate unchanged.</param>
     public static async Task<T> WithinAsync<T>(
         Func<CancellationToken, Task<T>> work,
         TimeSpan? least,
@@ -32,9 +33,9 @@ internal static class Deadline
             throw new StoreException(
                 $"{where} has not responded within {timeout.TotalSeconds:0} seconds.", isTemporary: true, e);
         }
-        catch (Exception e) when (!IsCanceledByCaller(e, cancellation) && explain(e) is { } reason)
+        catch (Exception e) when (!IsCanceledByCaller(e, cancellation) && explain(e) is { } translatedError)
         {
-            throw reason;
+            throw translatedError;
         }
     }
 

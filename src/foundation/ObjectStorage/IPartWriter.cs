@@ -1,6 +1,6 @@
 namespace Milena.ObjectStorage;
 
-/// <summary>Sends one object in parts, in the way of its store.</summary>
+/// <summary>Uploads one object in parts, using the store's multipart protocol.</summary>
 internal interface IPartWriter
 {
     /// <summary>Sends a full part. More bytes follow.</summary>

@@ -22,7 +22,8 @@ public sealed class ObjectUpload : Stream
     public const int MaxParts = 10_000;
 
     /// <summary>
-    /// A larger buffer grows to the size of a part in one step, because the pool would keep each size in between.
+    /// Beyond this size, the buffer grows directly to <see cref="MinPartBytes"/>. Repeated doubling would leave an array
+    /// of every intermediate size in the pool.
     /// </summary>
     private const int SmallBytes = 256 << 10;
 
@@ -87,7 +88,7 @@ public sealed class ObjectUpload : Stream
     {
         while (!buffer.IsEmpty)
         {
-            // More bytes follow, so no full part has to wait as the last one.
+            // More bytes follow, so nothing needs to be held back to keep the final part from being empty.
             await SendFullPartsAsync(minBytesToKeep: 0, cancellationToken).ConfigureAwait(false);
             var count = Math.Min(buffer.Length, _partBytes - _bufferedBytes);
             Write(buffer.Span[..count]);

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.Protocol.Generator;
 
-/// <summary>Text with C#'s braces and indentation.</summary>
+/// <summary>Builds C# source text, and tracks braces and indentation.</summary>
 internal sealed class CodeWriter
 {
     private readonly StringBuilder _text = new();

@@ -141,7 +141,7 @@ internal sealed class MessageEmitter
     }
 }
 
-/// <summary>How the types of a message are called in C#.</summary>
+/// <summary>Maps the types, defaults and version ranges of a message spec to C# source text.</summary>
 internal sealed class TypeNames
 {
     private readonly Dictionary<string, string> _classes;
@@ -230,8 +230,8 @@ internal sealed class TypeNames
     }
 
     /// <summary>
-    /// A condition that holds exactly in those of the possible versions that are in <paramref name="wanted"/>; empty
-    /// where it always does.
+    /// Formats a C# condition that tests whether <c>version</c> is in <paramref name="wanted"/>, given that it is in
+    /// <paramref name="possible"/>. Returns an empty string if the condition is always true.
     /// </summary>
     public static string FormatCondition(Versions wanted, Versions possible)
     {

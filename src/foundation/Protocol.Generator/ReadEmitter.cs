@@ -5,7 +5,7 @@ using System.Linq;
 namespace Milena.Protocol.Generator;
 
 /// <summary>
-/// Writes the Read method of a message or struct. It never throws: the reader remembers the first thing that was wrong.
+/// Emits the Read method of a message or struct. The emitted method never throws; the reader records the first error.
 /// </summary>
 internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec message)
 {
@@ -107,7 +107,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
             code.Open(field.Default == "null" ? "if (length >= 0)" : "if (length > 0)");
             code.Line($"var list = new List<{names.GetElementType(field)}>(length);");
             code.Open("for (var item = 0; item < length && !reader.Failed; item++)");
-            code.Line($"list.Add({FormatReadCall(field, compact, "false")});");
+            code.Line($"list.Add({FormatReadCall(field, compact, nullable: "false")});");
             code.Close();
             code.Line($"message.{field.Name} = list;");
             code.Close();
@@ -121,7 +121,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
                 "true" => "reader.ReadIsNull() ? null : ",
                 _ => $"{nullable} && reader.ReadIsNull() ? null : ",
             };
-            code.Line($"message.{field.Name} = {isNull}{FormatReadCall(field, compact, "false")};");
+            code.Line($"message.{field.Name} = {isNull}{FormatReadCall(field, compact, nullable: "false")};");
         }
         else
         {
@@ -152,8 +152,8 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
     };
 
     /// <summary>
-    /// The fewest bytes that a struct can take in a version, so that an array of it cannot announce more than its bytes
-    /// can hold.
+    /// Emits MinBytes, the minimum encoded size of a struct. The reader uses it to reject an array length that cannot
+    /// fit in the remaining bytes.
     /// </summary>
     public void EmitMinBytes(List<FieldSpec> fields, Versions versions)
     {
@@ -192,7 +192,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         };
     }
 
-    /// <summary>The fewest bytes of a value that is no array, or of one element of an array.</summary>
+    /// <summary>An expression for the minimum encoded size of a scalar field or of one array element.</summary>
     private string FormatMinElementBytes(FieldSpec field, string compact) => field.Type switch
     {
         "bool" or "int8" => "1",

@@ -7,6 +7,7 @@ namespace Milena.Protocol.Generator;
 /// <summary>A range of versions: "3+", "0-12", "4", or "none".</summary>
 public readonly struct Versions(short lowest, short highest)
 {
+    /// <summary>The upper bound of an open-ended range such as "3+".</summary>
     public const short Open = short.MaxValue;
 
     public short Lowest { get; } = lowest;
@@ -70,7 +71,7 @@ public sealed class FieldSpec(string name, string type, Versions versions, int l
 {
     public string Name { get; } = name;
 
-    /// <summary>The element's type where <see cref="IsArray"/>.</summary>
+    /// <summary>The field's type or, for an array, its element type.</summary>
     public string Type { get; } = type.StartsWith("[]", System.StringComparison.Ordinal) ? type.Substring(2) : type;
 
     public bool IsArray { get; } = type.StartsWith("[]", System.StringComparison.Ordinal);
@@ -114,7 +115,7 @@ public sealed class MessageSpec(string name, string kind, int apiKey, Versions v
     /// <summary>request, response, record or data.</summary>
     public string Kind { get; } = kind;
 
-    /// <summary>-1 where there is none.</summary>
+    /// <summary>The API key or record key type; -1 if the message has neither.</summary>
     public int ApiKey { get; } = apiKey;
 
     public Versions Versions { get; } = versions;

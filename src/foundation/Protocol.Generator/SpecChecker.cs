@@ -7,7 +7,7 @@ using System.Text.RegularExpressions;
 namespace Milena.Protocol.Generator;
 
 /// <summary>
-/// Finds errors of meaning in a well-formed spec. Without it, they would show only as C# compiler errors, or not at
+/// Finds semantic errors in a syntactically valid spec. Otherwise they would show only as C# compiler errors, or not at
 /// all.
 /// </summary>
 internal sealed class SpecChecker

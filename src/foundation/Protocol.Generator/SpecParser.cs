@@ -37,8 +37,8 @@ public sealed class SpecParser
         parser.EndApi();
         if (parser._errors.Count == 0)
         {
-            // Check the meaning only if every line was parsed: a refused line may define something that another line
-            // needs.
+            // Run the semantic checks only if every line was parsed. A skipped line may define something that other
+            // lines use, which would cause spurious errors.
             parser._errors.AddRange(SpecChecker.Check(parser._messages));
         }
 
@@ -109,7 +109,7 @@ public sealed class SpecParser
                 StartMessage(new MessageSpec(words[2], "record", key, versions, flexible, line));
                 break;
             case "data" when TryParseVersions(words, start: 2, out var versions, out var flexible):
-                StartMessage(new MessageSpec(words[1], "data", -1, versions, flexible, line));
+                StartMessage(new MessageSpec(words[1], "data", apiKey: -1, versions, flexible, line));
                 break;
             default:
                 _isSectionInvalid = true;

@@ -4,8 +4,8 @@ using System.Linq;
 namespace Milena.Protocol.Generator;
 
 /// <summary>
-/// Writes the Write method of a message or struct. A set field that a version cannot carry is dropped if it is
-/// ignorable; otherwise the method throws.
+/// Emits the Write method of a message or struct. If a field has a non-default value but does not exist in the written
+/// version, the emitted method throws, unless the field is marked as ignorable.
 /// </summary>
 internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
 {
@@ -140,7 +140,7 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
                 code.Open($"for (var index = 0; index < {field.Name}.Count; index++)");
             }
 
-            code.Line(FormatWriteCall(field, $"{field.Name}[index]", compact, "false"));
+            code.Line(FormatWriteCall(field, $"{field.Name}[index]", compact, nullable: "false"));
             code.Close();
         }
         else if (!field.IsPrimitive && TypeNames.IsNullable(field))

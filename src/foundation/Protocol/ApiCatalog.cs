@@ -7,7 +7,7 @@ public sealed record ApiInfo(short Key, string Name, short MinVersion, short Max
 public static partial class ApiCatalog
 {
     /// <summary>
-    /// The APIs from this key on are Milena's own, far from those of Kafka. Only its own client is notified of them.
+    /// The first key of the Milena-specific APIs, far above Kafka's keys. They are advertised only to Milena's client.
     /// </summary>
     public const short FirstOwnKey = 1000;
 
@@ -19,18 +19,18 @@ public static partial class ApiCatalog
 
     public static IReadOnlyList<ApiInfo> All => Table;
 
-    /// <summary>The length of an array that has a place for each key.</summary>
+    /// <summary>The highest API key plus one, for sizing arrays that are indexed by key.</summary>
     public static int KeyCount => ByKey.Length;
 
     public static ApiInfo? Find(short apiKey) => apiKey >= 0 && apiKey < ByKey.Length ? ByKey[apiKey] : null;
 
-    /// <summary>1, or 2 with tagged fields in flexible versions.</summary>
+    /// <summary>The request header version: 2, which has tagged fields, for a flexible API version; otherwise 1.</summary>
     public static short RequestHeaderVersion(short apiKey, short version) =>
         IsFlexible(apiKey, version) ? (short)2 : (short)1;
 
     /// <summary>
-    /// 0, or 1 with tagged fields in flexible versions; always 0 for ApiVersions, which a client sends before it knows
-    /// what the broker speaks.
+    /// The response header version: 1, which has tagged fields, for a flexible API version; otherwise 0. ApiVersions
+    /// always uses 0, because the client must parse that response before it knows the broker's versions.
     /// </summary>
     public static short ResponseHeaderVersion(short apiKey, short version) =>
         apiKey != (short)ApiKey.ApiVersions && IsFlexible(apiKey, version) ? (short)1 : (short)0;

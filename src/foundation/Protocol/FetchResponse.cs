@@ -1,6 +1,6 @@
 namespace Milena.Protocol;
 
-/// <summary>Keeps the segments that hold its records open until it has been sent.</summary>
+/// <summary>A fetch response keeps the log segments of its records open. Dispose it after it has been sent.</summary>
 public sealed partial class FetchResponse : IDisposable
 {
     public void Dispose()

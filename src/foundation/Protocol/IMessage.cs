@@ -7,7 +7,7 @@ namespace Milena.Protocol;
 public interface IMessage
 {
     /// <exception cref="InvalidOperationException">
-    /// A field is set that the version cannot carry: a bug of the caller.
+    /// The caller has set a field that does not exist in this version.
     /// </exception>
     void Write(ref ProtocolWriter writer, short version);
 }
@@ -22,7 +22,7 @@ public interface IMessage<TSelf> : IMessage
 /// <summary>The key of a record in a coordinator's topic.</summary>
 public interface IRecordKey : IMessage
 {
-    /// <summary>The int16 that stands before the key: the type number of its spec.</summary>
+    /// <summary>The record type number from the spec. It is written as an int16 before the key.</summary>
     short KeyType { get; }
 }
 
@@ -33,7 +33,7 @@ public interface IGroupRecordKey : IRecordKey
 
 public interface IRequestMessage : IMessage;
 
-/// <summary>A request with the type of its response, which callers then need not name.</summary>
+/// <summary>A request that declares its response type, so that generic methods can infer it.</summary>
 public interface IRequestMessage<out TResponse> : IRequestMessage
     where TResponse : IResponseMessage;
 
@@ -49,7 +49,7 @@ public interface IThrottledResponse : IResponseMessage
 }
 
 /// <summary>
-/// Bytes that a message carries without copying them: a range of a segment file, on its way to a socket.
+/// Record data that a message references instead of copying, such as a range of a segment file to be sent to a socket.
 /// </summary>
 public interface IRecordsSource : IDisposable
 {
@@ -59,7 +59,7 @@ public interface IRecordsSource : IDisposable
     bool IsInMemory => false;
 
     /// <summary>
-    /// Reads from <paramref name="position"/> on; fewer bytes than asked only when the file was cut short.
+    /// Reads from <paramref name="position"/>. Returns fewer bytes than requested only if the file was truncated.
     /// </summary>
     int Read(int position, Span<byte> destination);
 
@@ -67,7 +67,7 @@ public interface IRecordsSource : IDisposable
     /// Gets the file that holds the bytes, so that the operating system can send them without a copy (sendfile).
     /// </summary>
     /// <param name="file">
-    /// Open until <see cref="ReleaseFile"/> or the source's disposal, which must not happen before the last use.
+    /// The handle. It stays valid until <see cref="ReleaseFile"/> is called or this source is disposed.
     /// </param>
     /// <param name="start">Where the source's first byte is in the file.</param>
     bool TryGetFile([NotNullWhen(true)] out SafeFileHandle? file, out long start)

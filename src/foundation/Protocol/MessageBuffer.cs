@@ -2,7 +2,7 @@ using Milena.Platform;
 
 namespace Milena.Protocol;
 
-/// <summary>Bytes of a file that belong at a position in an encoded message.</summary>
+/// <summary>File data to insert at a position in an encoded message when the message is sent.</summary>
 public readonly record struct Attachment(int Position, IRecordsSource Source);
 
 /// <summary>An encoded message in a pooled array, and the file bytes that are inserted when it is sent.</summary>
@@ -49,7 +49,7 @@ public sealed class MessageBuffer : IDisposable
         }
     }
 
-    /// <summary>The whole message in one array, attachments read in.</summary>
+    /// <summary>Copies the whole message, including the content of its attachments, into a new array.</summary>
     public byte[] ToArray()
     {
         var message = new byte[TotalLength];

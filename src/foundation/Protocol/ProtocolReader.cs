@@ -9,9 +9,10 @@ namespace Milena.Protocol;
 /// </remarks>
 public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
 {
-    /// <summary>Kafka 4.4's caps on what one array and one set of tagged fields may announce.</summary>
+    /// <summary>The maximum length of an array, as in Kafka 4.4.</summary>
     public const int MaxElements = 1_000_000;
 
+    /// <summary>The maximum number of tagged fields in a struct, as in Kafka 4.4.</summary>
     public const int MaxTags = 10_000;
 
     private const int ReplacementCharBytes = 3;
@@ -54,6 +55,7 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
     public uint ReadUnsignedVarint()
     {
         var value = 0u;
+        // A 32-bit varint has at most five bytes of seven bits each.
         for (var shift = 0; shift < 35; shift += 7)
         {
             var bytes = ReadSpan(1);
@@ -101,8 +103,8 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
     }
 
     /// <summary>
-    /// Replaces invalid UTF-8 with U+FFFD, as Java does. Fails if that makes the string too long, because all that was
-    /// read must be writable again.
+    /// Replaces invalid UTF-8 with U+FFFD, as Java does. Fails if the replacements make the string exceed the length
+    /// limit, because any message that was read must also be writable.
     /// </summary>
     private string? DecodeString(ReadOnlySpan<byte> bytes)
     {
@@ -160,6 +162,7 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         return length;
     }
 
+    /// <summary>Reads the marker byte of a nullable struct: 1 if the struct is present, -1 if it is null.</summary>
     public bool ReadIsNull()
     {
         switch (ReadInt8())
@@ -204,7 +207,7 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         return previous;
     }
 
-    /// <summary>A known tag's data must end where its size said.</summary>
+    /// <summary>Verifies that reading a tagged field consumed exactly its declared size.</summary>
     public void EndTag(int end)
     {
         if (Position != end)

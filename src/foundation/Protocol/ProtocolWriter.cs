@@ -6,7 +6,7 @@ namespace Milena.Protocol;
 /// <summary>Writes Kafka's primitive types, big-endian, into a <see cref="MessageBuffer"/>.</summary>
 public readonly ref struct ProtocolWriter(MessageBuffer buffer)
 {
-    /// <summary>The most bytes of a string, in compact form too. Peers refuse a longer one.</summary>
+    /// <summary>The maximum string length in bytes. Peers reject longer strings, even in the compact encoding.</summary>
     public const int MaxStringBytes = short.MaxValue;
 
     private const int MaxVarintBytes = 5;
@@ -79,7 +79,7 @@ public readonly ref struct ProtocolWriter(MessageBuffer buffer)
         bytes.Span.CopyTo(buffer.Reserve(bytes.Length));
     }
 
-    /// <summary>Bytes still in a file are not copied: the buffer remembers where they belong.</summary>
+    /// <summary>Writes a records field. File-backed records are attached by reference instead of being copied.</summary>
     public void WriteRecords(bool compact, bool nullable, Records value)
     {
         if (value.IsNull)
@@ -120,7 +120,7 @@ public readonly ref struct ProtocolWriter(MessageBuffer buffer)
         return buffer.Position;
     }
 
-    /// <summary>Puts the size, which is known only now, before the data.</summary>
+    /// <summary>Finishes a tagged field by shifting its data and inserting the size in front of it.</summary>
     public void EndTag(int start)
     {
         var size = buffer.Position - start;
@@ -156,6 +156,7 @@ public readonly ref struct ProtocolWriter(MessageBuffer buffer)
         }
         else
         {
+            // Null is encoded as a length of -1.
             buffer.Reserve(lengthBytes).Fill(0xFF);
         }
     }

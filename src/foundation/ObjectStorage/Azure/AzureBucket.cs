@@ -12,7 +12,7 @@ namespace Milena.ObjectStorage;
 /// <summary>Block blobs in a container of Azure Blob Storage.</summary>
 public sealed class AzureBucket : Bucket
 {
-    /// <summary>Fixed, because servers refuse versions that are newer than they are.</summary>
+    /// <summary>The API version is pinned, because a server rejects versions newer than those it supports.</summary>
     private const BlobClientOptions.ServiceVersion Version = BlobClientOptions.ServiceVersion.V2023_11_03;
 
     private readonly AzureSettings _settings;
@@ -84,7 +84,7 @@ public sealed class AzureBucket : Bucket
         }
 
         var response = await RequestAsync(
-            stop => _container.GetBlobClient(key).DownloadStreamingAsync(options, stop), 0, cancellation)
+            stop => _container.GetBlobClient(key).DownloadStreamingAsync(options, stop), bytes: 0, cancellation)
             .ConfigureAwait(false);
         var result = response.Value;
         return new Download(result.Content, result.Details.ContentLength, result.Details.ETag.ToString("H"), result);
@@ -98,20 +98,20 @@ public sealed class AzureBucket : Bucket
             var page = await blobs.AsPages(token, max).FirstAsync(stop).ConfigureAwait(false);
             return (page.Values.Select(ToListedObject), page.ContinuationToken);
         },
-        0,
+        bytes: 0,
         cancellation);
 
     private protected override Task RemoveAsync(string key, CancellationToken cancellation) => RequestAsync(
         stop => _container.GetBlobClient(key)
             .DeleteAsync(DeleteSnapshotsOption.IncludeSnapshots, cancellationToken: stop),
-        0,
+        bytes: 0,
         cancellation);
 
     private protected override void Close() => _http.Dispose();
 
     private protected override IOException? Explain(Exception error) => error switch
     {
-        // The library gives the errors of all tries. The last one counts.
+        // The SDK aggregates the errors of all attempts. Report the last one.
         AggregateException all => Explain(all.InnerExceptions[^1]),
         RequestFailedException { ErrorCode: "BlobNotFound" } =>
             new FileNotFoundException($"An object is missing in {Where}.", error),
@@ -181,7 +181,7 @@ public sealed class AzureBucket : Bucket
         {
             ("ContainerNotFound", _) => (false, $" Create it, or change {_names.Bucket}."),
             ("ServerBusy", _) or (_, 429) => (true, " The store is overloaded."),
-            // Another writer has completed the same object, which discards all other blocks.
+            // InvalidBlockList: another writer committed the same blob, which discarded this writer's staged blocks.
             ("InvalidBlockList", _) or (_, 408 or (>= 500 and not 501)) => (true, ""),
             ("Md5Mismatch", _) => (true, " The bytes were damaged on their way."),
             (_, 401 or 403) => (false,
@@ -208,12 +208,13 @@ public sealed class AzureBucket : Bucket
         {
             await AddAsync(last, cancellation).ConfigureAwait(false);
             await bucket.RequestAsync(
-                stop => blob.CommitBlockListAsync(_ids, new CommitBlockListOptions(), stop), 0, cancellation)
+                stop => blob.CommitBlockListAsync(_ids, new CommitBlockListOptions(), stop), bytes: 0, cancellation)
                 .ConfigureAwait(false);
         }
 
         /// <summary>
-        /// Azure has no request for it. It discards the blocks when the object is written again, or after a week.
+        /// Does nothing, because Azure has no abort request. Azure discards uncommitted blocks when the blob is written
+        /// again, or after a week.
         /// </summary>
         public Task AbortAsync(CancellationToken cancellation) => Task.CompletedTask;
     }

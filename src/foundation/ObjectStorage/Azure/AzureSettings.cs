@@ -10,7 +10,7 @@ public sealed record AzureSettings : BucketSettings
     public string? Account { get; init; }
 
     /// <summary>
-    /// The account's key, in Base64. Without any credentials, they are looked for where Azure's tools do.
+    /// The account key, in Base64. If no credentials are set, Azure's default credential chain is used.
     /// </summary>
     public string? Key { get; init; }
 
@@ -20,7 +20,7 @@ public sealed record AzureSettings : BucketSettings
     /// <summary>Holds account, URL and credentials, and overrides their settings.</summary>
     public string? ConnectionString { get; init; }
 
-    /// <summary>Says in a sentence, without secrets, why no request can be made; null if one can.</summary>
+    /// <summary>Validates the settings. Returns an error message without secrets, or null if they are valid.</summary>
     public string? FindProblem(AzureSettingNames names)
     {
         if (!IsContainerName(Bucket))
@@ -49,7 +49,7 @@ public sealed record AzureSettings : BucketSettings
             return $"{names.Key} is not the key of an account, which is in Base64.";
         }
 
-        // The token of the machine's identity must be sent only to Azure.
+        // The default credential chain would send this machine's identity token to a server that may not be Azure.
         if (Url is not null && Key is null && SasToken is null)
         {
             return $"A server with a URL of its own needs credentials: {names.Credentials}.";
@@ -69,6 +69,6 @@ public sealed record AzureSettings : BucketSettings
 /// </summary>
 public sealed record AzureSettingNames(string Bucket, string Account, string Key, string SasToken)
 {
-    /// <summary>A half sentence that says how to give credentials.</summary>
+    /// <summary>A phrase for error messages that tells the user how to supply credentials.</summary>
     public string Credentials => $"set {Key} or {SasToken}";
 }

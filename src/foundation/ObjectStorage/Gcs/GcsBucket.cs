@@ -55,7 +55,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
             {
                 Content = CreateContent(metadata),
             },
-            0,
+            bytes: 0,
             cancellation)
             .ConfigureAwait(false);
         // Use only the query, which identifies the upload, so that the token is sent only to the configured server.
@@ -78,9 +78,9 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
                 Headers = { Range = range is { } bounds ? new RangeHeaderValue(bounds.First, bounds.Last) : null }
             },
             HttpCompletionOption.ResponseHeadersRead,
-            0,
+            bytes: 0,
             cancellation).ConfigureAwait(false);
-        // Google ignores the range of an object that it decompresses on the way.
+        // Verify the start position, because Google ignores Range when it decompresses an object during the download.
         if (!response.Headers.TryGetValues("x-goog-generation", out var generation)
             || (response.Content.Headers.ContentRange?.From ?? 0) != (range?.First ?? 0))
         {
@@ -103,7 +103,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
         }
 
         using var response = await _store.RequestAsync(
-            () => new HttpRequestMessage(HttpMethod.Get, url), 0, cancellation).ConfigureAwait(false);
+            () => new HttpRequestMessage(HttpMethod.Get, url), bytes: 0, cancellation).ConfigureAwait(false);
         try
         {
             var json = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
@@ -122,7 +122,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     {
         using var response = await _store.RequestAsync(
             () => new HttpRequestMessage(HttpMethod.Delete, $"{ObjectsUrl}/{Uri.EscapeDataString(key)}"),
-            0,
+            bytes: 0,
             cancellation).ConfigureAwait(false);
     }
 
@@ -172,7 +172,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
             try
             {
                 using var response = await store.RequestAsync(
-                    () => new HttpRequestMessage(HttpMethod.Delete, session), 0, cancellation)
+                    () => new HttpRequestMessage(HttpMethod.Delete, session), bytes: 0, cancellation)
                     .ConfigureAwait(false);
             }
             catch (StoreException e) when ((int)e.Status == AbortedStatus)
@@ -197,7 +197,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
         private async Task SendAsync(ArraySegment<byte> part, string? md5, CancellationToken cancellation)
         {
             var end = _sentBytes + part.Count;
-            // The store may keep less than it was sent.
+            // The store may persist only the beginning of a request. Send the remainder again until all is persisted.
             while (_sentBytes < end)
             {
                 var rest = part[^(int)(end - _sentBytes)..];

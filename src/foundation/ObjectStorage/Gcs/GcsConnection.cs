@@ -7,7 +7,7 @@ using Google.Apis.Auth.OAuth2.Responses;
 namespace Milena.ObjectStorage;
 
 /// <summary>
-/// Sends the requests of a bucket at Google with their token, repeats them, and explains their errors. Thread-safe.
+/// Sends requests to a Google Cloud Storage bucket, with authentication, retries and error translation. Thread-safe.
 /// </summary>
 internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names) : IDisposable
 {
@@ -26,7 +26,7 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
 
     public string Where { get; } = $"the bucket '{settings.Bucket}' at {settings.Url ?? "Google Cloud Storage"}";
 
-    /// <summary>Gives the response if it is a success.</summary>
+    /// <summary>Sends a request and returns the successful response. Throws for an error response.</summary>
     /// <param name="request">Makes a new request for each try.</param>
     /// <param name="bytes">The most bytes that the request transfers. Larger requests get a longer timeout.</param>
     public Task<HttpResponseMessage> RequestAsync(
@@ -36,12 +36,12 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
     /// <inheritdoc cref="RequestAsync(Func{HttpRequestMessage}, long, CancellationToken)"/>
     public Task<HttpResponseMessage> RequestAsync(
         Func<HttpRequestMessage> request, HttpCompletionOption until, long bytes, CancellationToken cancellation) =>
-            Deadline.WithinAsync(
+        Deadline.WithinAsync(
             stop => SendWithRetriesAsync(request, until, stop),
             settings.RequestTimeout,
             bytes,
             Where,
-            _ => null,
+            explain: _ => null,
             cancellation);
 
     public void Dispose() => _http.Dispose();
@@ -53,9 +53,10 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         {
             try
             {
+                // This call only translates errors. The caller applies one timeout to all attempts together.
                 return await Deadline
                     .WithinAsync(
-                        stop => SendAsync(createRequest, until, stop), null, 0, Where, TranslateError, cancellation)
+                        stop => SendAsync(createRequest, until, stop), least: null, bytes: 0, Where, TranslateError, cancellation)
                     .ConfigureAwait(false);
             }
             catch (StoreException e) when (e.IsTemporary && retries < settings.Retries)
@@ -75,7 +76,7 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
-            // Downloads are refused in plain text.
+            // The error body of a download is plain text, not JSON.
             return body[..Math.Min(body.Length, MaxMessageLength)].Trim();
         }
     }
@@ -114,8 +115,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
 
     private IOException CreateRejection(HttpMethod method, HttpStatusCode status, string message)
     {
-        // Only the message tells a missing object from a missing bucket. Any other 404 must not pass for a missing
-        // object.
+        // A missing object and a missing bucket both return 404 and differ only in the message. No other 404 may be
+        // mistaken for a missing object.
         if (status == HttpStatusCode.NotFound && message.StartsWith("No such object", StringComparison.Ordinal))
         {
             return new FileNotFoundException($"An object is missing in {Where}.");
@@ -164,8 +165,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         {
             try
             {
-                // Other kinds of credentials name files to read and programs to run. The key signs its tokens here,
-                // without a request.
+                // Accept only service account keys, because other credential types can name files to read and programs
+                // to run. With JWT access, tokens are signed locally instead of being requested from Google.
                 var account = CredentialFactory.FromJson<ServiceAccountCredential>(key)
                     .WithUseJwtAccessWithScopes(true);
                 return account.ToGoogleCredential().CreateScoped(Scope);
@@ -176,7 +177,7 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
             {
                 // The library's message may show a part of the secret.
                 throw new StoreException(
-                    $"{Where} needs the key of a service account, in Google's JSON: {names.Credentials}.", false, null);
+                    $"{Where} needs the key of a service account, in Google's JSON: {names.Credentials}.", isTemporary: false, inner: null);
             }
         }
 

@@ -2,8 +2,8 @@ namespace Milena.ObjectStorage;
 
 /// <summary>The location of a bucket of Google Cloud Storage, and how to access it.</summary>
 /// <remarks>
-/// Without a key, credentials are looked for where Google's tools do. A server with a <see cref="BucketSettings.Url"/>
-/// gets none then, because the token of the machine's identity must reach Google alone.
+/// Without a key, Google's Application Default Credentials are used. They are never sent to a custom
+/// <see cref="BucketSettings.Url"/>, because only Google may receive this machine's identity token.
 /// </remarks>
 public sealed record GcsSettings : BucketSettings
 {
@@ -17,5 +17,5 @@ public sealed record GcsSettings : BucketSettings
 /// <summary>
 /// The names under which users set the <see cref="GcsSettings"/>, for error messages that say what to do.
 /// </summary>
-/// <param name="Credentials">A half sentence, such as "set gcs.credentials.path".</param>
+/// <param name="Credentials">A phrase that says how to supply credentials, such as "set gcs.credentials.path".</param>
 public sealed record GcsSettingNames(string Bucket, string Credentials);

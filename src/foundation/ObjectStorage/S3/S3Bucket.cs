@@ -22,7 +22,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         var response = await _store.RequestAsync(
             (client, stop) => client.ListMultipartUploadsAsync(
                 new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = key }, stop),
-            0,
+            bytes: 0,
             cancellation).ConfigureAwait(false);
         foreach (var upload in (response.MultipartUploads ?? []).Where(upload => upload.Key == key))
         {
@@ -38,7 +38,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
             (client, stop) =>
                 client.PutObjectTaggingAsync(
                     new PutObjectTaggingRequest { BucketName = _bucket, Key = GetKey(name), Tagging = tagging }, stop),
-            0,
+            bytes: 0,
             cancellation);
     }
 
@@ -57,7 +57,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
     {
         var response = await _store.RequestAsync(
             (client, stop) => client.InitiateMultipartUploadAsync(_requests.CreateInitiateUpload(key), stop),
-            0,
+            bytes: 0,
             cancellation)
             .ConfigureAwait(false);
         return new Parts(_store, _requests, key, response.UploadId);
@@ -67,7 +67,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         string key, (long First, long Last)? range, CancellationToken cancellation)
     {
         var response = await _store.RequestAsync(
-            (client, stop) => client.GetObjectAsync(_requests.CreateGet(key, range), stop), 0, cancellation)
+            (client, stop) => client.GetObjectAsync(_requests.CreateGet(key, range), stop), bytes: 0, cancellation)
             .ConfigureAwait(false);
         return new Download(response.ResponseStream, response.ContentLength, response.ETag, response);
     }
@@ -85,7 +85,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
                 ContinuationToken = token,
             };
             var page = await _store.RequestAsync(
-                (client, stop) => client.ListObjectsV2Async(request, stop), 0, cancellation).ConfigureAwait(false);
+                (client, stop) => client.ListObjectsV2Async(request, stop), bytes: 0, cancellation).ConfigureAwait(false);
             var items = page.S3Objects ?? [];
             var nextToken = page.IsTruncated == true ? page.NextContinuationToken : null;
             return (items.Select(ToListedObject), nextToken);
@@ -100,7 +100,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
 
     private protected override Task RemoveAsync(string key, CancellationToken cancellation) => _store.RequestAsync(
         (client, stop) => client.DeleteObjectAsync(new DeleteObjectRequest { BucketName = _bucket, Key = key }, stop),
-        0,
+        bytes: 0,
         cancellation);
 
     private protected override void Close() => _store.Dispose();
@@ -111,7 +111,8 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
     private sealed class Parts(S3Connection store, S3Requests requests, string key, string id) : IPartWriter
     {
         /// <summary>
-        /// The store's time to join one part, expressed as bytes transferred, which is how timeouts are computed.
+        /// Extends the timeout for completing an upload. Timeouts are derived from byte counts, so assembling one part
+        /// is allowed as much time as transferring this many bytes.
         /// </summary>
         private const long JoinCostBytesPerPart = 10_000;
 
@@ -141,7 +142,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         public Task AbortAsync(CancellationToken cancellation) =>
             store.RequestAsync(
                 (client, stop) => client.AbortMultipartUploadAsync(requests.CreateAbortUpload(key, id), stop),
-                0,
+                bytes: 0,
                 cancellation);
     }
 }

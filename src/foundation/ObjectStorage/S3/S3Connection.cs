@@ -5,7 +5,7 @@ using Amazon.S3;
 namespace Milena.ObjectStorage;
 
 /// <summary>
-/// Sends the requests of a bucket to its region, limits their time, and explains their errors. Thread-safe.
+/// Sends requests to an S3 bucket, with region discovery, timeouts and error translation. Thread-safe.
 /// </summary>
 /// <remarks>Amazon's library is loaded by the first request, so that programs start without it.</remarks>
 internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : IDisposable
@@ -72,7 +72,7 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
             }
             catch (FileNotFoundException)
             {
-                // A store that looks for an object has accepted the region.
+                // A "no such key" response proves that the region was right.
                 ConfirmRegion(region);
                 throw;
             }

@@ -27,8 +27,8 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
     }
 
     /// <summary>
-    /// Whether a wrong region can be the cause: the signature contains it, and at Amazon it also chooses the server,
-    /// which a firewall may block.
+    /// Whether a wrong region may have caused the error. The region is part of the request signature. On Amazon S3, it
+    /// also selects the endpoint, which a firewall may block.
     /// </summary>
     public bool MayBeAboutRegion(StoreException error)
     {

@@ -5,7 +5,7 @@ using Amazon.S3.Model;
 namespace Milena.ObjectStorage;
 
 /// <summary>
-/// Makes the requests for objects, with their checksum, access list and encryption. A request is sent only once.
+/// Creates S3 requests with their checksum, ACL and encryption settings. Each request object may be sent only once.
 /// </summary>
 /// <remarks>
 /// Buckets with Object Lock refuse a body without a checksum. <c>Content-MD5</c> is the one that all stores know; older
@@ -66,7 +66,7 @@ internal sealed class S3Requests(S3Settings settings)
         ServerSideEncryptionCustomerProvidedKey = settings.CustomerKey,
     };
 
-    /// <param name="number">From 1.</param>
+    /// <param name="number">The one-based part number.</param>
     public UploadPartRequest CreateUploadPart(string key, string upload, int number, ArraySegment<byte> bytes) => new()
     {
         BucketName = settings.Bucket,

@@ -9,7 +9,7 @@ public sealed record S3Settings : BucketSettings
     /// <summary>The region that is tried first if none is set. It is the default of Confluent's S3 connector.</summary>
     public const string DefaultRegion = "us-west-2";
 
-    /// <summary>Null if the user has set none. A region that the store names replaces it.</summary>
+    /// <summary>The configured region, or null. If the store reports another region, that region is used.</summary>
     public string? Region { get; init; }
 
     /// <summary>Whether the bucket is named in the path of URLs, and not in the host name.</summary>
@@ -26,13 +26,13 @@ public sealed record S3Settings : BucketSettings
     /// <summary>Whether requests without a <see cref="KeyId"/> are sent unsigned.</summary>
     public bool IsAnonymous { get; init; }
 
-    /// <summary>One of Amazon's predefined access lists, for each object that is written.</summary>
+    /// <summary>The canned ACL to apply to each object that is written.</summary>
     public string? Acl { get; init; }
 
     /// <summary>How the store encrypts objects: <c>AES256</c> or <c>aws:kms</c>.</summary>
     public string? Encryption { get; init; }
 
-    /// <summary>The key of Amazon's key service, for <c>aws:kms</c>.</summary>
+    /// <summary>The id of the AWS KMS key, for <c>aws:kms</c>.</summary>
     public string? KmsKey { get; init; }
 
     /// <summary>
@@ -62,7 +62,7 @@ public sealed record S3Settings : BucketSettings
 /// <summary>
 /// The names under which users set the <see cref="S3Settings"/>, for error messages that say what to do.
 /// </summary>
-/// <param name="Credentials">A half sentence, such as "set the variable AWS_PROFILE".</param>
+/// <param name="Credentials">A phrase that says how to supply credentials: "set the variable AWS_PROFILE".</param>
 /// <param name="Rights">The permissions that the program needs.</param>
 public sealed record S3SettingNames(
     string Bucket, string Url, string Region, string Credentials,

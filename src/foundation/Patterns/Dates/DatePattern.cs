@@ -63,10 +63,10 @@ public sealed class DatePattern
     /// <summary>The pattern's fields and literal texts, in their order.</summary>
     public ImmutableArray<PatternPart> Parts { get; }
 
-    /// <summary>Writes a time with its own offset. The name of its zone is UTC.</summary>
+    /// <summary>Formats a time using its own offset. Zone name fields are always written as UTC.</summary>
     public string Format(DateTimeOffset time) => FormatLocalTime(time.DateTime, time.Offset, zone: null);
 
-    /// <summary>Writes a time as it is in the zone.</summary>
+    /// <summary>Formats a timestamp as a local time in the given zone.</summary>
     /// <param name="ms">Milliseconds since 1970 in UTC.</param>
     /// <exception cref="FormatException">
     /// The pattern has a field that the value does not have, or the time is out of range.
@@ -87,7 +87,7 @@ public sealed class DatePattern
     /// <summary>
     /// Parses a time as SimpleDateFormat does: trailing text is ignored, and the 32nd of a month is in the next month.
     /// </summary>
-    /// <param name="utc">A text that names no zone is in UTC.</param>
+    /// <param name="utc">The parsed time in UTC. A text without a zone is assumed to be in UTC.</param>
     public bool TryReadSimple(string text, out DateTime utc) => new LenientDateReader(text).TryRead(Parts, out utc);
 
     /// <summary>
@@ -174,7 +174,7 @@ public sealed class DatePattern
         return ZoneLetters.Contains(part.Letter, StringComparison.Ordinal) ? TimeFields.Zone : TimeFields.Date;
     }
 
-    /// <returns>How often the dialect allows a letter in a row; 0 for a letter that it lacks.</returns>
+    /// <returns>The maximum repeat count of a pattern letter, or 0 if the dialect does not support the letter.</returns>
     private int GetMaxLetters(char letter) => (_dialect, letter) switch
     {
         (DateDialect.Joda, _) when JodaLetters.Contains(letter, StringComparison.Ordinal) => int.MaxValue,

@@ -4,9 +4,9 @@ using System.Text;
 
 namespace Milena.Patterns;
 
-/// <summary>Writes one time by the parts of a <see cref="DatePattern"/>.</summary>
+/// <summary>Formats one time according to the parts of a <see cref="DatePattern"/>.</summary>
 /// <param name="time">The local time.</param>
-/// <param name="zone">Gives the zone's names; null for UTC.</param>
+/// <param name="zone">The time zone whose id and names are written; null for UTC.</param>
 internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan offset, TimeZoneInfo? zone)
 {
     private static readonly DateTimeFormatInfo Names = DateTimeFormatInfo.InvariantInfo;
@@ -16,7 +16,8 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
     private bool IsSimple => dialect == DateDialect.SimpleDateFormat;
 
     /// <summary>
-    /// In Java, a week belongs to the year in which it ends, on a Saturday. Joda-Time has the weeks of ISO 8601.
+    /// The Saturday that ends the week. In Java, this day determines the week year and week number. Joda-Time uses
+    /// ISO 8601 weeks instead.
     /// </summary>
     private DateTime WeekEnd
     {
@@ -56,6 +57,7 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
     /// <summary>Appends a number, padded with zeros, without allocating a string.</summary>
     private static void AppendNumber(StringBuilder text, long number, int minDigits)
     {
+        // Each call appends the last two digits. The recursive call first appends the digits before them.
         if (number >= 100 || minDigits > 2)
         {
             AppendNumber(text, number / 100, minDigits - 2);
@@ -137,6 +139,7 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
         'Q' or 'q' => (time.Month + 2) / 3,
         'M' or 'L' => time.Month,
         'w' when IsJoda => ISOWeek.GetWeekOfYear(time),
+        // Week of the year, week of the month, and occurrence of this weekday in the month.
         'w' => ((WeekEnd.DayOfYear - 1) / 7) + 1,
         'W' => ((time.Day - 1 + (int)time.AddDays(1 - time.Day).DayOfWeek) / 7) + 1,
         'F' => ((time.Day - 1) / 7) + 1,

@@ -4,17 +4,19 @@ using System.Globalization;
 namespace Milena.Patterns;
 
 /// <summary>
-/// Reads a text by the parts of a pattern as SimpleDateFormat does: fields have any width, and carry over.
+/// Parses a date leniently, like Java's SimpleDateFormat. A number may have any width, and an out-of-range value rolls
+/// over into the next larger field.
 /// </summary>
 internal sealed class LenientDateReader(string text)
 {
     /// <summary>
-    /// A two-digit year is at most this many years in the future, and otherwise in the past, within one century.
+    /// A two-digit year is placed in the 100-year window that ends this many years from now.
     /// </summary>
     private const int YearsAhead = 20;
 
     private static readonly string[] UtcNames = ["UTC", "GMT", "UT", "Z"];
 
+    /// <summary>The parsed values by pattern letter. 'Z' is the UTC offset in minutes; 'a' is 0 for AM, 1 for PM.</summary>
     private readonly Dictionary<char, long> _fields = new(capacity: 8);
     private int _position;
 
@@ -161,11 +163,11 @@ internal sealed class LenientDateReader(string text)
 
     private bool IsNext(char character) => _position < text.Length && text[_position] == character;
 
-    private bool TryReadNumber(int max, out long number)
+    private bool TryReadNumber(int maxLength, out long number)
     {
         var start = _position;
         var end = IsNext('-') ? _position + 1 : _position;
-        while (end < text.Length && end - start < max && char.IsAsciiDigit(text[end]))
+        while (end < text.Length && end - start < maxLength && char.IsAsciiDigit(text[end]))
         {
             end++;
         }
@@ -189,7 +191,7 @@ internal sealed class LenientDateReader(string text)
         return true;
     }
 
-    /// <summary>UTC by one of its names, or a difference to it: +01:00, +0100, +01.</summary>
+    /// <summary>Reads a name of UTC, an offset (+01:00, +0100 or +01), or a name followed by an offset.</summary>
     private bool TryReadZone()
     {
         var hasUtcName = TryReadName(UtcNames, out _);

@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Milena.Patterns;
 
 /// <summary>
-/// Reads a text by the parts of a pattern as DateTimeFormatter does: each field has its width and its range.
+/// Parses a date strictly, like Java's DateTimeFormatter, which checks the width and range of each field.
 /// </summary>
 internal sealed class StrictDateReader(string text)
 {
@@ -14,6 +14,7 @@ internal sealed class StrictDateReader(string text)
 
     private static readonly DateTimeFormatInfo Names = DateTimeFormatInfo.InvariantInfo;
 
+    /// <summary>The parsed values by pattern letter.</summary>
     private Dictionary<char, long> _fields = [];
     private TimeZoneInfo? _zone;
     private int _position;
@@ -27,7 +28,7 @@ internal sealed class StrictDateReader(string text)
         {
             if (parts[i].Letter == PatternPart.SectionMarker)
             {
-                // An optional section that does not match is undone.
+                // Save the state, so that it can be restored if the optional section does not match.
                 var savedFields = new Dictionary<char, long>(_fields);
                 var savedZone = _zone;
                 var savedPosition = _position;
@@ -58,7 +59,7 @@ internal sealed class StrictDateReader(string text)
         return (long)(utc - DateTime.UnixEpoch).TotalMilliseconds;
     }
 
-    /// <returns>Days since 1970, where the text has a whole date.</returns>
+    /// <returns>Days since 1970. The text must contain a complete date.</returns>
     /// <exception cref="FormatException">There is no such date.</exception>
     public int ResolveDate()
     {
@@ -73,7 +74,7 @@ internal sealed class StrictDateReader(string text)
         return (ComputeDate(isLenient: false) - DateTime.UnixEpoch).Days;
     }
 
-    /// <returns>Milliseconds since midnight, where the text has an hour.</returns>
+    /// <returns>Milliseconds since midnight. The text must contain at least the hour.</returns>
     /// <exception cref="FormatException">There is no such time.</exception>
     public int ResolveTime()
     {
@@ -98,7 +99,7 @@ internal sealed class StrictDateReader(string text)
 
     private bool HasCompleteTime()
     {
-        // These are the milliseconds and nanoseconds since midnight.
+        // 'A' and 'N' are the milliseconds and nanoseconds since midnight, so either alone is a complete time.
         if (HasField('A') || HasField('N'))
         {
             return true;
@@ -130,7 +131,7 @@ internal sealed class StrictDateReader(string text)
         }
         else
         {
-            // The 31st of a shorter month is its last day.
+            // A day beyond the end of a short month is clamped to the month's last day.
             var dayOfMonth = (int)Math.Min(GetField('d', 1, 31, defaultValue: 1), DateTime.DaysInMonth(year, month));
             date = new DateTime(year, month, dayOfMonth);
         }
@@ -145,7 +146,7 @@ internal sealed class StrictDateReader(string text)
 
     private long ComputeMsOfDay()
     {
-        // Where several fields give the same value, the one that is read later wins.
+        // Several pattern letters can specify the same unit. Each lookup below overrides the previous result.
         var amPmHour = GetField('K', 0, 11, defaultValue: 0);
         amPmHour = GetField('h', 0, 12, defaultValue: amPmHour) % 12;
         var hour = amPmHour + (GetField('a', 0, 1, defaultValue: 0) * 12);
@@ -201,14 +202,15 @@ internal sealed class StrictDateReader(string text)
             case 'V' or 'z' or 'O' or 'X' or 'x' or 'Z':
                 return TryReadZone();
             case 'S':
-                return TryReadNumber('n', count, count, 0, digits => digits * (long)Math.Pow(10, 9 - count));
+                // Scale the fraction of a second to nanoseconds, which have nine digits.
+                return TryReadNumber('n', count, count, reserved: 0, digits => digits * (long)Math.Pow(10, 9 - count));
             case 'y' or 'u' when count == 2:
                 return TryReadNumber('y', minDigits: 2, maxDigits: 2, reserved: 0, year => 2000 + year);
             case 'y' or 'u':
                 var maxYearDigits = count > 3 ? count : MaxDigits;
                 return TryReadNumber('y', count, maxYearDigits, reserved, year => year);
             case 'Q' or 'q' when count > 2:
-                return TrySkip("Q") && TryReadNumber('Q', 1, 1, 0, quarter => quarter);
+                return TrySkip("Q") && TryReadNumber('Q', minDigits: 1, maxDigits: 1, reserved: 0, quarter => quarter);
             default:
                 var field = letter switch
                 {

@@ -36,7 +36,7 @@ public static class TimeZones
     public static TimeZoneInfo Gmt { get; } = CreateFixedZone(TimeSpan.Zero, "GMT");
 
     /// <summary>
-    /// Finds a zone as it is written after a time. There, PST and PDT both mean the time zone of Los Angeles.
+    /// Finds the zone named in a timestamp. An abbreviation maps to a region: PST and PDT both mean America/Los_Angeles.
     /// </summary>
     /// <exception cref="FormatException">There is no such time zone.</exception>
     internal static TimeZoneInfo FindByNameOrAbbreviation(string text) =>
@@ -116,7 +116,7 @@ public static class TimeZones
     {
         if (zone.IsInvalidTime(local))
         {
-            // The offset from before the gap.
+            // Go back a few hours to get the offset that applied before the daylight saving transition.
             return zone.GetUtcOffset(local.AddHours(-3));
         }
 

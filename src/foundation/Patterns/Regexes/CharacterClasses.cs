@@ -73,7 +73,7 @@ internal static class CharacterClasses
         return $@"\{escapeLetter}{{{category}}}";
     }
 
-    /// <summary>A character that means itself, inside and outside a class.</summary>
+    /// <summary>Escapes a character so that it matches literally, both inside and outside a character class.</summary>
     public static string EscapeCharacter(int character) => character switch
     {
         > char.MaxValue => FormatSupplementaryRange(character, character),

@@ -46,7 +46,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         }
     }
 
-    /// <summary>The line anchors of .NET know only the line feed.</summary>
+    /// <summary>Whether .NET's own line anchors suffice. They treat only \n as a line terminator.</summary>
     private bool CanUseNativeAnchors => !isExact || LineEnds == @"\n";
 
     /// <exception cref="FormatException">The pattern is invalid.</exception>
@@ -135,7 +135,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
 
         if (TrySkip("$"))
         {
-            return TranslateLineEnd(isOfAnyLine: HasFlag('m'));
+            return TranslateLineEnd(isMultiline: HasFlag('m'));
         }
 
         if (TrySkip("["))
@@ -170,19 +170,19 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return $"(?:{anchor}{endGuard})";
     }
 
-    private string TranslateLineEnd(bool isOfAnyLine)
+    private string TranslateLineEnd(bool isMultiline)
     {
-        if (!isOfAnyLine && !_isJava)
+        if (!isMultiline && !_isJava)
         {
             return @"\z";
         }
 
         if (CanUseNativeAnchors)
         {
-            return isOfAnyLine ? "(?m:$)" : @"\Z";
+            return isMultiline ? "(?m:$)" : @"\Z";
         }
 
-        var lookahead = isOfAnyLine ? $"(?![^{LineEnds}])" : $@"(?=(?:\r\n|[{LineEnds}])?\z)";
+        var lookahead = isMultiline ? $"(?![^{LineEnds}])" : $@"(?=(?:\r\n|[{LineEnds}])?\z)";
         return $"(?:{lookahead}{GetCrLfGuard()})";
     }
 
@@ -190,7 +190,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     private string GetCrLfGuard() => _isJava ? @"(?!(?<=\r)\n)" : "";
 
     /// <summary>
-    /// Translates an escape that is neither a character nor a class. .NET judges those that are not listed here.
+    /// Translates an escape that is neither a character nor a class. Unknown escapes pass through for .NET to validate.
     /// </summary>
     private string TranslateEscape()
     {
@@ -198,13 +198,13 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         _position += 2;
         switch (letter)
         {
-            // The words of .NET have letters of all scripts, like those of Java 17.
+            // .NET's \b treats letters of all scripts as word characters, as Java 17 does. The other dialects use ASCII.
             case 'b' when isExact && !_isJava:
                 return $"(?(?<={WordCharacter})(?!{WordCharacter})|(?={WordCharacter}))";
             case 'B' when isExact && !_isJava:
                 return $"(?(?<={WordCharacter})(?={WordCharacter})|(?!{WordCharacter}))";
             case 'Z' when _isJava:
-                return TranslateLineEnd(isOfAnyLine: false);
+                return TranslateLineEnd(isMultiline: false);
             case 'R':
                 return @"(?:\r\n|[\n-\r\u0085\u2028\u2029])";
             case 'k' when TrySkip("<"):
@@ -224,7 +224,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         }
     }
 
-    /// <summary>More digits belong to the number as long as there is such a group.</summary>
+    /// <summary>Reads the number of a backreference. It takes further digits while they name an existing group.</summary>
     private int ReadGroupNumber(char firstDigit)
     {
         var number = firstDigit - '0';
@@ -243,7 +243,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return number;
     }
 
-    /// <summary>Reads one character that means itself, or an escape for one. Null if another escape is next.</summary>
+    /// <summary>Reads a literal or escaped character. Returns null if another kind of escape is next.</summary>
     private int? ReadCharacter()
     {
         if (!TrySkip(@"\"))
@@ -305,6 +305,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     private int ReadControlCharacter()
     {
         var letter = pattern[_position++];
+        // Both formulas map \cA to 1, \cB to 2, and so on. They differ for other characters, such as lowercase letters.
         return _isJava ? letter ^ 64 : letter % 32;
     }
 
@@ -363,7 +364,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     }
 
     /// <summary>
-    /// Translates the start of a group, or a change of flags. Of the flags, .NET gets only whether to ignore case.
+    /// Translates the start of a group, or inline flags. Only the flag i is passed on to .NET.
     /// </summary>
     private string TranslateGroupStart()
     {
@@ -374,8 +375,8 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         }
 
         _openGroups.Push((_result.Length, _flags));
-        ReadOnlySpan<string> sharedKinds = ["?=", "?!", "?>", "?<=", "?<!"];
-        foreach (var kind in sharedKinds)
+        ReadOnlySpan<string> nativeGroupPrefixes = ["?=", "?!", "?>", "?<=", "?<!"];
+        foreach (var kind in nativeGroupPrefixes)
         {
             if (TrySkip(kind))
             {
@@ -629,8 +630,8 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
 
         if (_isJava)
         {
-            // Java also matches a surrogate that stands alone. That needs an atomic group, which the linear engine
-            // lacks.
+            // Java also matches an unpaired surrogate, which requires an atomic group. The other dialects avoid one,
+            // because the non-backtracking engine does not support it.
             return $@"(?>{SurrogatePair}|{members}(?<!{SurrogatePair}))";
         }
 

@@ -49,7 +49,8 @@ public sealed class RegularExpression
     /// </summary>
     public bool IsLinear => _fastRegex.Options.HasFlag(RegexOptions.NonBacktracking);
 
-    /// <summary>In RE2, whose texts are UTF-8, half of a surrogate pair counts as the replacement character.</summary>
+    /// <summary>Whether the pattern matches the text.</summary>
+    /// <remarks>RE2 works on UTF-8, so in that dialect an unpaired surrogate is matched as U+FFFD.</remarks>
     public bool IsMatch(string text)
     {
         var regex = SelectRegex(text);
@@ -120,7 +121,8 @@ public sealed class RegularExpression
     }
 
     /// <summary>
-    /// The exact translation is slower, and gives other results only for texts with these characters.
+    /// Whether the text has characters that the fast translation may match incorrectly. Only such texts use the slower,
+    /// exact translation.
     /// </summary>
     private bool NeedsExactTranslation(string text)
     {
@@ -189,7 +191,7 @@ public sealed class RegularExpression
 
         position++;
         var group = replacement[position] - '0';
-        // More digits belong to the number as long as there is such a group.
+        // Take further digits while the longer number still names an existing group.
         while (position + 1 < replacement.Length && char.IsAsciiDigit(replacement[position + 1]))
         {
             var longerNumber = (group * 10) + replacement[position + 1] - '0';

@@ -1,6 +1,6 @@
 namespace Milena.Platform;
 
-/// <summary>Looks into an exception: serializers, functions and plug-ins wrap what they catch.</summary>
+/// <summary>Searches inner exceptions, because serializers, functions and plug-ins wrap what they catch.</summary>
 internal static class Causes
 {
     /// <summary>Whether the exception or any of its inner exceptions matches.</summary>
@@ -28,8 +28,8 @@ internal static class Causes
     /// Whether memory has run out. This is not the record's fault, so no record may be skipped because of it.
     /// </summary>
     /// <remarks>
-    /// A decoder that trusts a damaged length may ask for an array that no machine can hold. .NET throws the same
-    /// exception then, and only its message differs.
+    /// An "Array dimensions" error is excluded. .NET throws it, also as <see cref="OutOfMemoryException"/>, when a
+    /// decoder trusts a corrupt length and requests an impossibly large array. That is the record's fault.
     /// </remarks>
     public static bool IsOutOfMemory(Exception? error) =>
         Any(error, static cause =>

@@ -14,8 +14,8 @@ namespace Milena.Model;
 public static class Invariant
 {
     /// <summary>
-    /// The environment variable for nodes that tests start. A node would report the prefix <c>MILENA_</c> as an unknown
-    /// setting.
+    /// The environment variable that enables the checks in nodes started by tests. It avoids the prefix <c>MILENA_</c>,
+    /// because a node would report such a variable as an unknown setting.
     /// </summary>
     public const string Variable = "CHECK_MILENA_INVARIANTS";
 

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace Milena.Platform;
 
 /// <summary>
-/// Recognizes secrets among settings, and takes them out of messages, which servers may quote them in. Thread-safe.
+/// Detects secrets in settings, and removes them from messages, such as server errors that quote them. Thread-safe.
 /// </summary>
 /// <param name="placeholder">What is shown in place of a secret.</param>
 internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
@@ -17,14 +17,17 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
 
     public const string HiddenInConsole = "••••••";
 
-    /// <summary>Replacing shorter values would garble messages, and thereby show the value.</summary>
+    /// <summary>
+    /// Shorter secrets are not replaced. They would match inside ordinary words, which garbles the message and lets a
+    /// reader infer the secret.
+    /// </summary>
     private const int ShortestHidden = 4;
 
-    /// <summary>The longest first, because one may contain another.</summary>
+    /// <summary>Sorted longest first, because one secret may contain another.</summary>
     private ImmutableArray<string> _knownSecrets = [];
 
     /// <summary>
-    /// Whether the name or the value of a setting indicates a secret. A reference such as <c>${env:KEY}</c> is none.
+    /// Whether a setting's name or value indicates a secret. A reference such as <c>${env:KEY}</c> is not a secret.
     /// </summary>
     /// <param name="name">The setting's name.</param>
     /// <param name="value">Null for none.</param>
@@ -51,12 +54,13 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
     public static bool IsPlaceholder(string? value) => value is Hidden or HiddenInPlans or HiddenInConsole;
 
     /// <summary>
-    /// A setting's value as outputs show it. It is hidden whole, because the end of a secret within it is only a guess.
+    /// Returns a setting's value for display. A value that contains a secret is replaced entirely, because the end of
+    /// an embedded secret cannot be detected reliably.
     /// </summary>
     [return: NotNullIfNotNull(nameof(value))]
     public static string? Shown(string name, string? value) => IsSecret(name, value) ? Hidden : value;
 
-    /// <summary>Adds a secret and the secrets within it, also as URLs spell them.</summary>
+    /// <summary>Registers a secret, the secrets embedded in it, and their URL-encoded and URL-decoded forms.</summary>
     public void Add(string? secret)
     {
         if (secret is null)
@@ -67,8 +71,8 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
         var found = EmbeddedSecretPattern()
             .Matches(secret)
             .Select(match => match.Value[match.Groups["before"].Length..].Trim(' ', '"', '\''))
-            // Braces may quote the secret. A bar, an ampersand or a space may belong to it, or begin the next header or
-            // setting.
+            // The secret's bounds are ambiguous, so register each candidate. Braces may quote it, and '|', '&' or a
+            // space may either belong to it or start the next header or setting.
             .SelectMany(
                 part => new[] { part, part.Split('|')[0], part.Split('&')[0], part.Split(' ')[0], part.Trim('{', '}') })
             .Append(secret.Trim())
@@ -86,8 +90,8 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
     public string Hide(string text) => EmbeddedSecretPattern().Replace(HideKnown(text), "${before}" + placeholder);
 
     /// <summary>
-    /// The text without the secrets that were added. Fast enough for each record, and leaves examples in a message as
-    /// they are.
+    /// Replaces only the registered secrets. Unlike <see cref="Hide"/>, it is fast enough to call for each record, and
+    /// does not alter examples in a message that merely look like secrets.
     /// </summary>
     public string HideKnown(string text) =>
         _knownSecrets.Aggregate(text, (rest, secret) => rest.Replace(secret, placeholder, StringComparison.Ordinal));
@@ -107,10 +111,14 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
     private static partial Regex ProviderReferencePattern();
 
     /// <summary>
-    /// A secret within a URL, a connection string, JSON, SQL, a header or a PEM block. The group <c>before</c> is the
-    /// text that announces it.
+    /// Matches a secret within a URL, a connection string, JSON, SQL, a header or a PEM block. The group <c>before</c>
+    /// captures the text that precedes the secret, such as <c>password=</c>.
     /// </summary>
-    /// <remarks>Errors quote records of any size, so a search for an end that may be missing needs a bound.</remarks>
+    /// <remarks>
+    /// The alternatives are, in order: an unquoted connection string password, a key-value pair, a URL's user info, an
+    /// Oracle JDBC URL, an HTTP header, and a PEM private key. Searches for a closing delimiter are bounded, because an
+    /// error may quote a record of any size in which the delimiter is missing.
+    /// </remarks>
     [GeneratedRegex(
         """
         # In a connection string, only a semicolon ends an unquoted password. A quote that no word follows may end a JSON string around it.

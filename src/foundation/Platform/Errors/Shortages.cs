@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Milena.Platform;
 
-/// <summary>What an operation lacked.</summary>
+/// <summary>The resource whose exhaustion made an operation fail.</summary>
 internal enum Shortage
 {
     /// <summary>The operation failed for another reason.</summary>
@@ -10,7 +10,7 @@ internal enum Shortage
     Space,
     Descriptors,
 
-    /// <summary>Also threads: .NET reports a thread that cannot start as a lack of memory.</summary>
+    /// <summary>Memory or threads. .NET reports a failure to start a thread as being out of memory.</summary>
     Memory,
 
     /// <summary>Another program has the file open, on a system where that prevents its use.</summary>
@@ -18,7 +18,7 @@ internal enum Shortage
 }
 
 /// <summary>
-/// Tells errors that pass by themselves from those of a broken disk or a bug. A shortage fails one operation.
+/// Distinguishes temporary resource exhaustion, which fails only the current operation, from disk failures and bugs.
 /// </summary>
 internal static class Shortages
 {
@@ -46,6 +46,7 @@ internal static class Shortages
         OutOfMemoryException when Causes.IsOutOfMemory(error) => Shortage.Memory,
         SocketException { SocketErrorCode: SocketError.TooManyOpenSockets } => Shortage.Descriptors,
         SocketException { SocketErrorCode: SocketError.NoBufferSpaceAvailable } => Shortage.Memory,
+        // On Unix, HResult is the errno. On Windows, it is the Win32 error code combined with a fixed prefix.
         IOException { HResult: > 0 } => ClassifyUnixError(error.HResult),
         IOException => ClassifyWindowsError(error.HResult ^ Win32Error),
         _ => Shortage.None,

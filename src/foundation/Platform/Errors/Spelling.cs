@@ -1,20 +1,24 @@
 namespace Milena.Platform;
 
-/// <summary>Finds the name that a user has meant: of a setting, a command, an option, a function.</summary>
-/// <remarks>Case does not count, and dots, dashes, underscores and blanks count as the same sign.</remarks>
+/// <summary>Suggests the intended name for a mistyped setting, command, option or function.</summary>
+/// <remarks>Comparisons ignore case, and treat dots, dashes, underscores and spaces as the same separator.</remarks>
 internal static class Spelling
 {
     private const int MaxEdits = 3;
 
-    /// <summary>A shorter text is near to too many names.</summary>
+    /// <summary>A shorter text would match too many names.</summary>
     private const int MinLength = 3;
 
-    /// <summary>A sentence with a blank before it, to follow an error; empty if no name is near.</summary>
+    private const int CharactersPerAllowedEdit = 3;
+    private const int MaxTextToNameLengthRatio = 3;
+
+    /// <summary>A "Did you mean" question with a leading space, to append to an error; empty if no name is similar.</summary>
     public static string Suggest(string typed, IEnumerable<string> known) =>
         Nearest(typed, known) is { } name ? $" Did you mean '{name}'?" : "";
 
     /// <summary>
-    /// The name that was mistyped; or else one that was shortened or lengthened, or has words more or less.
+    /// Finds the most similar name. It first looks for a typo, then for a name that differs by a missing or extra
+    /// suffix, or by missing or extra words.
     /// </summary>
     /// <returns>Null if no name is near.</returns>
     public static string? Nearest(string typed, IEnumerable<string> known)
@@ -34,7 +38,8 @@ internal static class Spelling
     }
 
     /// <summary>
-    /// How many letters must be added, removed, replaced, or swapped with a neighbour, to make one text of the other.
+    /// The edit distance: the number of insertions, deletions, substitutions and swaps of adjacent letters that turn
+    /// one text into the other.
     /// </summary>
     public static int Distance(string first, string second)
     {
@@ -71,15 +76,15 @@ internal static class Spelling
 
     private static bool IsMistyped(string text, string name)
     {
-        var allowed = Math.Min(Math.Max(text.Length, name.Length) / MinLength, MaxEdits);
+        var allowed = Math.Min(Math.Max(text.Length, name.Length) / CharactersPerAllowedEdit, MaxEdits);
         return Math.Abs(text.Length - name.Length) <= allowed && Distance(text, name) <= allowed;
     }
 
     private static bool Overlaps(string text, string name)
     {
         var (shorter, longer) = text.Length < name.Length ? (text, name) : (name, text);
-        // No user has meant a name that is a small part of the text. This also bounds the work for a long text.
-        if (shorter.Length < MinLength || text.Length > MinLength * name.Length)
+        // A name much shorter than the text is an unlikely match. Skipping it also bounds the work for a long text.
+        if (shorter.Length < MinLength || text.Length > MaxTextToNameLengthRatio * name.Length)
         {
             return false;
         }

@@ -11,18 +11,19 @@ internal interface IDescriptorOwner
 }
 
 /// <summary>
-/// Keeps some file descriptors free: idle log files close, and then new connections wait. Thread-safe.
+/// Keeps some file descriptors free by closing idle log files and, if that is not enough, delaying new connections.
+/// Thread-safe.
 /// </summary>
 /// <remarks>
-/// .NET needs descriptors to start a thread, keeps two for each assembly, and never again tries to load an assembly
-/// that it could not open.
+/// The runtime itself needs descriptors: some to start a thread, and two for each loaded assembly. If it fails to open
+/// an assembly, it never retries.
 /// </remarks>
 internal static class DescriptorReserve
 {
-    /// <summary>What clients' connections and log files leave free.</summary>
+    /// <summary>The number of descriptors that client connections and log files must leave free.</summary>
     public const int Full = 48;
 
-    /// <summary>What brokers' connections, health probes and the loading of code leave free.</summary>
+    /// <summary>The number of descriptors that broker connections, health probes and assembly loading must leave free.</summary>
     public const int Minimum = 16;
 
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
@@ -30,7 +31,7 @@ internal static class DescriptorReserve
     /// <summary>Null in a process that does not belong to a node. No reserve is kept there.</summary>
     public static IDescriptorOwner? Owner { get; set; }
 
-    /// <summary>Closes idle files until so many descriptors are free.</summary>
+    /// <summary>Closes idle files until <paramref name="size"/> descriptors are free.</summary>
     public static bool TryRestore(int size)
     {
         if (Owner is not { } owner)
@@ -50,14 +51,15 @@ internal static class DescriptorReserve
                 }
             }
 
-            // Other threads may have taken them, and a number above a lowered limit is of no use.
+            // Count again: other threads may have taken the freed descriptors. Also, if the limit was lowered, a freed
+            // descriptor whose number exceeds the limit cannot be reused.
             missing = size - DescriptorTable.CountFree(size);
         }
 
         return true;
     }
 
-    /// <summary>Completes when so many descriptors are free. A port awaits it before each accept.</summary>
+    /// <summary>Waits until <paramref name="size"/> descriptors are free. Listeners call it before each accept.</summary>
     public static async ValueTask RestoreAsync(int size, CancellationToken cancellationToken)
     {
         while (!TryRestore(size))

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Platform;
 
-/// <summary>Reads the state of this process's file descriptors, without needing one.</summary>
+/// <summary>Inspects this process's file descriptor table without opening a descriptor.</summary>
 internal static partial class DescriptorTable
 {
     /// <summary>Stands for the limit on Windows, which has none, and on systems that report none.</summary>
@@ -22,6 +22,7 @@ internal static partial class DescriptorTable
             return Unlimited;
         }
 
+        // The value of RLIMIT_NOFILE.
         var openFilesResource = OperatingSystem.IsMacOS() ? 8 : 7;
         return GetLimit(openFilesResource, out var limit) == 0 ? (int)Math.Min(limit.Current, Unlimited) : Unlimited;
     }
@@ -34,7 +35,7 @@ internal static partial class DescriptorTable
             return max;
         }
 
-        // The system hands out the lowest free number, so a search from the top ends early.
+        // The system allocates the lowest free number, so free descriptors are found fastest from the limit downward.
         var free = 0;
         for (var descriptor = ReadLimit() - 1; descriptor >= 0 && free < max; descriptor--)
         {

@@ -7,6 +7,8 @@ public static class DiskReserve
     public const string Setting = "milena.disk.reserve.bytes";
 
     private const long DefaultMax = 1L << 30;
+
+    /// <summary>The default reserve is 5% of the disk, up to <see cref="DefaultMax"/>.</summary>
     private const int ShareByDefault = 20;
 
     /// <summary>The bytes that are kept free on a disk of this size.</summary>

@@ -3,14 +3,15 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Milena.Platform;
 
-/// <summary>Makes files and their names survive a power cut.</summary>
+/// <summary>Flushes files and directory entries to disk, so that they survive a power failure.</summary>
 /// <remarks>
 /// On Unix, the runtime's <c>Flush(flushToDisk: true)</c> returns normally when the sync fails, and it cannot sync a
-/// folder. A failed sync never counts as a passing shortage, even on a full disk: the system may have dropped the
-/// bytes, and a second sync would succeed without them.
+/// folder. A failed sync is never reported as a retriable <see cref="Shortage"/>, even on a full disk: the system may
+/// have discarded the unwritten data, and a retry would then succeed without writing it.
 /// </remarks>
 internal static partial class DiskSync
 {
+    // O_RDONLY, EINTR and EINVAL.
     private const int ReadOnly = 0;
     private const int Interrupted = 4;
     private const int InvalidArgument = 22;
@@ -46,7 +47,7 @@ internal static partial class DiskSync
     /// <exception cref="IOException">The folder cannot be opened or synced.</exception>
     public static void SyncFolder(string path)
     {
-        // Windows has no such call, and its file systems journal names themselves.
+        // Windows cannot sync a folder. Its file systems journal directory entries instead.
         if (OperatingSystem.IsWindows())
         {
             return;
@@ -81,7 +82,7 @@ internal static partial class DiskSync
         }
         catch (IOException error)
         {
-            // Without its cause, whose error code may be that of a shortage.
+            // Omit the inner exception, because its error code could get the failure classified as a retriable shortage.
             throw new IOException($"A sync failed: {error.Message}");
         }
     }
@@ -90,8 +91,8 @@ internal static partial class DiskSync
         OperatingSystem.IsLinux() ? SyncData(file) : SyncToMedium(file);
 
     /// <summary>
-    /// On macOS, <c>fsync</c> leaves the bytes in the drive's cache. It serves only file systems that lack the full
-    /// sync.
+    /// Flushes to the physical medium. On macOS this requires F_FULLFSYNC, because <c>fsync</c> leaves the data in the
+    /// drive's cache. There, <c>fsync</c> is only the fallback for file systems without F_FULLFSYNC.
     /// </summary>
     private static int SyncToMedium(SafeFileHandle file)
     {

@@ -20,13 +20,14 @@ internal static class FileNames
         "abcdefghijklmnopqrstuvwxyz0123456789._-");
 
     /// <summary>
-    /// A name that is valid on every system, and that no system confuses with the result for another name. Plain names
-    /// in lower case stay as they are; others become their beginning, a plus sign and a hash.
+    /// Returns a file name that is valid and collision-free on every system. A short name of lowercase letters, digits,
+    /// '.', '_' and '-' is normally unchanged. Any other name becomes a readable prefix, a plus sign and a hash.
     /// </summary>
     public static string ToPortable(string name) => IsPlain(name) ? name : ToHashed(name);
 
     /// <summary>
-    /// On Windows, puts an underscore before the name of a device. For files that stay on this machine.
+    /// On Windows, prefixes a reserved device name with an underscore. The result depends on the system, so use it only
+    /// for files that stay on this machine.
     /// </summary>
     public static string AvoidDevice(string name) =>
         OperatingSystem.IsWindows() && IsWindowsDevice(name) ? $"_{name}" : name;

@@ -8,7 +8,7 @@ internal sealed record HttpClientOptions
 {
     public Uri? BaseAddress { get; init; }
 
-    /// <summary>For a whole request, including its connection and its response.</summary>
+    /// <summary>The timeout for a whole request, including connecting and reading the response.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(100);
 
     /// <summary>The largest body of a response, after decompression.</summary>

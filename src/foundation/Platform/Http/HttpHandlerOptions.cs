@@ -23,10 +23,10 @@ internal sealed record HttpHandlerOptions
     /// </summary>
     public bool UsesSystemProxy { get; init; } = true;
 
-    /// <summary>Off by default, because a redirect can repeat secrets in headers or the body at another host.</summary>
+    /// <summary>Off by default, because a redirect could send secrets in the headers or body to another host.</summary>
     public bool FollowsRedirects { get; init; }
 
-    /// <summary>For the TCP connection and the TLS handshake.</summary>
+    /// <summary>The timeout for the TCP connection and the TLS handshake.</summary>
     public TimeSpan ConnectTimeout { get; init; } = Timeout.InfiniteTimeSpan;
 
     /// <summary>How long a connection is reused. Only new connections follow changes in DNS.</summary>

@@ -6,8 +6,9 @@ namespace Milena.Platform;
 /// <summary>The pool for buffers whose size a peer decides: requests, responses and record batches.</summary>
 /// <remarks>
 /// .NET's shared pool keeps an array of each size for each thread, and dozens for each core, even while other
-/// allocations run out of memory. So it serves only small arrays. Medium ones are kept within a share of the heap. At
-/// most <see cref="MaxLarge"/> larger arrays are kept, by weak references that the garbage collector can clear.
+/// allocations run out of memory. It is therefore used only for small arrays. Medium arrays have a pool that is limited
+/// to a fraction of the heap. Up to <see cref="MaxLarge"/> large arrays are held by weak references, so that the garbage
+/// collector can reclaim them.
 /// </remarks>
 internal static class BytePool
 {
@@ -47,7 +48,7 @@ internal static class BytePool
             }
         }
 
-        // Round up to whole steps, so that the array fits the next message of about this size.
+        // Round up to a multiple of MaxMediumBytes, so that the array can be reused for messages of a similar size.
         var steps = ((long)minimumLength + MaxMediumBytes - 1) / MaxMediumBytes;
         return GC.AllocateUninitializedArray<byte>(
             (int)Math.Max(minimumLength, Math.Min(Array.MaxLength, steps * MaxMediumBytes)));

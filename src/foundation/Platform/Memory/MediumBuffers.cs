@@ -3,16 +3,16 @@ using System.Numerics;
 namespace Milena.Platform;
 
 /// <summary>
-/// Free arrays in sizes that are powers of two, shared by all threads. Frees those that stay unused. Thread-safe.
+/// A thread-safe pool of arrays whose lengths are powers of two. It periodically releases arrays that stay unused.
 /// </summary>
 /// <param name="maxBytes">
-/// The limit of all free arrays together. Threads that return arrays at the same moment may pass it by one each.
+/// The maximum total size of the pooled arrays. Concurrent returns may exceed it by one array per thread.
 /// </param>
 internal sealed class MediumBuffers(long maxBytes, TimeProvider time)
 {
     public static readonly TimeSpan TrimInterval = TimeSpan.FromSeconds(30);
 
-    /// <summary>By the binary logarithm of the length.</summary>
+    /// <summary>The pooled arrays, indexed by the base-2 logarithm of their length.</summary>
     private readonly SizeClass[] _classes = [.. Enumerable.Range(0, 31).Select(_ => new SizeClass())];
     private long _freeBytes;
     private bool _isTrimScheduled;
@@ -53,7 +53,7 @@ internal sealed class MediumBuffers(long maxBytes, TimeProvider time)
         var wasScheduled = Interlocked.Exchange(ref _isTrimScheduled, true);
         if (!wasScheduled)
         {
-            // Without the caller's execution context, which would keep its request alive.
+            // UnsafeOnCompleted does not capture the execution context, which would keep the caller's request alive.
             Task.Delay(TrimInterval, time).ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(TrimUnused);
         }
     }
@@ -77,7 +77,7 @@ internal sealed class MediumBuffers(long maxBytes, TimeProvider time)
         private readonly Lock _gate = new();
         private readonly Stack<byte[]> _free = new();
 
-        /// <summary>The lowest count since the last trim. So many arrays were not needed.</summary>
+        /// <summary>The smallest size of the stack since the last trim: the number of arrays that were never rented.</summary>
         private int _unused;
 
         public byte[]? TryTake()

@@ -23,8 +23,8 @@ public sealed class MemoryReservation : IDisposable
     public long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>
-    /// Whether a buffer must drain before it takes more. A nearly empty one never has to, so its owner waits for no
-    /// other work.
+    /// Whether the buffer that this reservation covers must drain before it accepts more data. Always false below
+    /// <see cref="MinBufferBytes"/>, so that the owner makes progress even if other work has exhausted the budget.
     /// </summary>
     internal bool IsBufferFull => Bytes >= MinBufferBytes && _memory.IsShort;
 
@@ -80,8 +80,8 @@ public sealed class MemoryReservation : IDisposable
     }
 
     /// <summary>
-    /// Reserves bytes even above the limit, for a buffer that must lose nothing. Its owner heeds
-    /// <see cref="IsBufferFull"/>.
+    /// Reserves bytes even if that exceeds the budget, for a buffer that must not drop data. The owner must apply
+    /// backpressure by checking <see cref="IsBufferFull"/>.
     /// </summary>
     internal void Overdraw(long bytes)
     {

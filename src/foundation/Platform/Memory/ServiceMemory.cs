@@ -5,12 +5,12 @@ namespace Milena.Model;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// A service reserves memory before it allocates it, because a full heap fails whichever thread allocates next, also
-/// the broker's.
+/// A service reserves memory before allocating it. Otherwise it could fill the heap, and the next allocation would fail
+/// on an arbitrary thread, possibly one of the broker's.
 /// </remarks>
 public sealed class ServiceMemory(long maxBytes)
 {
-    /// <summary>The setting for <see cref="MaxBytes"/>, which errors name.</summary>
+    /// <summary>The name of the setting for <see cref="MaxBytes"/>, as quoted in error messages.</summary>
     public const string Setting = "milena.services.memory.bytes";
 
     private long _reservedBytes;
@@ -18,23 +18,23 @@ public sealed class ServiceMemory(long maxBytes)
     /// <summary>The largest heap that the machine or the container allows.</summary>
     public static long HeapBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    /// <summary>The rest of the heap is for the broker and for uncollected garbage.</summary>
+    /// <summary>A third of the heap. The rest is left for the broker and for uncollected garbage.</summary>
     public static long DefaultMaxBytes => HeapBytes / 3;
 
-    /// <summary>Nodes in one process share a heap, and therefore one budget.</summary>
+    /// <summary>The process-wide budget. Nodes in one process share it, because they share a heap.</summary>
     public static ServiceMemory OfProcess { get; } = new(DefaultMaxBytes);
 
     /// <summary>The size of the budget. Lowering it does not revoke reservations.</summary>
     public long MaxBytes { get; set; } = maxBytes;
 
     /// <summary>
-    /// The sum of all reservations. The minimal buffers of producers and consumers may take it above the limit.
+    /// The sum of all reservations. It can exceed the budget, because producers and consumers always get a small buffer.
     /// </summary>
     public long ReservedBytes => Volatile.Read(ref _reservedBytes);
 
     /// <summary>
-    /// How much buffers may still grow. They leave half of the budget to statements and requests, which cannot make do
-    /// with less.
+    /// The bytes by which buffers may still grow. Buffers stop growing at half the budget. The other half is left for
+    /// statements and requests, which fail if they do not get the memory that they need.
     /// </summary>
     internal long SpareBufferBytes => Math.Max(0, (MaxBytes / 2) - ReservedBytes);
 

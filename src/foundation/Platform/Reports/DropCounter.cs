@@ -4,11 +4,11 @@ namespace Milena.Platform;
 
 /// <summary>Counts the records that a query or task reads and drops. Thread-safe.</summary>
 /// <param name="earlier">
-/// What an earlier owner of the work has counted. Its total and its last cause are continued.
+/// The report from the previous owner of the query or task. It provides the initial total and last cause.
 /// </param>
 internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
 {
-    /// <summary>A cause may quote a whole record, and must fit into a status.</summary>
+    /// <summary>Texts are truncated to fit in a status response, because a cause may quote a whole record.</summary>
     private const int MaxTextLength = 500;
 
     private readonly Lock _lock = new();
@@ -24,7 +24,7 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
 
     public long Total => Volatile.Read(ref _total);
 
-    /// <summary>Call it once for a batch, because it takes a lock.</summary>
+    /// <summary>Counts records that were read. It takes a lock, so call it once per batch, not per record.</summary>
     public void AddRead(long count)
     {
         lock (_lock)
@@ -34,7 +34,8 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
     }
 
     /// <returns>
-    /// Whether the total has reached another power of two. Logging only then keeps a bad topic from filling the log.
+    /// Whether the total has reached the next power of two. Callers log only then, so that a topic full of bad records
+    /// does not flood the log.
     /// </returns>
     public bool AddDropped(DropCause cause, long count = 1)
     {
@@ -59,7 +60,7 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
         }
     }
 
-    /// <summary>Lets no record count as recent any more. The total stays.</summary>
+    /// <summary>Resets the recent counts, but not the total.</summary>
     public void ClearRecent()
     {
         lock (_lock)

@@ -3,11 +3,11 @@ using Milena.Model;
 
 namespace Milena.Platform;
 
-/// <summary>Reads and writes reports as statuses have them.</summary>
+/// <summary>The JSON serialization of a <see cref="DropReport"/> within the status of a query or task.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(DropReport))]
 internal sealed partial class DropJson : JsonSerializerContext
 {
-    /// <summary>The member of a status that has the report.</summary>
+    /// <summary>The name of the JSON property that holds the report.</summary>
     public const string Member = "droppedRecords";
 }

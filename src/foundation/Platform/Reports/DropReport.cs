@@ -6,10 +6,10 @@ namespace Milena.Model;
 /// <summary>
 /// The records that a query or a connector's task has dropped: the member <c>droppedRecords</c> of its status.
 /// </summary>
-/// <param name="Total">All that were counted.</param>
-/// <param name="Recent">Those within <see cref="Window"/>.</param>
-/// <param name="RecentRead">The records that were read within <see cref="Window"/>, with the dropped ones.</param>
-/// <param name="Last">Null if none was dropped.</param>
+/// <param name="Total">The total number of dropped records.</param>
+/// <param name="Recent">The number of records dropped within <see cref="Window"/>.</param>
+/// <param name="RecentRead">The number of records read within <see cref="Window"/>, including dropped ones.</param>
+/// <param name="Last">The cause of the latest drop; null if no record was dropped.</param>
 public sealed record DropReport(long Total, long Recent, long RecentRead, DropCause? Last)
 {
     /// <summary>How long a record counts as recent.</summary>
@@ -59,10 +59,10 @@ public sealed record DropCause(
     string? Position = null,
     long Timestamp = 0)
 {
-    /// <summary>Part of the cause of records that retention or a user has deleted.</summary>
+    /// <summary>The start of the cause text for records that were deleted by retention or by a user.</summary>
     internal const string Deleted = "it was deleted before it was read";
 
-    /// <summary>The drop of a reader whose offset was no longer in the log.</summary>
+    /// <summary>Creates the cause for records that a reader skipped because they were no longer in the log.</summary>
     /// <returns>Null for a gap of one offset, which may be only the marker of a transaction.</returns>
     internal static DropCause? OfSkip(string topic, int partition, long offset, long nextOffset)
     {

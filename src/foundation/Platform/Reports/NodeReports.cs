@@ -3,9 +3,8 @@ using System.Globalization;
 namespace Milena.Model;
 
 /// <summary>
-/// The read-only broker settings in which a node reports, as JSON, what Kafka's protocol has no request for. A client
-/// that judges a cluster's health thus needs one address and one login. They are sent only to clients that ask for them
-/// by name.
+/// Read-only broker settings that carry JSON status reports for which Kafka's protocol has no request. A health check
+/// therefore needs only the broker's address and login. A broker returns a report only when it is requested by name.
 /// </summary>
 public static class NodeReports
 {
@@ -24,7 +23,7 @@ public static class NodeReports
     /// <summary>The pending and overdue records of the schedule partitions that the node leads.</summary>
     public const string Schedules = "milena.report.schedules";
 
-    /// <summary>A setting's value has at most 32,767 bytes.</summary>
+    /// <summary>Reports are split into pieces, because a setting's value is limited to 32,767 bytes.</summary>
     private const int PieceLength = 30_000;
 
     /// <summary>The names of all reports.</summary>

@@ -3,12 +3,15 @@ using System.Net.Sockets;
 
 namespace Milena.Platform;
 
-/// <summary>127.0.0.1 to whatever reads it as an address; <see cref="ListeningSockets"/> also listens on ::1.</summary>
+/// <summary>
+/// A marker endpoint that makes <see cref="ListeningSockets"/> listen on both 127.0.0.1 and ::1. Other code sees it as
+/// 127.0.0.1.
+/// </summary>
 internal sealed class BothLoopbacksEndPoint(int port) : IPEndPoint(IPAddress.Loopback, port);
 
 /// <summary>
-/// An address that is bound already. <see cref="ListeningSockets.Bind"/> returns its sockets, where connections may
-/// wait.
+/// An endpoint that is already bound. <see cref="ListeningSockets.Bind"/> returns its existing sockets, whose backlog
+/// may already hold connections.
 /// </summary>
 internal sealed class BoundEndPoint(ListeningSockets sockets, Task ready)
     : IPEndPoint(sockets.EndPoint.Address, sockets.EndPoint.Port)
@@ -24,7 +27,7 @@ internal sealed class BoundEndPoint(ListeningSockets sockets, Task ready)
 /// </summary>
 internal sealed class ListeningSockets : IDisposable
 {
-    /// <summary>How many ports that the system chooses for 127.0.0.1 may turn out to be taken on ::1.</summary>
+    /// <summary>The attempts to bind port 0. The port that the system picks on 127.0.0.1 may be in use on ::1.</summary>
     private const int MaxPortAttempts = 20;
 
     private readonly Socket[] _sockets;
@@ -41,7 +44,7 @@ internal sealed class ListeningSockets : IDisposable
     /// <summary>The address of the first socket, with the port that was chosen for port 0.</summary>
     public IPEndPoint EndPoint { get; }
 
-    /// <summary>For a server that accepts connections itself.</summary>
+    /// <summary>The underlying sockets, for a server that runs its own accept loop.</summary>
     public IReadOnlyList<Socket> All => _sockets;
 
     /// <exception cref="SocketException">
@@ -107,7 +110,8 @@ internal sealed class ListeningSockets : IDisposable
     }
 
     /// <summary>
-    /// Also closes a connection that was accepted and not yet returned, so no <see cref="AcceptAsync"/> may be running.
+    /// Closes the sockets, and any connection that was accepted but not yet returned. Must not be called while
+    /// <see cref="AcceptAsync"/> is running.
     /// </summary>
     public void Dispose()
     {

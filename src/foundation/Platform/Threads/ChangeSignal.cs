@@ -20,8 +20,8 @@ internal sealed class ChangeSignal
 
     public void Notify()
     {
-        // The barrier puts the owner's change before this read. Without a waiter nothing is written, so busy cores do
-        // not compete for the field.
+        // The barrier makes the owner's state change visible before _next is read. Reading first avoids a write when
+        // there is no waiter, so that cores do not contend for the field.
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _next) is not null)
         {

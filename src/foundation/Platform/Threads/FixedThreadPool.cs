@@ -1,23 +1,23 @@
 namespace Milena.Platform;
 
 /// <summary>
-/// Starts all workers of .NET's thread pool in advance, so that none inherits the priority of a service thread or meets
-/// a shortage of threads.
+/// Starts all workers of .NET's thread pool in advance. A worker that started later could inherit the low priority of a
+/// service thread, or fail to start because the system has run out of threads.
 /// </summary>
 /// <remarks>
-/// The pool starts a missing worker on whichever thread queues work. It still decides how many of the workers run; the
-/// others sleep. The limit rises only while all workers stay busy, because blocked workers could otherwise wait for
-/// each other forever. It rises only if the system has threads to give, because .NET ends a process whose pool cannot
-/// start a worker.
+/// Normally, the thread that queues work also starts any additional worker. With all workers started in advance, the
+/// pool still decides how many are active, and the others sleep. If all workers stay busy, the pool's maximum is raised,
+/// because blocked workers could otherwise deadlock. It is raised only if more threads can be started, because .NET
+/// terminates the process when the pool fails to start a worker.
 /// </remarks>
 internal static class FixedThreadPool
 {
-    /// <summary>With -1 in the program's runtime configuration, idle workers do not end.</summary>
+    /// <summary>The runtime setting that, if -1, keeps idle workers from exiting.</summary>
     private const string KeepAliveSetting = "System.Threading.ThreadPool.ThreadsToKeepAlive";
 
     private const int SpareWorkers = 16;
 
-    /// <summary>About as many as a node starts beside the pool.</summary>
+    /// <summary>The approximate number of threads that a node starts outside the pool.</summary>
     private const int OtherThreads = 32;
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
@@ -37,7 +37,8 @@ internal static class FixedThreadPool
     }
 
     /// <returns>
-    /// False if threads are short, or the runtime's configuration lets workers end, or fixes the limits of the pool.
+    /// False if too few threads are available, or if the runtime configuration lets idle workers exit or pins the pool's
+    /// limits.
     /// </returns>
     private static bool TryStart()
     {
@@ -65,13 +66,14 @@ internal static class FixedThreadPool
 
         var hasStarted = TryStartWorkers(workers);
         ThreadPool.SetMinThreads(min, minPorts);
-        // Only a lower maximum resets the number of workers that the pool runs at the same time.
+        // Lower the maximum briefly, because nothing else resets the pool's target number of active workers.
         ThreadPool.SetMaxThreads(min, maxPorts);
         ThreadPool.SetMaxThreads(workers, maxPorts);
         new Thread(GrowWhileExhausted) { IsBackground = true, Name = "milena.pool" }.UnsafeStart();
         return hasStarted;
     }
 
+    /// <summary>Forces the pool to start its workers by queuing work items that block until all are running.</summary>
     private static bool TryStartWorkers(int workers)
     {
         // Not disposed: a worker may reach its wait after this method has returned.

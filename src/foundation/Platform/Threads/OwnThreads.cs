@@ -1,10 +1,12 @@
 namespace Milena.Platform;
 
-/// <summary>Starts threads in a process that may be at its limit. .NET reports that as a lack of memory.</summary>
+/// <summary>
+/// Starts dedicated threads in a process that may have reached its thread limit, which .NET reports as out of memory.
+/// </summary>
 internal static class OwnThreads
 {
     /// <summary>
-    /// Runs blocking work on a thread of its own, or on the thread pool if the system has none to give.
+    /// Runs blocking work on a dedicated thread, or on the thread pool if no thread can be started.
     /// </summary>
     public static Task<T> Run<T>(Func<T> work)
     {
@@ -27,7 +29,8 @@ internal static class OwnThreads
     });
 
     /// <summary>
-    /// Tries whether so many more threads can run at once. Call it before code that cannot cope with a refusal.
+    /// Tests whether <paramref name="count"/> more threads can run at once, by briefly starting them. Call it before
+    /// code that cannot handle a failure to start a thread.
     /// </summary>
     public static bool CanStart(int count)
     {

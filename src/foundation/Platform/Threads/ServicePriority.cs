@@ -4,23 +4,25 @@ namespace Milena.Platform;
 
 /// <summary>Lowers the priority of <see cref="ServiceThreads"/>.</summary>
 /// <remarks>
-/// On Linux, a thread inherits the niceness of the thread that starts it, and needs a privilege to lower it.
-/// <c>SCHED_RESET_ON_FORK</c> resets only a negative niceness. So the priority is lowered only in a process that has a
-/// <see cref="FixedThreadPool"/>.
+/// On Linux, a new thread inherits its creator's niceness and cannot regain priority without a privilege.
+/// <c>SCHED_RESET_ON_FORK</c> does not help, because it resets only a negative niceness. A pool worker started by a
+/// service thread would thus keep the low priority. The priority is therefore lowered only if
+/// <see cref="FixedThreadPool"/> has started all workers in advance.
 /// </remarks>
 internal static partial class ServicePriority
 {
     /// <summary>
-    /// A third of a normal thread's share. A service thread also collects garbage while all other threads wait, so with
-    /// a much smaller share, or under <c>SCHED_IDLE</c>, other processes could stall the broker.
+    /// Gives a service thread a third of a normal thread's CPU share. A service thread may run a garbage collection that
+    /// suspends all other threads. With a much smaller share, or under <c>SCHED_IDLE</c>, other processes could delay
+    /// that collection and so stall the broker.
     /// </summary>
     private const int AddedNiceness = 5;
 
     private const int MaxNiceness = 19;
 
     /// <summary>
-    /// Just above Linux's longest default. Since Linux 6.12, a thread that wakes may preempt a thread with a longer
-    /// time slice.
+    /// A time slice just above Linux's longest default. Since Linux 6.12, a waking thread may preempt a thread with a
+    /// longer slice, so the broker's threads can preempt service threads.
     /// </summary>
     private const ulong SliceNanoseconds = 3_100_000;
 
@@ -31,7 +33,7 @@ internal static partial class ServicePriority
     /// <summary>Call it before the first service starts, and only in a process that belongs to the node.</summary>
     public static void Lower() => _isLowered = !OperatingSystem.IsLinux() || FixedThreadPool.HasStarted;
 
-    /// <summary>If the system refuses, the thread competes with the broker's as an equal.</summary>
+    /// <summary>Lowers the calling thread's priority. If the system refuses, the thread keeps its normal priority.</summary>
     public static void ApplyToCurrentThread()
     {
         if (!_isLowered)
@@ -45,7 +47,8 @@ internal static partial class ServicePriority
             return;
         }
 
-        var niceness = Math.Min(GetPriority(0, 0) + AddedNiceness, MaxNiceness);
+        // In these system calls, the zeros select PRIO_PROCESS and the calling thread.
+        var niceness = Math.Min(GetPriority(which: 0, who: 0) + AddedNiceness, MaxNiceness);
         var attributes = new Attributes
         {
             Size = Attributes.Bytes,
@@ -53,16 +56,16 @@ internal static partial class ServicePriority
             Niceness = niceness,
             Slice = SliceNanoseconds,
         };
-        // The numbers of sched_setattr, for which most C libraries have no function.
-        int? call = RuntimeInformation.ProcessArchitecture switch
+        // Most C libraries have no wrapper for sched_setattr, so it is called by its system call number.
+        int? syscallNumber = RuntimeInformation.ProcessArchitecture switch
         {
             Architecture.X64 => 314,
             Architecture.Arm64 => 274,
             _ => null,
         };
-        if (call is null || SetAttributes(call.Value, 0, in attributes, 0) != 0)
+        if (syscallNumber is null || SetAttributes(syscallNumber.Value, thread: 0, in attributes, flags: 0) != 0)
         {
-            _ = SetPriority(0, 0, niceness);
+            _ = SetPriority(which: 0, who: 0, niceness);
         }
     }
 

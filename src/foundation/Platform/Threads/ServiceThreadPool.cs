@@ -4,20 +4,22 @@ using System.Runtime.CompilerServices;
 namespace Milena.Platform;
 
 /// <summary>
-/// The threads behind <see cref="ServiceThreads"/>. Short work shares a few of them; long or blocked work keeps one for
-/// itself.
+/// The thread pool behind <see cref="ServiceThreads"/>. Short work items share a few threads. A long-running or blocked
+/// item keeps its thread, and another thread takes over the queue.
 /// </summary>
 /// <remarks>
-/// A worker needs a slot to take work. While work waits, the supervisor takes the slots from workers that are busy with
-/// long work, and gives them to other workers. Only the supervisor starts threads, so that each starts with the
-/// priority of the process. As on .NET's thread pool, an exception from a callback ends the process; tasks throw none.
+/// A fixed number of slots limits concurrency: a worker must hold a slot to dequeue work. While there is a backlog, a
+/// supervisor thread reassigns the slots of long-running workers to idle or new workers. Only the supervisor starts
+/// threads, so that each inherits the normal priority of the process. As on .NET's thread pool, an unhandled exception
+/// in a callback terminates the process. Tasks capture their exceptions and are not affected.
 /// </remarks>
 internal sealed class ServiceThreadPool : SynchronizationContext
 {
     public const string ThreadName = "milena.service";
 
     /// <summary>
-    /// Above the connections of all ports together, because each may block a thread until other work has run.
+    /// Exceeds the total connection limit of all ports, because each connection may block a thread until other queued
+    /// work has run.
     /// </summary>
     private const int MaxThreads = 8192;
 
@@ -61,7 +63,7 @@ internal sealed class ServiceThreadPool : SynchronizationContext
             }
         }
 
-        // Outside the lock, which the broker's threads take too: the woken thread may preempt this one.
+        // Signal outside the lock. The woken thread may preempt this one, which would block broker threads on the lock.
         signal?.Set();
     }
 
@@ -138,7 +140,7 @@ internal sealed class ServiceThreadPool : SynchronizationContext
         }
     }
 
-    /// <summary>Takes the worker that ran last, so that the others reach their timeout.</summary>
+    /// <summary>Takes the most recently active worker, so that surplus workers reach their idle timeout and exit.</summary>
     private Worker? TakeIdleWorker()
     {
         var worker = _idle.Last?.Value;
@@ -163,11 +165,11 @@ internal sealed class ServiceThreadPool : SynchronizationContext
         using var signal = worker.Signal;
         ServicePriority.ApplyToCurrentThread();
         SetSynchronizationContext(this);
-        var empty = ExecutionContext.Capture()!;
+        var defaultContext = ExecutionContext.Capture()!;
         var isNeeded = true;
         while (isNeeded)
         {
-            var hasRunWork = TryRunNext(worker, empty);
+            var hasRunWork = TryRunNext(worker, defaultContext);
             if (!hasRunWork)
             {
                 isNeeded = WaitForSlot(worker);
@@ -178,7 +180,7 @@ internal sealed class ServiceThreadPool : SynchronizationContext
     /// <returns>False if the worker is now idle.</returns>
     /// <remarks>Not inlined, so that an idle thread's stack does not keep its last work alive.</remarks>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private bool TryRunNext(Worker worker, ExecutionContext empty)
+    private bool TryRunNext(Worker worker, ExecutionContext defaultContext)
     {
         Work work;
         lock (_gate)
@@ -200,9 +202,9 @@ internal sealed class ServiceThreadPool : SynchronizationContext
             worker.BusySince = Stopwatch.GetTimestamp();
         }
 
-        ExecutionContext.Restore(work.Context ?? empty);
+        ExecutionContext.Restore(work.Context ?? defaultContext);
         work.Callback(work.State);
-        ExecutionContext.Restore(empty);
+        ExecutionContext.Restore(defaultContext);
         SetSynchronizationContext(this);
         return true;
     }

@@ -1,11 +1,12 @@
 namespace Milena.Platform;
 
 /// <summary>
-/// Chooses the threads of the services above the broker, which must not occupy the thread pool of the broker and Akka.
+/// Runs the work of services (SQL, Connect and others) on separate threads, to keep .NET's thread pool free for the
+/// broker and Akka.
 /// </summary>
 /// <remarks>
 /// Work that starts on a service thread returns to one after each plain <c>await</c>, and may block. <c>Task.Run</c>
-/// and <c>ConfigureAwait(false)</c> lead to the thread pool. Libraries that also run in applications therefore use
+/// and <c>ConfigureAwait(false)</c> switch to .NET's thread pool. Libraries that also run in applications therefore use
 /// <see cref="Inherited"/> and <c>ConfigureAwait(ServiceThreads.IsCurrent)</c>.
 /// </remarks>
 internal static class ServiceThreads
@@ -28,7 +29,7 @@ internal static class ServiceThreads
     public static TaskScheduler Inherited => IsCurrent ? Scheduler : TaskScheduler.Default;
 
     /// <summary>
-    /// Not a <see cref="Lazy{T}"/>, which would remember that the pool's first thread could not start.
+    /// Created on first use. <see cref="Lazy{T}"/> is avoided because it would cache a failure to start a thread.
     /// </summary>
     private static ServiceThreadPool Pool =>
         LazyInitializer.EnsureInitialized(ref _pool, ref _poolLock, static () => new ServiceThreadPool());

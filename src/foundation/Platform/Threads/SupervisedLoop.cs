@@ -9,10 +9,10 @@ namespace Milena.Platform;
 /// _running = SupervisedLoop.Restarts((error, pause) => Failed(_logger, error, pause)).Start(RunAsync, _stopping.Token);
 /// _running = SupervisedLoop.Ends(context.Fail).StartThread("milena.disk", Run, _stopping.Token);
 /// </code>
-/// The body is the whole loop, not one round of it. It runs at least once, and is done when it returns. After an
-/// exception it is called from its beginning, so it must not keep in local variables what it has taken and not
-/// finished. Once the owner stops the loop, the body is not called again, and a cancellation or a disposed object is no
-/// failure. The task fails only if telling the owner fails.
+/// The body contains the whole loop, not a single iteration. It is invoked at least once, and supervision ends when it
+/// returns. After an exception it is invoked again, so unfinished work that is held only in local variables is lost.
+/// Once stopping is requested, the body is not restarted, and <see cref="OperationCanceledException"/> and
+/// <see cref="ObjectDisposedException"/> are ignored. The returned task faults only if the owner's callback throws.
 /// </remarks>
 internal sealed record SupervisedLoop
 {
@@ -52,8 +52,8 @@ internal sealed record SupervisedLoop
         this with { IsFinal = isFinal, NotifyOwner = tellOwner };
 
     /// <summary>
-    /// Each pause doubles, up to the longest. After a run that lasted twice the longest pause, the pauses start again
-    /// from the first.
+    /// Sets an exponential backoff from <paramref name="first"/> up to <paramref name="longest"/>. The backoff resets
+    /// after a run that lasts more than twice <paramref name="longest"/>.
     /// </summary>
     public SupervisedLoop WithBackoff(TimeSpan first, TimeSpan longest, TimeProvider? time = null) =>
         this with { MinBackoff = first, MaxBackoff = longest, Time = time ?? TimeProvider.System };
@@ -91,7 +91,7 @@ internal sealed record SupervisedLoop
         while (!stopping.IsCancellationRequested);
     }
 
-    /// <summary>Runs a loop that blocks on a background thread of its own.</summary>
+    /// <summary>Runs a blocking loop on a dedicated background thread.</summary>
     /// <returns>Completes when the loop has ended.</returns>
     public Task StartThread(
         string name, Action body, CancellationToken stopping, ThreadPriority priority = ThreadPriority.Normal)
@@ -109,6 +109,7 @@ internal sealed record SupervisedLoop
         }
         catch (OutOfMemoryException noThread) when (!IsFinal(noThread))
         {
+            // .NET reports a failure to start a thread as out of memory.
             Log!(noThread, MaxBackoff);
             return StartLaterAsync();
         }

@@ -1,6 +1,6 @@
 namespace Milena.Platform;
 
-/// <summary>Shows the wall clock's time at first, and does not follow when that clock is set.</summary>
+/// <summary>A clock that starts at the wall clock's time, but ignores later adjustments of the wall clock.</summary>
 /// <remarks>
 /// For deadlines in memory. Compare its times only with others of the same instance, and never store or send them.
 /// </remarks>

@@ -4,8 +4,8 @@ namespace Milena.Platform;
 
 /// <summary>Lets names such as Europe/Berlin work on Windows, which has its own names for time zones.</summary>
 /// <remarks>
-/// .NET translates them only if it uses ICU for all text, and the program runs without. So this class asks Windows'
-/// ICU.
+/// .NET converts IANA names to Windows ids only when ICU globalization is enabled, which it is not in this program.
+/// This class therefore calls the ICU library of Windows directly.
 /// </remarks>
 internal static class ZoneIds
 {

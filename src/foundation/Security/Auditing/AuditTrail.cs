@@ -57,8 +57,8 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
             return true;
         }
 
-        // Writing and reading the audit topic is not audited. Rejections are, and so is anything else that a client
-        // does as the writer principal.
+        // The writer's routine operations on the audit topic are not audited, but its other operations are. For other
+        // principals, only granted reads, writes and describes are exempt.
         if (principal == Writer)
         {
             return operation is not (Operation.Create or Operation.Write or Operation.Describe
@@ -89,7 +89,7 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
     /// <summary>Counts events that are lost.</summary>
     public void Drop(long count) => Interlocked.Add(ref _dropped, count);
 
-    /// <summary>Takes no more events. Those that wait can still be read.</summary>
+    /// <summary>Stops accepting events. Events that are already queued can still be read.</summary>
     public void End() => _queue.Writer.TryComplete();
 
     private static AuditedKinds GetAuditedKind(Operation operation, ResourceType type) => operation switch

@@ -10,8 +10,8 @@ namespace Milena.Security.Authentication;
 /// </summary>
 /// <remarks>Wrong passwords are never cached, so that timing reveals nothing about users.</remarks>
 /// <param name="credentialOf">
-/// Returns a user's credential: the same object until it changes. Null for a user without one, or whose password never
-/// changes.
+/// Returns a user's stored credential, which is compared by reference to detect a password change. It returns null if
+/// the user has no stored credential, or if the password cannot change.
 /// </param>
 public sealed class CachedPasswords(IPasswords passwords, Func<string, object?> credentialOf, TimeProvider time)
     : IPasswords

@@ -7,11 +7,11 @@ namespace Milena.Security.Authentication;
 /// A delegation token as the cluster keeps it, without its secret. Principals are in text form, times in ms since 1970.
 /// </summary>
 /// <param name="Owner">The user that a client with this token acts as.</param>
-/// <param name="ExpiryMs">Renewals move it, up to <paramref name="MaxMs"/>.</param>
+/// <param name="ExpiryMs">The expiry time. A renewal extends it, up to <paramref name="MaxMs"/>.</param>
 public sealed record IssuedToken(
     string Id, string Owner, string Requester, IReadOnlyList<string> Renewers, long IssueMs, long ExpiryMs, long MaxMs)
 {
-    /// <summary>Whether the principal may see, renew and end the token without a rule.</summary>
+    /// <summary>Whether the principal may describe, renew and expire the token without needing an ACL.</summary>
     public bool BelongsTo(string principal) =>
         Owner == principal || Requester == principal || Renewers.Contains(principal);
 }
@@ -30,12 +30,14 @@ public sealed class DelegationTokens(string key, Func<string, ValueTask<IssuedTo
     public byte[] HmacOf(string id) => HMACSHA512.HashData(_key, Encoding.UTF8.GetBytes(id));
 
     /// <summary>
-    /// Exists for every id, so that a login does not show which tokens there are. The password is the HMAC in Base64.
+    /// Derives the SCRAM credential of a token, whose password is its HMAC in Base64. This works for any id, so a login
+    /// attempt does not reveal whether a token exists.
     /// </summary>
     internal ScramCredential DeriveCredential(ScramHash hash, string id) =>
         ScramCredential.Of(hash, Convert.ToBase64String(HmacOf(id)));
 
     /// <summary>Called for a client that has proved that it knows the token's secret.</summary>
+    /// <param name="last">The server's final SCRAM message.</param>
     internal async ValueTask<ExchangeStep> AcceptAsync(string id, ReadOnlyMemory<byte> last)
     {
         var token = await find(id).ConfigureAwait(false);

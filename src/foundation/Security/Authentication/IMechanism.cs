@@ -16,7 +16,7 @@ public interface IMechanism
 public readonly record struct ClientOrigin(string Listener, string Host);
 
 /// <summary>
-/// One login: the client's messages go in one by one, until it is accepted or refused. Used by one thread at a time.
+/// The state of one SASL login. It processes the client's messages until the login succeeds or fails. Not thread-safe.
 /// </summary>
 public interface IExchange
 {

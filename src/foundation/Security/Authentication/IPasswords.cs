@@ -28,8 +28,9 @@ public sealed class CombinedPasswords(IPasswords first, IPasswords second) : IPa
 }
 
 /// <summary>
-/// Asks a directory for all names that the cluster does not have itself. So no account of the directory takes the place
-/// of a broker or an administrator, their passwords never reach the directory, and they can log in while it is down.
+/// Verifies the cluster's own users locally, and all other users against an external directory. A directory account
+/// therefore cannot impersonate a broker or an administrator. The passwords of the cluster's own users never reach the
+/// directory, and these users can log in while it is down.
 /// </summary>
 public sealed class OwnOrDirectoryPasswords(Func<string, bool> isOwn, IPasswords own, IPasswords directory) : IPasswords
 {

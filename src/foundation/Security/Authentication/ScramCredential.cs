@@ -4,21 +4,22 @@ using System.Text;
 namespace Milena.Security.Authentication;
 
 /// <summary>
-/// What a server keeps of a password (RFC 5802): enough to check a client's proof, and not enough to make one.
+/// The stored form of a password (RFC 5802). It suffices to verify a client's proof, but not to forge one.
 /// </summary>
 public sealed record ScramCredential(
     ReadOnlyMemory<byte> Salt, ReadOnlyMemory<byte> StoredKey, ReadOnlyMemory<byte> ServerKey, int Iterations)
 {
     /// <summary>
-    /// Kafka's bounds. Below, a stolen credential is guessed too quickly; above, clients take too long to log in.
+    /// Kafka's minimum. With fewer iterations, a stolen credential would be too easy to brute-force.
     /// </summary>
     public const int MinIterations = 4096;
 
+    /// <summary>Kafka's maximum. With more iterations, logins would be too slow.</summary>
     public const int MaxIterations = 16384;
 
     private const int SaltBytes = 16;
 
-    /// <summary>Makes a credential with a salt of its own.</summary>
+    /// <summary>Creates a credential with a new random salt.</summary>
     public static ScramCredential Of(ScramHash hash, string password, int iterations = MinIterations)
     {
         var salt = RandomNumberGenerator.GetBytes(SaltBytes);
@@ -40,7 +41,7 @@ public sealed record ScramCredential(
     public static byte[] SaltedPassword(ScramHash hash, string password, ReadOnlySpan<byte> salt, int iterations) =>
         Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(password), salt, iterations, hash.Algorithm(), hash.Length());
 
-    /// <summary>Whether a password is the one that the credential was made of.</summary>
+    /// <summary>Whether the password matches this credential.</summary>
     public bool IsOf(ScramHash hash, string password)
     {
         var saltedPassword = SaltedPassword(hash, password, Salt.Span, Iterations);

@@ -17,14 +17,14 @@ public static class ScramHashes
     public static string MechanismName(this ScramHash hash) =>
         hash == ScramHash.Sha512 ? "SCRAM-SHA-512" : "SCRAM-SHA-256";
 
-    /// <returns>Null for a name that is no mechanism of SCRAM.</returns>
+    /// <returns>Null if the name is not a SCRAM mechanism.</returns>
     public static ScramHash? Find(string mechanism)
     {
         var index = Array.FindIndex(All, hash => hash.MechanismName() == mechanism);
         return index < 0 ? null : All[index];
     }
 
-    /// <summary>Bytes of a digest, and so of every key.</summary>
+    /// <summary>The digest size in bytes, which is also the size of every SCRAM key.</summary>
     public static int Length(this ScramHash hash) =>
         hash == ScramHash.Sha512 ? SHA512.HashSizeInBytes : SHA256.HashSizeInBytes;
 

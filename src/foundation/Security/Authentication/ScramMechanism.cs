@@ -26,11 +26,11 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
     /// other user.
     /// </summary>
     public IExchange BeginFor(string user) =>
-        new Exchange(users, ServiceLogins.None, tokens: null, default, CreateNonce(), user);
+        new Exchange(users, ServiceLogins.None, tokens: null, origin: default, CreateNonce(), user);
 
     /// <summary>An exchange with a fixed server nonce, for the test vectors of the RFCs.</summary>
     internal IExchange Begin(string serverNonce) =>
-        new Exchange(users, ServiceLogins.None, tokens, default, serverNonce);
+        new Exchange(users, ServiceLogins.None, tokens, origin: default, serverNonce);
 
     private static string CreateNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(24));
 
@@ -59,8 +59,8 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
                 ? HandleClientFirst(message.Span)
                 : HandleClientFinal(_clientFirst, message.Span);
             _isFinished = step is not ExchangeStep.Challenge;
-            // A proof for a token says only that its secret is right. Its owner and its expiry are in the cluster's
-            // metadata.
+            // For a delegation token, the proof only shows that the client knows the secret. The token's owner and
+            // expiry must still be looked up in the cluster's metadata.
             if (step is ExchangeStep.Accepted accepted && _clientFirst!.IsOfToken)
             {
                 return tokens!.AcceptAsync(_clientFirst.User, accepted.Bytes);
@@ -111,7 +111,7 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
                     "the second message of SCRAM has a channel binding, a nonce and a proof");
             }
 
-            // Old versions of librdkafka put their own nonce in front once more. Kafka 4 refuses that too.
+            // Old versions of librdkafka send the client nonce twice. Kafka 4 rejects that too.
             if (last.Nonce == first.Nonce + first.Nonce + serverNonce)
             {
                 return AuthenticationErrors.OldLibrdkafka;

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Milena.Security.Authentication;
 
-/// <summary>Where the credentials of one hash are found.</summary>
+/// <summary>A store of the SCRAM credentials for one hash algorithm.</summary>
 public interface IScramCredentials
 {
     ScramCredential? Find(string user);
@@ -13,8 +13,8 @@ public interface IScramCredentials
 }
 
 /// <summary>
-/// Finds a credential for every name. An unknown user gets an invented one that no password matches and that is the
-/// same at each login.
+/// Returns a credential for any user name. An unknown user gets a decoy credential, which is the same at each login and
+/// matches no password.
 /// </summary>
 /// <remarks>
 /// Otherwise SCRAM's first response, which contains the user's salt, would reveal whether a user exists. Invented salts
@@ -30,6 +30,7 @@ public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
     /// <returns>The credential, and whether the user exists.</returns>
     public (ScramCredential Credential, bool Exists) Find(string user)
     {
+        // The decoy is also computed for an existing user, so that both cases take the same time.
         var decoy = CreateDecoyCredential(user);
         return credentials.Find(user) is { } known ? (known, true) : (decoy, false);
     }

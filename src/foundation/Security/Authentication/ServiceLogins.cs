@@ -6,9 +6,9 @@ namespace Milena.Security.Authentication;
 /// </summary>
 /// <param name="isBroker">Whether an authenticated user has the permissions of a broker.</param>
 /// <param name="speaksForUsers">
-/// Whether such a broker may act as any user; null for never. It should be true only for a principal that could grant
-/// itself every permission or change any user's password anyway. Also called for a service: only such a broker may act
-/// as a service that has this power.
+/// Whether a principal may impersonate any user; null if none may. It should be true only for a principal that could
+/// already grant itself every permission or change any password. It is also called for the impersonated service: if the
+/// service has this privilege, the broker needs it too.
 /// </param>
 public sealed class ServiceLogins(
     Func<Principal, ClientOrigin, bool> isBroker, Func<Principal, ClientOrigin, bool>? speaksForUsers = null)
@@ -27,6 +27,7 @@ public sealed class ServiceLogins(
 
     /// <summary>Called after the user has authenticated.</summary>
     /// <param name="actAs">Empty for the user itself, else a principal or a <see cref="Requester"/>.</param>
+    /// <param name="last">The mechanism's final message to the client.</param>
     internal ExchangeStep Accept(string user, string actAs, ClientOrigin origin, ReadOnlyMemory<byte> last = default)
     {
         if (actAs.Length == 0 || actAs == user)
@@ -46,8 +47,8 @@ public sealed class ServiceLogins(
     }
 
     /// <remarks>
-    /// A service may only have its broker's address, unless the broker may act as any user: from another host the
-    /// service might have more permissions.
+    /// Only a broker that may impersonate any user can claim another host address for a service, because host-based
+    /// ACLs might give the service more permissions there.
     /// </remarks>
     private bool MayImpersonate(Principal target, string? host, string user, ClientOrigin origin)
     {
