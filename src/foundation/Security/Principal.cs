@@ -2,8 +2,8 @@ namespace Milena.Security;
 
 /// <summary>The user or service that a connection acts as. The text form is Kafka's: <c>User:alice</c>.</summary>
 /// <remarks>
-/// Principals with different <see cref="Groups"/> are not equal, so that nothing that is kept for one login lends its
-/// rights to another. <see cref="ByName"/> tells whether they are the same user.
+/// Equality includes <see cref="Groups"/>, so that an object cached for one login is never reused by a login with
+/// different permissions. Use <see cref="ByName"/> to test whether two principals are the same user.
 /// </remarks>
 public sealed record Principal(string Type, string Name)
 {
@@ -23,7 +23,8 @@ public sealed record Principal(string Type, string Name)
     public static IEqualityComparer<Principal> ByName { get; } = new NameComparer();
 
     /// <summary>
-    /// The groups that the user's token names, sorted. Those of a directory are looked up for each decision instead.
+    /// The groups listed in the user's token, sorted. Groups from a user directory are not included; they are looked up
+    /// for each authorization decision.
     /// </summary>
     public IReadOnlyList<string> Groups { get; private init; } = [];
 
@@ -33,14 +34,14 @@ public sealed record Principal(string Type, string Name)
     /// <summary>A user that logged in under this name.</summary>
     public static Principal User(string name) => new(UserType, name);
 
-    /// <summary>Reads the text form. A text without a colon becomes a principal that no client has.</summary>
+    /// <summary>Parses <c>Type:Name</c>. Without a colon, the type is empty and the principal matches no client.</summary>
     public static Principal Parse(string text)
     {
         var colon = text.IndexOf(':');
         return colon > 0 ? new(text[..colon], text[(colon + 1)..]) : new("", text);
     }
 
-    /// <summary>The same user as a member of these groups, and of no others.</summary>
+    /// <summary>Returns a copy of this principal with <see cref="Groups"/> replaced.</summary>
     public Principal In(IEnumerable<string> groups) =>
         this with { Groups = [.. groups.Where(group => group.Length > 0).Distinct().Order(StringComparer.Ordinal)] };
 

@@ -12,8 +12,8 @@ public sealed record Requester(Principal Principal, string Host)
     /// even if the name has slashes.
     /// </summary>
     /// <remarks>
-    /// Groups come first, so that a node that does not know them refuses the login, and does not overlook a rule that
-    /// denies.
+    /// The groups come first, so that a node without support for groups rejects the login. If that node ignored the
+    /// groups, it could miss a deny rule.
     /// </remarks>
     public override string ToString()
     {

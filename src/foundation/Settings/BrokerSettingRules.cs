@@ -23,11 +23,11 @@ public static class BrokerSettingRules
         "remote.log.manager.follower.thread.pool.size",
     ];
 
-    /// <param name="name">A setting that is set or deleted. Its value is valid by itself.</param>
+    /// <param name="name">The setting that is set or deleted. Its value has already been validated in isolation.</param>
     /// <param name="before">Returns the value of a broker setting before the change.</param>
     /// <param name="after">Returns the value of a broker setting after all changes of the request.</param>
     /// <param name="afterForTopics">Returns the default of a topic setting after all changes of the request.</param>
-    /// <returns>Null when the change is allowed, else what is wrong.</returns>
+    /// <returns>An error message, or null if the change is allowed.</returns>
     public static string? Check(
         string name, Func<string, string?> before, Func<string, string?> after, Func<string, string?> afterForTopics)
     {
@@ -81,6 +81,7 @@ public static class BrokerSettingRules
     {
         var local = ParseNumber(afterForTopics($"local.retention.{unit}"));
         var total = ParseNumber(afterForTopics($"retention.{unit}"));
+        // A retention of -1 means unlimited.
         var keepsMoreLocally = local == -1 || local > total;
         if (total is >= 0 && keepsMoreLocally)
         {
@@ -108,7 +109,7 @@ public static class BrokerSettingRules
         return null;
     }
 
-    /// <summary>Null for a setting without a value, for which no comparison holds.</summary>
+    /// <summary>Returns null for an unset value. Comparisons with null are false, so the range checks pass.</summary>
     private static long? ParseNumber(string? text) =>
         text is null ? null : long.Parse(text, CultureInfo.InvariantCulture);
 }

@@ -1,11 +1,12 @@
 namespace Milena.Settings;
 
 /// <summary>
-/// The names of the settings of Kafka's clients, for the <see cref="KnownKeys"/> of those that read a client's file.
+/// The names of Kafka's client settings. Code that reads a client configuration builds its <see cref="KnownKeys"/> from
+/// these lists.
 /// </summary>
 internal static class ClientKeys
 {
-    /// <summary>Those that Milena reads for TLS and the login.</summary>
+    /// <summary>The TLS and SASL settings that Milena supports.</summary>
     public static IReadOnlyList<string> Security { get; } =
     [
         "security.protocol",
@@ -32,15 +33,15 @@ internal static class ClientKeys
         "ssl.truststore.location",
         "ssl.truststore.password",
         "ssl.truststore.type",
-        // Java needs a class for what Milena does by itself.
+        // Accepted for compatibility: Java needs a handler class for login flows that are built into Milena.
         "sasl.login.callback.handler.class",
     ];
 
-    /// <summary>Those that Milena reads for the login to a schema registry.</summary>
+    /// <summary>The schema registry authentication settings that Milena supports.</summary>
     public static IReadOnlyList<string> Registry { get; } =
         ["basic.auth.credentials.source", "basic.auth.user.info", "bearer.auth.token"];
 
-    /// <summary>All that files for Java's clients commonly have, with or without an effect in Milena.</summary>
+    /// <summary>All common settings of Java clients, including those that have no effect in Milena.</summary>
     public static IReadOnlyList<string> All { get; } =
     [
         .. Security, .. Registry, "schema.registry.url", "bearer.auth.*", "config.providers", "config.providers.*",
@@ -69,7 +70,7 @@ internal static class ClientKeys
         "ssl.protocol", "ssl.provider", "ssl.secure.random.implementation", "ssl.trustmanager.algorithm",
     ];
 
-    /// <summary>Some names, each with a prefix.</summary>
+    /// <summary>Prepends a prefix to each name.</summary>
     public static IEnumerable<string> Under(string prefix, IEnumerable<string> names) =>
         names.Select(name => prefix + name);
 }

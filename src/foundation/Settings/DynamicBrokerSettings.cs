@@ -3,9 +3,9 @@ using System.Collections.Frozen;
 namespace Milena.Settings;
 
 /// <summary>
-/// The broker settings that can be set while a broker runs: all that Kafka takes then, and Milena's own.
-/// <see cref="SettingsWithoutEffect"/> tells which of them are only stored. The threads for recovery count at the next
-/// start.
+/// The broker settings that can be changed at run time: Kafka's dynamic settings, and Milena's own.
+/// <see cref="SettingsWithoutEffect"/> lists those that are stored but ignored. A change of
+/// <c>num.recovery.threads.per.data.dir</c> takes effect at the next start.
 /// </summary>
 public static class DynamicBrokerSettings
 {
@@ -20,11 +20,11 @@ public static class DynamicBrokerSettings
             "follower.replication.throttled.rate",
             "replica.alter.log.dirs.io.max.bytes.per.second",
         }
-            .Select(name => new SettingDefinition(name, SettingType.Long, "9223372036854775807", "0..", []))
+            .Select(name => new SettingDefinition(name, SettingType.Long, Default: "9223372036854775807", Valid: "0..", BrokerSynonyms: []))
             .Concat(OwnBrokerSettings.All)
             .ToFrozenDictionary(definition => definition.Name);
 
-    /// <summary>The settings of TLS and SASL that one broker takes for all of its listeners.</summary>
+    /// <summary>The per-broker TLS and SASL settings, which apply to all listeners of that broker.</summary>
     private static readonly FrozenSet<string> SecuritySettings =
     [
         "principal.builder.class",

@@ -3,13 +3,13 @@ using System.Globalization;
 namespace Milena.Settings;
 
 /// <summary>
-/// The timeouts by which nodes take each other for failed. All of them are derived here, so that they stay in order.
+/// The timeouts after which nodes consider each other failed. They are computed together to keep their relative order.
 /// </summary>
 /// <remarks>
-/// The built-in values are shorter than Kafka's defaults, for a fast fail-over. Settings can only lengthen them. Once
-/// the session or one of the timeouts that it depends on is lengthened, a broker that is cut off stops before it is
-/// fenced: it notices within <see cref="CheckQuorum"/> that the quorum is silent, waits for
-/// <see cref="ControllerContact"/>, and both end before <see cref="Session"/>.
+/// The built-in values are shorter than Kafka's defaults, for fast failover. Settings can only lengthen them. If the
+/// session, fetch or election timeout is lengthened, an isolated broker stops accepting records before it is fenced. It
+/// detects the loss of the quorum within <see cref="CheckQuorum"/> and then waits for <see cref="ControllerContact"/>.
+/// The sum of the two is less than <see cref="Session"/>.
 /// </remarks>
 public sealed class FailureTimeouts
 {
@@ -19,8 +19,8 @@ public sealed class FailureTimeouts
     private const int BuiltInRequestMs = 1000;
 
     /// <summary>
-    /// Covers the periodic checks by which a broker learns that it has lost contact, and the wait of its last fetch at
-    /// the leader.
+    /// Extra detection time. It covers the interval of the broker's periodic contact check, and the time that the
+    /// broker's last fetch may wait at the quorum leader.
     /// </summary>
     private const int MarginMs = 1000;
 
@@ -38,10 +38,10 @@ public sealed class FailureTimeouts
         QuorumFetch = Ms(fetchMs);
         QuorumElection = Ms(electionMs);
         QuorumRequest = Ms(ReadClampedMs("controller.quorum.request.timeout.ms", BuiltInRequestMs));
-        QuorumElectionBackoffMax = Ms(ReadClampedMs("controller.quorum.election.backoff.max.ms", 300));
+        QuorumElectionBackoffMax = Ms(ReadClampedMs("controller.quorum.election.backoff.max.ms", builtIn: 300));
         // A follower needs several attempts before its fetch timeout ends.
-        QuorumRetryBackoff = Ms(ReadClampedMs("controller.quorum.retry.backoff.ms", 50, min: 10, max: fetchMs / 4));
-        HeartbeatInterval = Ms(ReadClampedMs("broker.heartbeat.interval.ms", 300));
+        QuorumRetryBackoff = Ms(ReadClampedMs("controller.quorum.retry.backoff.ms", builtIn: 50, min: 10, max: fetchMs / 4));
+        HeartbeatInterval = Ms(ReadClampedMs("broker.heartbeat.interval.ms", builtIn: 300));
 
         const string sessionName = "broker.session.timeout.ms";
         var isLengthened = fetchMs > BuiltInFetchMs
@@ -61,10 +61,10 @@ public sealed class FailureTimeouts
 
     public static FailureTimeouts Default { get; } = new(StaticSettings.Defaults);
 
-    /// <summary>A follower of the quorum without a response for this long stands for election.</summary>
+    /// <summary>A quorum follower starts an election if it gets no fetch response for this long.</summary>
     public TimeSpan QuorumFetch { get; }
 
-    /// <summary>A leader of the quorum that no majority has fetched from for this long resigns.</summary>
+    /// <summary>The quorum leader resigns if it receives no fetches from a majority for this long.</summary>
     public TimeSpan CheckQuorum => QuorumFetch * 1.5;
 
     public TimeSpan QuorumElection { get; }
@@ -85,19 +85,20 @@ public sealed class FailureTimeouts
     /// <summary>How long an unreachable broker must also have sent no quorum request, before it is fenced.</summary>
     public TimeSpan QuorumSilence { get; }
 
-    /// <summary>How long a broker takes records after it has noticed that the quorum has no leader for it.</summary>
+    /// <summary>How long a broker keeps accepting records after it has lost contact with the quorum leader.</summary>
     public TimeSpan ControllerContact { get; }
 
-    /// <summary>A sentence for each setting whose value is not used as given.</summary>
+    /// <summary>A warning for each setting whose configured value was clamped.</summary>
     public IReadOnlyList<string> Corrections => _corrections;
 
     /// <summary>
-    /// Lengthens a timeout for silence by as much as the session is lengthened. Such timeouts thus keep their order.
+    /// Extends an inactivity timeout by the amount that <see cref="Session"/> exceeds its built-in value, so that the
+    /// timeouts keep their relative order.
     /// </summary>
     public TimeSpan ForSilence(TimeSpan builtIn) => builtIn + Session - Ms(BuiltInSessionMs);
 
     /// <summary>
-    /// Lengthens a timeout for one response by as much as the quorum's request timeout is lengthened.
+    /// Extends a response timeout by the amount that <see cref="QuorumRequest"/> exceeds its built-in value.
     /// </summary>
     public TimeSpan ForResponse(TimeSpan builtIn) => builtIn + QuorumRequest - Ms(BuiltInRequestMs);
 

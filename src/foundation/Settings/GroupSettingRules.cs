@@ -3,29 +3,30 @@ using System.Globalization;
 namespace Milena.Settings;
 
 /// <summary>
-/// Rules that bind the settings of one group to each other, and to the bounds that the brokers' settings give.
+/// Validates a group's settings against each other, and against the limits in the broker settings.
 /// </summary>
 public static class GroupSettingRules
 {
     /// <param name="configs">The group's settings, each already valid by itself.</param>
-    /// <returns>Null when the settings go together, else what is wrong.</returns>
+    /// <returns>An error message, or null if the settings are consistent.</returns>
     public static string? Check(IReadOnlyDictionary<string, string> configs, StaticSettings brokers)
     {
         foreach (var (name, value) in configs.OrderBy(config => config.Key, StringComparer.Ordinal))
         {
             var dot = name.IndexOf('.', StringComparison.Ordinal);
-            // The bound of streams.num.standby.replicas is group.streams.max.standby.replicas.
-            var rest = name[dot..].Replace(".num.", ".", StringComparison.Ordinal);
-            var min = $"group.{name[..dot]}.min{rest}";
-            var max = $"group.{name[..dot]}.max{rest}";
-            if (SettingTable.Broker.Find(min) is not null && ParseNumber(value) < brokers.GetLong(min))
+            // Derive the names of the broker's limits. For example, streams.num.standby.replicas is limited by
+            // group.streams.max.standby.replicas.
+            var suffix = name[dot..].Replace(".num.", ".", StringComparison.Ordinal);
+            var minSetting = $"group.{name[..dot]}.min{suffix}";
+            var maxSetting = $"group.{name[..dot]}.max{suffix}";
+            if (SettingTable.Broker.Find(minSetting) is not null && ParseNumber(value) < brokers.GetLong(minSetting))
             {
-                return $"{name} must be greater than or equal to {min}";
+                return $"{name} must be greater than or equal to {minSetting}";
             }
 
-            if (SettingTable.Broker.Find(max) is not null && ParseNumber(value) > brokers.GetLong(max))
+            if (SettingTable.Broker.Find(maxSetting) is not null && ParseNumber(value) > brokers.GetLong(maxSetting))
             {
-                return $"{name} must be less than or equal to {max}";
+                return $"{name} must be less than or equal to {maxSetting}";
             }
         }
 

@@ -3,20 +3,20 @@ using Milena.Model;
 namespace Milena.Settings;
 
 /// <summary>
-/// What may change on a topic with a key index. Each key must stay in the partition in which a read looks for it.
+/// Validates the key index settings of a topic. Every key must remain in the partition where lookups expect it.
 /// </summary>
 public static class KeyIndexRules
 {
     /// <summary>
-    /// They are kept when a client replaces all settings of a topic, because a tool that omits them would end the index
-    /// for good.
+    /// The key index settings. They are preserved when a client replaces all settings of a topic. Otherwise a tool that
+    /// does not know them would permanently disable the index.
     /// </summary>
     public static IReadOnlyList<string> Settings { get; } = [KeyIndexes.Setting, KeyIndexes.ConditionalOnlySetting];
 
     public static bool IsOn(IReadOnlyDictionary<string, string> configs) => IsTrue(configs, KeyIndexes.Setting);
 
     /// <param name="configs">A topic's settings, whose values are valid.</param>
-    /// <returns>Null, or what is wrong.</returns>
+    /// <returns>An error message, or null if the settings are consistent.</returns>
     public static string? CheckTogether(IReadOnlyDictionary<string, string> configs)
     {
         if (IsTrue(configs, KeyIndexes.ConditionalOnlySetting) && !IsOn(configs))

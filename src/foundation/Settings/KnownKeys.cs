@@ -4,10 +4,10 @@ using Milena.Platform;
 namespace Milena.Settings;
 
 /// <summary>
-/// The keys that a reader of settings knows. It words the message about any other key, the same for all readers.
+/// The configuration keys that a component supports. Produces uniform warnings about all other keys.
 /// </summary>
-/// <remarks>It never sees a value, so no message has a secret.</remarks>
-/// <param name="names">A star stands for any text.</param>
+/// <remarks>This class never receives values, so its messages cannot contain secrets.</remarks>
+/// <param name="names">The supported keys. An asterisk matches any text.</param>
 internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = false)
 {
     private const int MaxShownLength = 200;
@@ -17,12 +17,12 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     private readonly HashSet<string> _names =
         new(names, ignoreCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
 
-    /// <summary>Keys of the product whose names the reader uses, which it accepts and does not act on.</summary>
+    /// <summary>Keys that are accepted for compatibility with another product, but are ignored.</summary>
     public KnownKeys? WithoutEffect { get; init; }
 
     /// <summary>The message about a key that is not known.</summary>
-    /// <param name="nearest">Null if no key is near.</param>
-    /// <param name="noun">What the key is, such as a variable.</param>
+    /// <param name="nearest">The most similar known key; null if there is none.</param>
+    /// <param name="noun">What the message calls the key, such as "variable".</param>
     public static string Describe(string key, string? nearest, string noun = "setting")
     {
         var suggestion = nearest is null ? "" : $" The nearest known one is '{nearest}'.";
@@ -30,7 +30,8 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     }
 
     /// <summary>
-    /// A key as messages show it. A slip in a file can make a value part of its key, or a line of a certificate a key.
+    /// Truncates a key for display, to avoid revealing secrets. A syntax error in a file can make a value part of its
+    /// key, or turn a line of a certificate into a key.
     /// </summary>
     public static string Shown(string key)
     {
@@ -48,14 +49,14 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
 
     public bool IsMistyped(string key) => !Has(key) && Spelling.FindMistyped(key, _names) is not null;
 
-    /// <returns>Null if no key is near.</returns>
+    /// <returns>The most similar known key; null if none is similar.</returns>
     public string? Nearest(string key)
     {
         var known = _names.Concat(WithoutEffect?._names ?? []).Where(name => !name.EndsWith('*')).ToList();
-        var current = key.Replace("whitelist", "include", StringComparison.Ordinal)
+        var modernizedKey = key.Replace("whitelist", "include", StringComparison.Ordinal)
             .Replace("blacklist", "exclude", StringComparison.Ordinal);
         return Spelling.FindMistyped(key, known)
-            ?? Spelling.Nearest(current, known.Where(name => IsPlausibleSuggestion(current, name, known)));
+            ?? Spelling.Nearest(modernizedKey, known.Where(name => IsPlausibleSuggestion(modernizedKey, name, known)));
     }
 
     /// <returns>Null for a key that has an effect, else a warning.</returns>
@@ -79,8 +80,8 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
         keys.Order(StringComparer.Ordinal).Select(Check).OfType<string>();
 
     /// <summary>
-    /// Rules out a name that shares too few words with a key, and one that only stands above it, as <c>transforms</c>
-    /// does.
+    /// Rejects a suggestion that has far more or far fewer words than the key, or that is merely the key's parent, as
+    /// <c>transforms</c> is for <c>transforms.a.b</c>.
     /// </summary>
     private static bool IsPlausibleSuggestion(string key, string name, List<string> known)
     {

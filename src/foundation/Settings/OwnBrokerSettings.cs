@@ -16,20 +16,20 @@ public static class OwnBrokerSettings
     public const string SettleMs = "milena.balancer.settle.ms";
 
     /// <summary>
-    /// How long after its return a broker that is in sync everywhere gets its leaderships back; -1: at the next
-    /// periodic leader rebalance.
+    /// The delay before a restarted broker whose replicas are all in sync becomes leader of its partitions again. With
+    /// -1, that happens at the next periodic leader rebalance.
     /// </summary>
     public const string LeaderReturnMs = "milena.leader.return.ms";
 
-    /// <summary>Whether a broker is to be emptied.</summary>
+    /// <summary>Whether all replicas are to be moved off a broker.</summary>
     public const string Decommission = "milena.broker.decommission";
 
     public static IReadOnlyList<SettingDefinition> All { get; } =
     [
-        new(BalancerEnable, SettingType.Boolean, "false", "", []),
-        new(PartitionsInFlight, SettingType.Int, "10", "1..", []),
-        new(SettleMs, SettingType.Long, "60000", "0..", []),
-        new(LeaderReturnMs, SettingType.Int, "1000", "-1..", []),
-        new(Decommission, SettingType.Boolean, "false", "", []),
+        new(BalancerEnable, SettingType.Boolean, Default: "false", Valid: "", BrokerSynonyms: []),
+        new(PartitionsInFlight, SettingType.Int, Default: "10", Valid: "1..", BrokerSynonyms: []),
+        new(SettleMs, SettingType.Long, Default: "60000", Valid: "0..", BrokerSynonyms: []),
+        new(LeaderReturnMs, SettingType.Int, Default: "1000", Valid: "-1..", BrokerSynonyms: []),
+        new(Decommission, SettingType.Boolean, Default: "false", Valid: "", BrokerSynonyms: []),
     ];
 }

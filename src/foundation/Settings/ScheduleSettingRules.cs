@@ -4,12 +4,14 @@ using Milena.Model;
 namespace Milena.Settings;
 
 /// <summary>
-/// What the settings of a schedule topic must be, so that no schedule is lost, repeated, or delivered unchecked.
+/// Validates the settings of a schedule topic, which holds records for delayed delivery to a target topic. The rules
+/// prevent records from being lost, delivered twice, or delivered without validation.
 /// </summary>
 public static class ScheduleSettingRules
 {
     /// <summary>
-    /// A scheduler that reads a schedule must still find its tombstone, however long the reading takes.
+    /// A tombstone marks a record as delivered. Tombstones must outlast the scheduler's scan of the topic, or it could
+    /// read a record, miss the tombstone, and deliver the record again.
     /// </summary>
     private const long MinDeleteRetentionMs = 3_600_000;
 
@@ -22,7 +24,7 @@ public static class ScheduleSettingRules
         ];
 
     /// <param name="configs">All settings of a topic. Values have passed <see cref="TopicSettingRules.Check"/>.</param>
-    /// <returns>Null if they fit together.</returns>
+    /// <returns>An error message, or null if the settings are consistent.</returns>
     public static string? Check(IReadOnlyDictionary<string, string> configs)
     {
         if (!configs.TryGetValue(Schedules.TargetSetting, out var target))
@@ -65,8 +67,7 @@ public static class ScheduleSettingRules
     }
 
     /// <summary>
-    /// Each record was authorized and checked for the target that its topic had when it was written, so the target
-    /// never changes.
+    /// Rejects a change of the target topic, because pending records were authorized and validated for the current one.
     /// </summary>
     /// <returns>Null if the target stays as it is.</returns>
     public static string? CheckChange(

@@ -20,10 +20,10 @@ public enum SettingType : byte
 /// <summary>One Kafka setting: its name, type, default, and which values it takes.</summary>
 /// <param name="Default">The default value, as text; null if there is none.</param>
 /// <param name="Valid">
-/// Text of the last column of the tables: <c>min..max</c>, <c>in a,b</c>, <c>in-any-case a,b</c>, or a named rule.
+/// The validation rule: <c>min..max</c>, <c>in a,b</c>, <c>in-any-case a,b</c>, a named rule, or empty for none.
 /// </param>
 /// <param name="BrokerSynonyms">
-/// For a topic setting, the broker settings it falls back to, the first one set winning.
+/// For a topic setting, the broker settings that provide its default, in order of precedence.
 /// </param>
 public sealed record SettingDefinition(
     string Name, SettingType Type, string? Default, string Valid, IReadOnlyList<string> BrokerSynonyms)
@@ -76,7 +76,7 @@ public sealed record SettingDefinition(
     };
 
     /// <summary>
-    /// A valid value as the metadata log holds it. Booleans and whole numbers have one spelling there, for all readers.
+    /// Converts a valid value to its form in the metadata log. Booleans and integers are normalized; lists are unchanged.
     /// </summary>
     public string ToStored(string value) => Type == SettingType.List ? value : Spell(value);
 
@@ -122,7 +122,7 @@ public sealed record SettingDefinition(
         }
 
         var minText = Valid[..dots];
-        // Written so that NaN is below every bound.
+        // The comparison is negated so that NaN is rejected too.
         if (ParseBound(minText) is { } min && !(number >= min))
         {
             return DescribeInvalidValue(value, $"value must be at least {minText}");

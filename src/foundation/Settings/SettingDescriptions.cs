@@ -4,7 +4,7 @@ namespace Milena.Settings;
 
 /// <summary>What a setting does, for DescribeConfigs and the reference pages.</summary>
 /// <param name="UnsetValue">
-/// What applies if the setting is not set, where that is not <see cref="SettingDefinition.Default"/>; else null.
+/// The effective default, if it differs from <see cref="SettingDefinition.Default"/>; otherwise null.
 /// </param>
 public sealed record SettingDescription(string Text, string? UnsetValue = null)
 {
@@ -16,7 +16,7 @@ public static class SettingDescriptions
 {
     private static readonly FrozenDictionary<(SettingTable Table, string Name), SettingDescription> All = LoadDescriptions().ToFrozenDictionary();
 
-    /// <param name="name">For a broker, also with a listener's prefix.</param>
+    /// <param name="name">The setting's name. A broker setting may have a listener prefix.</param>
     /// <returns>Null if the setting is unknown, or has no effect.</returns>
     public static SettingDescription? Find(SettingTable table, string name)
     {
@@ -46,6 +46,7 @@ public static class SettingDescriptions
         var descriptions = new Dictionary<(SettingTable Table, string Name), SettingDescription>();
         foreach (var cells in EmbeddedTable.Read("Descriptions.table").Select(line => line.Split(" | ")))
         {
+            // A line has the form "KIND NAME | TEXT", optionally followed by "| UNSET VALUE".
             var kind = cells[0].Split(' ')[0];
             var name = cells[0].Split(' ')[1];
             var text = cells[1];

@@ -11,10 +11,10 @@ public sealed class SettingTable
     private readonly FrozenDictionary<string, SettingDefinition> _byName;
     private readonly bool _isBrokerTable;
 
-    private SettingTable(IEnumerable<SettingDefinition> definitions, bool isOfBrokers)
+    private SettingTable(IEnumerable<SettingDefinition> definitions, bool isBrokerTable)
     {
         _byName = definitions.ToFrozenDictionary(definition => definition.Name);
-        _isBrokerTable = isOfBrokers;
+        _isBrokerTable = isBrokerTable;
     }
 
     public static SettingTable Topic { get; } = Load("TopicSettings.table");
@@ -27,7 +27,7 @@ public sealed class SettingTable
     internal IReadOnlyDictionary<string, SettingDefinition> ByName => _byName;
 
     /// <param name="name">
-    /// The name of a setting. The broker table also finds those of single listeners and providers of secrets.
+    /// The name of a setting. The broker table also resolves per-listener and <c>config.providers.*</c> settings.
     /// </param>
     public SettingDefinition? Find(string name)
     {
@@ -44,12 +44,12 @@ public sealed class SettingTable
         return ListenerSettings.Find(name, _byName) ?? FindProviderSetting(name);
     }
 
-    /// <summary>The message about a name that this table does not have, with the nearest one that it has.</summary>
+    /// <summary>Returns the error message for an unknown setting, with the most similar known name.</summary>
     /// <param name="others">More names that the user may have meant.</param>
     public string DescribeUnknown(string name, params IEnumerable<string> others) =>
         KnownKeys.Describe(name, Spelling.Nearest(name, _byName.Keys.Concat(others)));
 
-    /// <summary>What follows Kafka's own message about an unknown name; empty if no name is near.</summary>
+    /// <summary>A suggestion to append to Kafka's message about an unknown setting; empty if no name is similar.</summary>
     public string Suggest(string name) =>
         Spelling.Suggest(name, _byName.Keys) is { Length: > 0 } suggestion ? $".{suggestion}" : "";
 
@@ -64,11 +64,11 @@ public sealed class SettingTable
         var isKnown = name.Split('.') is [_, _, _, .., "class"]
             or [_, _, _, .., "param", "allowed", "paths"]
             or [_, _, _, .., "param", "allowlist", "pattern"];
-        return isKnown ? new SettingDefinition(name, SettingType.String, null, "", []) : null;
+        return isKnown ? new SettingDefinition(name, SettingType.String, Default: null, Valid: "", BrokerSynonyms: []) : null;
     }
 
     private static SettingTable Load(string file) =>
-        new(EmbeddedTable.Read(file).Select(ParseDefinition), isOfBrokers: file == BrokerFile);
+        new(EmbeddedTable.Read(file).Select(ParseDefinition), isBrokerTable: file == BrokerFile);
 
     private static SettingDefinition ParseDefinition(string line)
     {

@@ -6,7 +6,7 @@ namespace Milena.Settings;
 /// Broker settings that are accepted because Kafka has them, although the features that they control do not exist here
 /// yet.
 /// </summary>
-/// <remarks>The list is an embedded resource. <c>SettingEffectTests</c> holds it to the source code.</remarks>
+/// <remarks>The list is an embedded resource. <c>SettingEffectTests</c> verifies it against the source code.</remarks>
 public static class SettingsWithoutEffect
 {
     private static readonly FrozenSet<string> Names = EmbeddedTable.Read("WithoutEffect.table").ToFrozenSet();
@@ -18,11 +18,11 @@ public static class SettingsWithoutEffect
     public static IEnumerable<string> All => Names;
 
     /// <returns>
-    /// A sentence for the user; null if the setting has its effect when it is in a node's configuration.
+    /// A warning for the user, or null if the setting takes effect when it is in a node's configuration.
     /// </returns>
     public static string? Explain(string name) => Contains(name) ? "No effect in this version of Milena." : null;
 
-    /// <returns>A sentence for the user; null if the setting has its effect when it is set at run time.</returns>
+    /// <returns>A warning for the user, or null if the setting takes effect when it is changed at run time.</returns>
     public static string? ExplainAtRunTime(string name, bool isOfOneBroker)
     {
         if (Explain(name) is { } explanation)

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Milena.Settings;
 
-/// <summary>The broker settings a node was started with: what its configuration sets, over Kafka's defaults.</summary>
+/// <summary>The broker settings that a node was started with. Unset ones fall back to Kafka's defaults.</summary>
 public sealed class StaticSettings
 {
     private readonly FrozenDictionary<string, string> _configuredValues;
@@ -12,7 +12,7 @@ public sealed class StaticSettings
     public StaticSettings(IEnumerable<KeyValuePair<string, string>> set) =>
         _configuredValues = set.ToFrozenDictionary();
 
-    /// <summary>The longest time that timers accept. Kafka writes "never" as the largest long.</summary>
+    /// <summary>Durations are clamped to what timers accept, because Kafka uses long.MaxValue to mean "never".</summary>
     private const long MaxMs = int.MaxValue - 1L;
 
     public static StaticSettings Defaults { get; } = new([]);

@@ -4,17 +4,17 @@ using Milena.Model;
 namespace Milena.Settings;
 
 /// <summary>
-/// What may be set on a topic: a known name, a value of its type, and nothing that Milena would have to ignore.
+/// Validates topic settings. It rejects unknown names, invalid values, and features that Milena does not support.
 /// </summary>
 public static class TopicSettingRules
 {
     /// <summary>
-    /// What people have written about a topic. Brokers report it only by name, so that tools which copy settings never
-    /// see it.
+    /// A free-text note about a topic. Brokers return it only when it is requested by name, so that tools which copy
+    /// all settings never see it.
     /// </summary>
     public const string Note = "milena.note";
 
-    /// <summary>Every broker keeps all notes in memory.</summary>
+    /// <summary>The length is limited because every broker keeps all notes in memory.</summary>
     private const int MaxNoteLength = 2000;
 
     private const long UnlimitedRetention = -1;
@@ -29,11 +29,11 @@ public static class TopicSettingRules
     };
 
     /// <summary>
-    /// The settings that brokers report only by name, and keep when a client replaces all settings of a topic.
+    /// The settings that brokers return only when requested by name, and preserve when a client replaces all settings.
     /// </summary>
     public static IReadOnlyList<string> Unlisted { get; } = [Note, TopicForks.Setting];
 
-    /// <returns>Null when the setting may be made, else what is wrong with it.</returns>
+    /// <returns>An error message, or null if the setting is valid.</returns>
     public static string? Check(string name, string? value)
     {
         if (SettingTable.Topic.Find(name) is not { } definition)
@@ -139,7 +139,7 @@ public static class TopicSettingRules
     internal static bool IsTrue(IReadOnlyDictionary<string, string> configs, string name) =>
         configs.TryGetValue(name, out var value) && bool.Parse(value);
 
-    /// <summary>Rules that bind several settings of one topic. Values have passed <see cref="Check"/>.</summary>
+    /// <summary>Checks a topic's settings against each other. Each value has passed <see cref="Check"/>.</summary>
     public static string? CheckTogether(IReadOnlyDictionary<string, string> configs)
     {
         long GetLong(string name) => long.Parse(

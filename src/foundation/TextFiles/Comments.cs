@@ -2,20 +2,21 @@ using System.Text.RegularExpressions;
 
 namespace Milena.TextFiles;
 
-/// <summary>Where the comments of a syntax are.</summary>
+/// <summary>Finds and blanks out the comments in the text of one language.</summary>
 public sealed partial class Comments
 {
     private readonly Regex _parts;
 
     /// <param name="parts">
-    /// Matches comments as the group <c>comment</c>, and quoted texts, in which no comment begins.
+    /// Captures comments in the group <c>comment</c>. It also matches quoted strings, so that comment markers inside
+    /// them are skipped.
     /// </param>
     private Comments(Regex parts) => _parts = parts;
 
     /// <summary>The comments of SQL.</summary>
     public static Comments Sql { get; } = new(SqlParts());
 
-    /// <summary>Those of JSON and Protobuf.</summary>
+    /// <summary>The comments of JSON and Protobuf.</summary>
     public static Comments Json { get; } = new(JsonParts());
 
     /// <summary>The comments of Java's properties files.</summary>
@@ -40,6 +41,7 @@ public sealed partial class Comments
     [GeneratedRegex("""["](?>[^"\\\n]+|\\.)*"?|(?<comment>//.*|/\*[\s\S]*?(\*/|\z))""")]
     private static partial Regex JsonParts();
 
+    // A line that starts with # or !, unless it continues a previous line that ends with a backslash.
     [GeneratedRegex(@"(?<!\\\r?\n)^[ \t]*(?<comment>[#!][^\r\n]*)", RegexOptions.Multiline)]
     private static partial Regex PropertiesParts();
 }

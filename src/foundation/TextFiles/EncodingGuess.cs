@@ -3,9 +3,10 @@ using System.Text.Unicode;
 
 namespace Milena.TextFiles;
 
-/// <summary>The encoding of a text that does not name one.</summary>
+/// <summary>The detected encoding of a text that does not declare one.</summary>
 /// <param name="Notice">
-/// Why the text may be in another encoding, as a sentence about "It" without a full stop; null for Unicode.
+/// A warning that the encoding was guessed, such as "It is not in UTF-8 (line 3), and is read as windows-1252". Null
+/// for Unicode encodings.
 /// </param>
 public sealed record EncodingGuess(Encoding Encoding, string? Notice)
 {
@@ -16,17 +17,18 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
     private const int MaxExampleLength = 30;
 
     /// <summary>
-    /// A word as the code page reads it, by which a user can judge the guess; null for Unicode. It may be part of a
-    /// secret.
+    /// A sample word decoded with the guessed code page, so that a user can check the guess; null for Unicode. The word
+    /// may be part of a secret.
     /// </summary>
     public string? Example { get; private init; }
 
     /// <summary>
-    /// Reads the whole text: UTF-16 or UTF-32 if it shows their marks, UTF-8 if it is valid, else a code page.
+    /// Detects the encoding: UTF-16 or UTF-32 from the first bytes, else UTF-8 if the whole text is valid, else the most
+    /// plausible code page.
     /// </summary>
     /// <param name="open">Opens the text at its start; called up to three times.</param>
     /// <param name="detect">
-    /// Finds the encoding of a sample in another script than Latin, or returns null. Without it such a text is refused.
+    /// Detects the encoding of a non-Latin sample, or returns null. If it is omitted, non-Latin code pages are rejected.
     /// </param>
     /// <exception cref="EncodingException">No encoding fits the text. The message names the line.</exception>
     public static EncodingGuess Of(
@@ -38,13 +40,13 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
             var length = stream.ReadAtLeast(head, head.Length, throwOnEndOfStream: false);
             if (Encodings.FindWide(head[..length]) is { } wide)
             {
-                return new EncodingGuess(wide, null);
+                return new EncodingGuess(wide, Notice: null);
             }
         }
 
         if (InvalidUtf8.Find(open, cancellation) is not { Line: var line } invalid)
         {
-            return new EncodingGuess(Encoding.UTF8, null);
+            return new EncodingGuess(Encoding.UTF8, Notice: null);
         }
 
         var words = ReadNonAsciiWords(open, cancellation);
@@ -72,7 +74,8 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
     }
 
     /// <summary>
-    /// Checks an encoding that the user has named. A code page accepts any bytes, and garbles a text that is in UTF-8.
+    /// Detects that the user has specified a code page for a text that is really UTF-8. Decoding would not fail,
+    /// because a code page accepts any bytes, but it would garble the text.
     /// </summary>
     /// <returns>A garbled word, if most words beyond ASCII are in UTF-8; else null.</returns>
     public static string? FindGarbled(Func<Stream> open, Encoding codePage, CancellationToken cancellation = default)
@@ -109,7 +112,7 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
             foreach (var value in block.AsSpan(0, count))
             {
                 var isInWord = value >= 0x80 || char.IsAsciiLetter((char)value);
-                // A long word is cut before the first byte of a character of UTF-8, so that both parts stay valid.
+                // Split a long word only at a UTF-8 character boundary, so that both parts stay valid.
                 var startsCharacter = value is < 0x80 or >= 0xC0;
                 var shouldCut = startsCharacter && length >= MaxWordLength - MaxUtf8CharBytes;
                 if (!isInWord || length == MaxWordLength || shouldCut)

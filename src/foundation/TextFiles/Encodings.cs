@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Milena.TextFiles;
 
-/// <summary>Finds encodings without guessing: by their name, or by the marks of UTF-16 and UTF-32.</summary>
+/// <summary>Finds encodings by name, by byte order mark, or by the zero bytes typical of UTF-16 and UTF-32.</summary>
 public static class Encodings
 {
     /// <summary>How many bytes at the start of a text <see cref="FindWide"/> looks at.</summary>
@@ -95,13 +95,14 @@ public static class Encodings
             [0, 0, 0, not 0, 0, 0, 0, not 0, ..] => BigEndianUtf32,
             [not 0, 0, not 0, 0, ..] => Encoding.Unicode,
             [0, not 0, 0, not 0, ..] => Encoding.BigEndianUnicode,
+            // In UTF-16 that is mostly ASCII, over half of the high bytes are zero, but few of the low bytes are.
             _ when zerosAtOdd > head.Length / 4 && zerosAtEven < zerosAtOdd / 8 => Encoding.Unicode,
             _ when zerosAtEven > head.Length / 4 && zerosAtOdd < zerosAtEven / 8 => Encoding.BigEndianUnicode,
             _ => null,
         };
     }
 
-    /// <summary>The same encoding, which decodes invalid bytes as the fallback says.</summary>
+    /// <summary>Returns a copy of the encoding with another decoder fallback.</summary>
     internal static Encoding WithFallback(Encoding encoding, DecoderFallback fallback)
     {
         var copy = (Encoding)encoding.Clone();

@@ -5,13 +5,13 @@ namespace Milena.TextFiles;
 
 /// <summary>The first place at which a text is not valid UTF-8.</summary>
 /// <param name="IsCutOff">
-/// Whether the only fault is that the text ends within a character, as a file may while a program writes it.
+/// Whether the only error is an incomplete character at the end, as in a file that is still being written.
 /// </param>
 public sealed record InvalidUtf8(long Line, bool IsCutOff)
 {
     private const int BlockBytes = 64 << 10;
 
-    /// <summary>The bytes from that line on.</summary>
+    /// <summary>A sample of the text that starts at the invalid line.</summary>
     internal byte[] Sample { get; private init; } = [];
 
     /// <summary>Whether most lines end with a carriage return alone, as those of the classic Macintosh do.</summary>

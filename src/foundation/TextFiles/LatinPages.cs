@@ -2,32 +2,32 @@ using System.Text;
 
 namespace Milena.TextFiles;
 
-/// <summary>Chooses among the code pages for Latin letters, by the words that each makes of the same bytes.</summary>
+/// <summary>Guesses a Latin code page by decoding words with each candidate and scoring the results.</summary>
 internal static class LatinPages
 {
-    /// <summary>Signs that stand beside or within words in any language.</summary>
+    /// <summary>Symbols that may appear next to or inside words in any language.</summary>
     private const string CommonSymbols = "’‘´·–—…\u00A0\u00AD°«»“”®™©§€×÷±•";
 
     /// <summary>
-    /// Signs of Windows-1252 that hardly ever follow a letter. DOS and the Macintosh have letters in their places.
+    /// Windows-1252 symbols that rarely follow a letter. The DOS and Macintosh code pages use their bytes for letters.
     /// </summary>
     private const string RareSymbols = "‚ƒ„†‡ˆ‰‹˜Ÿ";
 
     /// <summary>
-    /// Between two readings that both look like words, a language must explain so many words more than any western one.
+    /// If Windows-1252 gives plausible words, another code page must fit at least this many more words to win.
     /// </summary>
     private const int Margin = 3;
 
     private const int ImplausibleAccentRun = 5;
 
-    /// <summary>The letters beyond ASCII. Languages whose names often share a list share a line.</summary>
+    /// <summary>The non-ASCII letters of each group of languages. Languages that are often mixed share an entry.</summary>
     private static readonly string[] WesternAlphabets =
         ["àáâãçèéêëìíîïñòóôùúûüœ", "äåæéëïöøüß", "áæðéíóöúýþ", "äõöüšž"];
 
     private static readonly string[] CentralAlphabets =
         ["ąćęłńóśźż", "áčďéěíňóřšťúůýž", "áäčďéíľňóôšťúýž", "áéíóöőúüű", "čćđšž", "ăâîşţ"];
 
-    /// <summary>Of pages that fit equally, the first is chosen.</summary>
+    /// <summary>The alternatives to Windows-1252. On a tie, the earlier one wins.</summary>
     private static readonly (string Page, string[] Alphabets)[] CandidatePages =
     [
         ("windows-1250", CentralAlphabets),
@@ -43,14 +43,14 @@ internal static class LatinPages
     public static Encoding Western { get; } = Encodings.Find("windows-1252")!;
 
     /// <summary>
-    /// Windows-1252, unless a fifth of its words are malformed, or one language of another page explains clearly more
-    /// of them.
+    /// Chooses Windows-1252, unless it makes at least 20% of the words malformed, or another code page makes clearly
+    /// more of the words fit one language's alphabet.
     /// </summary>
-    /// <param name="words">Distinct, each with a byte beyond ASCII.</param>
+    /// <param name="words">Distinct words, each with at least one non-ASCII byte.</param>
     /// <param name="hasMacLines">
-    /// Whether lines end as on the Macintosh. Its page then wins if it explains as many words as Windows-1252.
+    /// Whether lines end with a lone carriage return. The Macintosh code page then wins a tie with Windows-1252.
     /// </param>
-    /// <returns>Null if the words are in no Latin script.</returns>
+    /// <returns>Null if the words are not in a Latin script.</returns>
     public static Encoding? Choose(IReadOnlyList<byte[]> words, bool hasMacLines)
     {
         var westernWords = words.Select(Western.GetString).ToList();
@@ -65,7 +65,8 @@ internal static class LatinPages
             return Macintosh;
         }
 
-        // Portuguese has õ only before e. Elsewhere it is Estonian, or the byte of Hungarian ő.
+        // Portuguese uses õ only in "õe", so that sequence is not scored as an accent. Any other õ is Estonian, or a
+        // Hungarian ő decoded with the wrong code page.
         var normalizedWords = westernWords.ConvertAll(
             word => word.Replace("õe", "oe", StringComparison.OrdinalIgnoreCase));
         var best = isMalformed ? null : Western;
@@ -116,7 +117,7 @@ internal static class LatinPages
             return true;
         }
 
-        // Other scripts become words without any ASCII letter, or long runs of accents.
+        // Decoding a non-Latin script with a Latin code page gives words without ASCII letters, or long runs of accents.
         var distinctLetters = word.Where(character => !CommonSymbols.Contains(character)).Distinct().Count();
         var lacksAsciiLetters = distinctLetters >= 3 && !word.Any(char.IsAsciiLetter);
         return lacksAsciiLetters || HasLongAccentRun(word);
@@ -138,7 +139,7 @@ internal static class LatinPages
     }
 
     /// <summary>
-    /// Whether a word has a control character, a symbol between letters, or an accented capital behind a small letter.
+    /// Whether a word has a control character, a symbol between letters, or an accented capital after a lowercase letter.
     /// </summary>
     private static bool HasMisplacedCharacter(string word)
     {

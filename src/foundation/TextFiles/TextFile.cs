@@ -4,21 +4,21 @@ namespace Milena.TextFiles;
 
 /// <summary>Decodes a whole file that a user has written. A byte order mark is never part of the result.</summary>
 /// <remarks>
-/// Notices and errors name a line and the fix. The caller adds the file's name. None quotes the text, which may hold
-/// secrets.
+/// Warnings and errors give the line number and how to fix the file; the caller adds the file name. They never quote
+/// the text, because it may contain secrets.
 /// </remarks>
 public static class TextFile
 {
     internal const string Fix = "Save it as UTF-8.";
 
-    /// <summary>Stands for invalid bytes. It is a noncharacter: U+FFFD may be in a valid text.</summary>
+    /// <summary>Marks invalid bytes. A Unicode noncharacter is used, because U+FFFD can occur in valid text.</summary>
     internal const char Invalid = '\uFDEF';
 
     internal static readonly DecoderFallback Marking = new DecoderReplacementFallback(Invalid.ToString());
 
     /// <summary>Decodes Unicode, or else the code page that <see cref="EncodingGuess"/> finds.</summary>
     /// <param name="comments">
-    /// Their encoding does not matter: nothing is guessed or refused because of them alone.
+    /// The file's comment syntax. Invalid bytes that occur only in comments are tolerated, and cause no guessing.
     /// </param>
     /// <param name="tell">Receives the notice if a code page was guessed.</param>
     /// <exception cref="EncodingException">No encoding fits the text.</exception>
@@ -48,8 +48,8 @@ public static class TextFile
     }
 
     /// <summary>
-    /// Where all lines end with a carriage return alone, puts line feeds in their place. A comment would else hide the
-    /// rest.
+    /// Converts carriage returns to line feeds if the text has no line feeds. Otherwise a line comment would extend to
+    /// the end of the file.
     /// </summary>
     public static string WithLineFeeds(string text) => text.Contains('\n') ? text : text.Replace('\r', '\n');
 
@@ -57,7 +57,7 @@ public static class TextFile
     /// Decodes Unicode, and never guesses: a wrong guess would change a password. Invalid bytes become U+FFFD.
     /// </summary>
     /// <remarks>
-    /// The file is not refused, because a password that was set with the same replacement logs in with it.
+    /// Invalid bytes cause only a warning, because a password that was created with the same replacement still works.
     /// </remarks>
     /// <param name="tell">Receives the notice if there are invalid bytes outside of comments.</param>
     public static string DecodeSecrets(ReadOnlySpan<byte> file, Comments? comments, Action<string> tell)
@@ -92,7 +92,7 @@ public static class TextFile
     /// <summary>
     /// Decodes certificates and keys in PEM. Files that were joined may have a byte order mark before each block.
     /// </summary>
-    public static string DecodePem(ReadOnlySpan<byte> file) => DecodeUnicode(file, null, out _).Replace('\uFEFF', '\n');
+    public static string DecodePem(ReadOnlySpan<byte> file) => DecodeUnicode(file, comments: null, out _).Replace('\uFEFF', '\n');
 
     /// <inheritdoc cref="DecodePem"/>
     public static string ReadPem(string path) => DecodePem(File.ReadAllBytes(path));

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.TextFiles;
 
-/// <summary>A place in a file, counted from 1 as editors do.</summary>
+/// <summary>A one-based line and column in a file.</summary>
 public readonly partial record struct TextPlace(int Line, int Column)
 {
     /// <summary>The line and column of a character, given by its index from 0.</summary>
@@ -14,15 +14,15 @@ public readonly partial record struct TextPlace(int Line, int Column)
         return new TextPlace(before.Count('\n') + 1, position - before.LastIndexOf('\n'));
     }
 
-    /// <summary>The error of .NET's parser without its own place, which counts from 0.</summary>
+    /// <summary>The message of a JSON error, without the zero-based position that .NET appends.</summary>
     public static string ReasonOf(JsonException error) => error.Message.Split(" LineNumber:")[0];
 
     /// <summary>
-    /// Turns an error about a part of a file, which begins at this place, into an error about the file.
+    /// Rewrites an error about a fragment that starts at this place, so that its position is relative to the whole file.
     /// </summary>
     /// <param name="file">Null for a text without a name.</param>
     /// <param name="error">
-    /// May begin with a place in the part: <c>line 2, column 5: </c>, or ksqlDB's <c>line 2:5: </c>.
+    /// The message. It may start with a position in the fragment: <c>line 2, column 5: </c> or ksqlDB's <c>line 2:5: </c>.
     /// </param>
     public string Locate(string? file, string error)
     {

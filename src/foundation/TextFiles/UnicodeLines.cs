@@ -3,7 +3,7 @@ using System.Text;
 namespace Milena.TextFiles;
 
 /// <summary>
-/// Reads lines as they arrive, where a text may be too long or too slow to be read whole. It never guesses a code page.
+/// Reads lines one at a time from a stream that is too large or too slow to read at once. It never guesses a code page.
 /// </summary>
 /// <remarks>
 /// Only lines can be read. A line with invalid bytes throws an <see cref="EncodingException"/>. The stream stays open.
@@ -14,12 +14,12 @@ public sealed class UnicodeLines : TextReader
     private readonly Comments? _comments;
 
     /// <summary>Creates a reader for the lines of a stream.</summary>
-    /// <param name="usual">The encoding of a text that shows no other; null for UTF-8.</param>
-    /// <param name="comments">Comments that begin on the same line may have invalid bytes.</param>
+    /// <param name="usual">The encoding to use if none is detected; null for UTF-8.</param>
+    /// <param name="comments">The comment syntax. Invalid bytes are tolerated in a comment that starts on their line.</param>
     public UnicodeLines(Stream stream, Encoding? usual = null, Comments? comments = null)
     {
         _comments = comments;
-        // A pipe cannot be looked into, so only a byte order mark tells that it has UTF-16.
+        // A pipe cannot be rewound after sampling, so there UTF-16 is detected only by its byte order mark.
         if (stream.CanSeek)
         {
             Span<byte> head = stackalloc byte[Encodings.HeadBytes];

@@ -13,7 +13,7 @@ public interface ITransport : IAsyncDisposable
 
     /// <summary>Opens a connection to a broker.</summary>
     /// <exception cref="IOException">
-    /// Nothing listens there, or it is no broker that this transport can talk to.
+    /// Nothing listens at the address, or the server is not a broker that supports this transport.
     /// </exception>
     /// <exception cref="TimeoutException">No response came in time.</exception>
     Task<IBrokerConnection> ConnectAsync(
@@ -37,8 +37,8 @@ public interface IBrokerConnection : IAsyncDisposable
 
     /// <summary>Sends a request and waits for its response.</summary>
     /// <remarks>
-    /// After any of these exceptions except the first, the broker may have handled the request or may still handle it.
-    /// The buffers of the request's byte fields must then never be changed or reused.
+    /// After any exception other than <see cref="NotSupportedException"/>, the broker may have handled the request or
+    /// may still handle it. The buffers of the request's byte fields must then never be changed or reused.
     /// </remarks>
     /// <exception cref="NotSupportedException">The broker and this program have no version in common.</exception>
     /// <exception cref="IOException">The connection is lost.</exception>

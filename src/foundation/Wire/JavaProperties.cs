@@ -10,7 +10,7 @@ public static partial class JavaProperties
     private static readonly char[] Blanks = [' ', '\t', '\f'];
 
     /// <summary>Reads the text of a properties file.</summary>
-    /// <returns>Each key with its value, in the order of the text; a key that stands twice comes twice.</returns>
+    /// <returns>The keys and values in file order, including duplicate keys.</returns>
     /// <exception cref="FormatException">An escape is not valid; the message names the line.</exception>
     public static IEnumerable<KeyValuePair<string, string>> Parse(string text) =>
         ReadLogicalLines(text).Select(line => ParseProperty(line.Text, line.Number));
@@ -76,14 +76,14 @@ public static partial class JavaProperties
         return new(Unescape(line[..end], lineNumber), Unescape(value, lineNumber));
     }
 
-    private static string Unescape(string text, int number) =>
+    private static string Unescape(string text, int lineNumber) =>
         Escape().Replace(text, match => match.Groups["letter"].Value switch
         {
             "t" => "\t",
             "n" => "\n",
             "r" => "\r",
             "f" => "\f",
-            "u" => DecodeUnicodeEscape(match.Groups["code"], number),
+            "u" => DecodeUnicodeEscape(match.Groups["code"], lineNumber),
             var other => other,
         });
 

@@ -3,11 +3,11 @@ using Milena.Protocol;
 namespace Milena.Wire;
 
 /// <summary>
-/// Times the requests of one connection. A timeout counts only from the end of a pause that the broker has announced
-/// (KIP-219).
+/// Applies response timeouts for one connection. While the broker throttles the client (KIP-219), a timeout starts only
+/// when the throttle time ends.
 /// </summary>
 /// <remarks>
-/// Otherwise a throttled client would take the broker for lost, and send its records again on a new connection.
+/// Otherwise a throttled client would assume that the broker has failed, and resend its records on a new connection.
 /// Thread-safe.
 /// </remarks>
 internal sealed class ResponseTimeouts(TimeProvider time)

@@ -17,6 +17,7 @@ public sealed partial class SecretProviders
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>The providers by name. Each takes a path and a key, and returns the secret or null.</summary>
     private readonly Dictionary<string, Func<string, string, string?>> _byName = [];
     private readonly Action<string> _warn;
 
@@ -45,7 +46,7 @@ public sealed partial class SecretProviders
         }
     }
 
-    /// <summary>Gives the value of a variable; by default of one of this process.</summary>
+    /// <summary>Looks up an environment variable. The default reads this process's environment.</summary>
     public Func<string, string?> Variable { get; init; } = Environment.GetEnvironmentVariable;
 
     /// <summary>
@@ -54,7 +55,7 @@ public sealed partial class SecretProviders
     public bool KeepsBackslashes { get; init; }
 
     /// <summary>
-    /// The value with the secrets that it refers to. References to unknown providers stay as they are.
+    /// Replaces the references in a value with their secrets. References to unknown providers are left unchanged.
     /// </summary>
     /// <exception cref="FormatException">A secret is missing, is not allowed, or cannot be read.</exception>
     public string Resolve(string value) =>

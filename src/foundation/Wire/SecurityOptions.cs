@@ -2,7 +2,7 @@ using Milena.TextFiles;
 
 namespace Milena.Wire;
 
-/// <summary>How a client's connections are protected, and which user it is.</summary>
+/// <summary>The encryption and authentication settings of a client's connections.</summary>
 /// <example>
 /// <code>
 /// new ClientOptions { Security = new() { Tls = new() { TrustStoreFile = "ca.pem" }, Sasl = new() { User = "alice", Password = secret } } }
@@ -47,7 +47,7 @@ public sealed record SecurityOptions
     public static SecurityOptions Read(string file)
     {
         var settings = new Dictionary<string, string>();
-        foreach (var (key, value) in JavaProperties.Parse(TextFile.DecodeUnicode(File.ReadAllBytes(file), null, out _)))
+        foreach (var (key, value) in JavaProperties.Parse(TextFile.DecodeUnicode(File.ReadAllBytes(file), comments: null, out _)))
         {
             settings[key] = value;
         }

@@ -52,10 +52,10 @@ public sealed class WireConnection : IBrokerConnection
     /// <inheritdoc/>
     public bool IsClosed => Volatile.Read(ref _closeReason) is not null;
 
-    /// <summary>Connects to a broker, learns its versions, and logs in if there is a login.</summary>
+    /// <summary>Connects to a broker, negotiates API versions, and authenticates if SASL is configured.</summary>
     /// <param name="security">Null for a plain connection without a login.</param>
     /// <exception cref="IOException">
-    /// Nothing listens there, it is no Kafka-compatible broker, or the two sides do not accept each other.
+    /// The address is unreachable, the server is not a Kafka-compatible broker, or TLS or authentication fails.
     /// </exception>
     /// <exception cref="TimeoutException">No response came in time.</exception>
     public static async Task<WireConnection> ConnectAsync(
@@ -202,7 +202,7 @@ public sealed class WireConnection : IBrokerConnection
         return Frames.Decode<IResponseMessage>(key, version, pending.CorrelationId, buffer.AsMemory(0, length));
     }
 
-    /// <summary>Asks in a version of the caller's choice, which the broker must serve.</summary>
+    /// <summary>Sends a request in a specific version, which the broker must support, and awaits the response.</summary>
     public async Task<Answer<T>> AskAsync<T>(
         ApiKey key, short version, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
         where T : IResponseMessage
@@ -287,7 +287,7 @@ public sealed class WireConnection : IBrokerConnection
 
     private async Task ReceiveAsync()
     {
-        // Most responses are small, and several may come at once.
+        // Read through a reusable buffer, because most responses are small and one read may return several of them.
         var buffer = new byte[ReceiveBytes];
         var start = 0;
         var end = 0;

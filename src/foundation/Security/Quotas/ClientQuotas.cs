@@ -11,7 +11,7 @@ namespace Milena.Security.Quotas;
 /// the same named entity share its quota. Under a default quota, each user or client id gets its own.
 /// </remarks>
 /// <param name="quotas">Returns the current quotas: the same object until they change.</param>
-/// <param name="window">A client may use this much time's quota in one burst.</param>
+/// <param name="window">Determines the maximum burst, which is the quota's rate multiplied by this duration.</param>
 public sealed class ClientQuotas(
     Func<ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>> quotas,
     TimeSpan window,
@@ -37,7 +37,7 @@ public sealed class ClientQuotas(
     /// <summary>Whether there are any quotas: most clusters have none, and count nothing.</summary>
     public bool AreSet => !quotas().IsEmpty;
 
-    /// <summary>The step in which a throttled client is served (<c>quota.window.size.seconds</c>).</summary>
+    /// <summary>The quota sample length (<c>quota.window.size.seconds</c>). A fetch may borrow one sample's bytes.</summary>
     public TimeSpan Sample { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The current number of buckets.</summary>
@@ -48,45 +48,45 @@ public sealed class ClientQuotas(
     /// <returns>How long to throttle the client; zero if it is within its quota or has none.</returns>
     public TimeSpan Take(string key, Principal principal, string? clientId, double amount)
     {
-        var (holder, rate) = FindQuota(key, principal, clientId ?? "");
-        if (holder.Key is null)
+        var (bucketKey, rate) = FindQuota(key, principal, clientId ?? "");
+        if (bucketKey.Key is null)
         {
             return TimeSpan.Zero;
         }
 
-        return GetOrCreateBucket(holder, rate).Take(amount, rate, GetBurst(rate), Now);
+        return GetOrCreateBucket(bucketKey, rate).Take(amount, rate, GetBurst(rate), Now);
     }
 
-    /// <summary>Takes an amount only where the client has not used up its quota.</summary>
-    /// <returns>Zero where it was taken, else when to try again.</returns>
+    /// <summary>Counts a client's usage, unless the client has exhausted its quota.</summary>
+    /// <returns>Zero if the usage was counted; otherwise, how long to wait before retrying.</returns>
     public TimeSpan TryTake(string key, Principal principal, string? clientId, double amount)
     {
-        var (holder, rate) = FindQuota(key, principal, clientId ?? "");
-        if (holder.Key is null)
+        var (bucketKey, rate) = FindQuota(key, principal, clientId ?? "");
+        if (bucketKey.Key is null)
         {
             return TimeSpan.Zero;
         }
 
-        return GetOrCreateBucket(holder, rate).TryTake(amount, rate, GetBurst(rate), Now);
+        return GetOrCreateBucket(bucketKey, rate).TryTake(amount, rate, GetBurst(rate), Now);
     }
 
     /// <summary>How many bytes of records a response to a consumer may have now; never more than one burst.</summary>
     /// <returns>Zero if the consumer has used up its quota; null if it has none.</returns>
     public int? FindFetchAllowance(Principal principal, string? clientId)
     {
-        var (holder, rate) = FindQuota(QuotaKeys.ConsumerByteRate, principal, clientId ?? "");
-        if (holder.Key is null)
+        var (bucketKey, rate) = FindQuota(QuotaKeys.ConsumerByteRate, principal, clientId ?? "");
+        if (bucketKey.Key is null)
         {
             return null;
         }
 
-        var balance = GetOrCreateBucket(holder, rate).GetBalance(rate, GetBurst(rate), Now);
+        var balance = GetOrCreateBucket(bucketKey, rate).GetBalance(rate, GetBurst(rate), Now);
         if (balance < 0)
         {
             return 0;
         }
 
-        // Lend one sample's bytes. Otherwise a consumer at its limit would fetch every batch with a request of its own.
+        // Allow borrowing one sample's worth of bytes. Otherwise a consumer at its limit would get one batch per fetch.
         var bytes = Math.Min(GetBurst(rate), balance + (rate * Sample.TotalSeconds));
         return (int)Math.Clamp(bytes, 1, int.MaxValue);
     }
@@ -107,8 +107,8 @@ public sealed class ClientQuotas(
             return TimeSpan.Zero;
         }
 
-        var holder = new Holder(QuotaKeys.ConnectionCreationRate, User: null, ClientId: null, address);
-        return GetOrCreateBucket(holder, rate).TryTake(1, rate, GetBurst(rate), Now);
+        var bucketKey = new Holder(QuotaKeys.ConnectionCreationRate, User: null, ClientId: null, address);
+        return GetOrCreateBucket(bucketKey, rate).TryTake(1, rate, GetBurst(rate), Now);
 
         bool TryGetRate(QuotaPart ip, out double rate)
         {
@@ -120,7 +120,7 @@ public sealed class ClientQuotas(
 
     private long Now => time.GetElapsedTime(_startedAt).Ticks;
 
-    /// <returns>A holder without a key if no quota applies to the client.</returns>
+    /// <returns>The bucket key and the rate. The bucket key is <c>default</c> if no quota applies.</returns>
     private (Holder Holder, double Rate) FindQuota(string key, Principal principal, string clientId)
     {
         var currentQuotas = quotas();
@@ -130,7 +130,7 @@ public sealed class ClientQuotas(
         }
 
         var user = principal.Name;
-        QuotaPart? defaultPart = new QuotaPart(null);
+        QuotaPart? defaultPart = new QuotaPart(Name: null);
         var perUserAndClientId = new Holder(key, user, clientId, Ip: null);
         var perUser = new Holder(key, user, ClientId: null, Ip: null);
         var perClientId = new Holder(key, User: null, clientId, Ip: null);
@@ -141,7 +141,7 @@ public sealed class ClientQuotas(
             return (perUserAndClientId, rate);
         }
 
-        if (TryGetRate(new(user), null, out rate))
+        if (TryGetRate(new(user), clientIdPart: null, out rate))
         {
             return (perUser, rate);
         }
@@ -151,12 +151,12 @@ public sealed class ClientQuotas(
             return (perUserAndClientId, rate);
         }
 
-        if (TryGetRate(defaultPart, null, out rate))
+        if (TryGetRate(defaultPart, clientIdPart: null, out rate))
         {
             return (perUser, rate);
         }
 
-        if (TryGetRate(null, new(clientId), out rate) || TryGetRate(null, defaultPart, out rate))
+        if (TryGetRate(userPart: null, new(clientId), out rate) || TryGetRate(userPart: null, defaultPart, out rate))
         {
             return (perClientId, rate);
         }
@@ -166,7 +166,7 @@ public sealed class ClientQuotas(
         bool TryGetRate(QuotaPart? userPart, QuotaPart? clientIdPart, out double rate)
         {
             rate = 0;
-            // All clients depend on the node's services, so only a quota that names one may slow it down.
+            // All clients depend on the node's services, so services are exempt from default quotas.
             var isDefault = userPart?.Name is null && clientIdPart?.Name is null;
             if (isDefault && principal.Type == Principal.ServiceType)
             {
@@ -194,8 +194,8 @@ public sealed class ClientQuotas(
         }
 
         var key = Volatile.Read(ref _bucketCount) < MaxBuckets ? holder : holder with { ClientId = null, Ip = null };
-        // These two kinds of usage are never refused, so clients that reconnect instead of pausing could run up any
-        // debt.
+        // These two quotas delay clients but never reject their requests. A client that reconnects instead of waiting
+        // could accumulate unlimited debt, so old debt expires.
         var forgetsDebt = holder.Key is QuotaKeys.ProducerByteRate or QuotaKeys.RequestPercentage;
         var bucket = new TokenBucket(now, GetBurst(rate), forgetsDebt ? window : null);
         var storedBucket = _buckets.GetOrAdd(key, bucket);
@@ -210,10 +210,10 @@ public sealed class ClientQuotas(
     /// <summary>Removes buckets that have been idle so long that they equal a new one.</summary>
     private void RemoveIdleBuckets(long now)
     {
-        foreach (var (holder, bucket) in _buckets)
+        foreach (var (bucketKey, bucket) in _buckets)
         {
             // An empty bucket refills in one window.
-            if (bucket.IsIdleSince(now - window.Ticks) && _buckets.TryRemove(holder, out _))
+            if (bucket.IsIdleSince(now - window.Ticks) && _buckets.TryRemove(bucketKey, out _))
             {
                 Interlocked.Decrement(ref _bucketCount);
             }

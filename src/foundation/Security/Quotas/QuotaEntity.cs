@@ -38,7 +38,7 @@ public sealed record QuotaEntity(QuotaPart? User, QuotaPart? ClientId, QuotaPart
         }
     }
 
-    /// <returns>The entity of these parts, or what is wrong with them.</returns>
+    /// <returns>The entity that consists of these parts, or an error message.</returns>
     public static (QuotaEntity? Entity, string? Wrong) Of(IReadOnlyCollection<(string Type, string? Name)> parts)
     {
         QuotaPart? user = null, clientId = null, ip = null;

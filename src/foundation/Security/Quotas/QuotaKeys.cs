@@ -27,12 +27,13 @@ public static class QuotaKeys
     private static bool IsIntegerQuota(string key) =>
         key is ProducerByteRate or ConsumerByteRate or ConnectionCreationRate;
 
+    /// <summary>The quota keys that can be set for an entity.</summary>
     public static IReadOnlyList<string> Of(QuotaEntity entity) =>
         entity.Ip is null
             ? [ProducerByteRate, ConsumerByteRate, RequestPercentage, ControllerMutationRate]
             : [ConnectionCreationRate];
 
-    /// <returns>Null for a value that can be set, else what is wrong with it.</returns>
+    /// <returns>An error message, or null if the value is valid.</returns>
     public static string? Check(QuotaEntity entity, string key, double value)
     {
         if (!Of(entity).Contains(key))

@@ -3,9 +3,11 @@ namespace Milena.Security.Quotas;
 /// <summary>
 /// Computes the pause that keeps average usage within a rate. The bucket holds a few seconds of tokens, for bursts.
 /// </summary>
-/// <remarks>Thread-safe. Usage beyond the content is a debt, which later refills pay off.</remarks>
+/// <remarks>Thread-safe. Taking more tokens than are available creates a debt, which later refills pay off.</remarks>
+/// <param name="now">The current time in ticks.</param>
+/// <param name="content">The initial number of tokens.</param>
 /// <param name="debtPeriod">
-/// Only usage of the current and the previous period of this length is owed; null if all usage is.
+/// If set, time is divided into periods of this length, and debt from before the previous period is forgiven.
 /// </param>
 internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod)
 {
@@ -15,9 +17,10 @@ internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod
     private long _paidOffAt = now;
     private double _takenInPeriod;
 
-    /// <param name="rate">Per second; it may differ from call to call.</param>
-    /// <param name="burst">The most that the bucket holds.</param>
-    /// <param name="now">In ticks of <see cref="TimeSpan"/> since any moment.</param>
+    /// <summary>Takes the amount, even if that creates a debt, and returns the time needed to repay the debt.</summary>
+    /// <param name="rate">The refill rate in tokens per second. It may change between calls.</param>
+    /// <param name="burst">The bucket's capacity.</param>
+    /// <param name="now">The current time in <see cref="TimeSpan"/> ticks, from an arbitrary origin.</param>
     public TimeSpan Take(double amount, double rate, double burst, long now)
     {
         lock (_gate)
@@ -29,7 +32,7 @@ internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod
     }
 
     /// <summary>Takes the amount unless the bucket is in debt.</summary>
-    /// <returns>Zero where it was taken, else when to try again.</returns>
+    /// <returns>Zero if the amount was taken; otherwise, how long to wait before retrying.</returns>
     public TimeSpan TryTake(double amount, double rate, double burst, long now)
     {
         lock (_gate)
@@ -73,7 +76,7 @@ internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod
 
     private void Refill(double rate, double burst, long now)
     {
-        // Another thread may have read the clock later, and taken the lock earlier.
+        // Callers read the clock outside the lock, so times can arrive out of order.
         now = Math.Max(now, _filledAt);
         _tokens = Math.Min(burst, _tokens + ((now - _filledAt) * rate / TimeSpan.TicksPerSecond));
         if (debtPeriod is { } period)

@@ -10,10 +10,10 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
     public const string AllowWithoutRuleSetting = "allow.everyone.if.no.acl.found";
     public const string AuditTopicSetting = "milena.audit.topic";
 
-    /// <summary>Null where only tokens name groups.</summary>
+    /// <summary>The user directory for group lookups; null if groups come only from tokens.</summary>
     public IUserGroups? Directory { get; init; }
 
-    /// <summary>Semicolons separate the principals, because their names may contain commas.</summary>
+    /// <summary>Parses <c>super.users</c>. The separator is a semicolon, because names may contain commas.</summary>
     public static string[] SuperUsersIn(string setting) =>
         setting.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
@@ -27,16 +27,18 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
     public IAuthorizer AuthorizerOf(Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules) =>
         new ServiceAuthorizer(new RuleAuthorizer(rules, SuperUsers, AllowWithoutRule, Directory), AuditTopic);
 
-    /// <summary>Decides as a broker does, and names the reason. For people: it is far too slow for requests.</summary>
+    /// <summary>
+    /// Makes the same decision as a broker, and gives the reason. For diagnostics only: it is too slow for request paths.
+    /// </summary>
     /// <param name="rules">At least all rules that are in force for the resource and for the cluster.</param>
     public AccessDecision Explain(
         IReadOnlyList<AccessRule> rules, Requester client, Operation operation, Resource resource)
     {
         KeyValuePair<Guid, AccessRule>[] keyedRules = [.. rules.Select(rule => KeyValuePair.Create(Guid.Empty, rule))];
-        // The broker's own authorizer gives the result. The rest only finds the reason, so that the two cannot
-        // disagree.
+        // The decision comes from the broker's real authorizer, so it always matches the broker. The remaining code only
+        // determines the reason.
         var isAllowed = AuthorizerOf(() => keyedRules).IsAllowed(client.Principal, client.Host, operation, resource);
-        var isAllowedByRules = new RuleAuthorizer(() => keyedRules, [], AllowWithoutRule, Directory)
+        var isAllowedByRules = new RuleAuthorizer(() => keyedRules, superUsers: [], AllowWithoutRule, Directory)
             .IsAllowed(client.Principal, client.Host, operation, resource);
         var permission = isAllowed ? RulePermission.Allow : RulePermission.Deny;
         var decidingRules = rules
@@ -83,5 +85,6 @@ public enum AccessReason
     AuditTopic,
 }
 
-/// <param name="Rules">The rules that decide; empty for all grounds except <see cref="AccessReason.Rule"/>.</param>
+/// <param name="Ground">The reason for the decision.</param>
+/// <param name="Rules">The deciding rules; empty unless the reason is <see cref="AccessReason.Rule"/>.</param>
 public sealed record AccessDecision(bool IsAllowed, AccessReason Ground, IReadOnlyList<AccessRule> Rules);

@@ -10,7 +10,7 @@ public enum RulePattern : sbyte
     Prefixed = 4,
 }
 
-/// <summary>What a rule says. The numbers are Kafka's.</summary>
+/// <summary>Whether a rule allows or denies. The numbers are Kafka's.</summary>
 public enum RulePermission : sbyte
 {
     Deny = 2,
@@ -22,7 +22,7 @@ public enum RulePermission : sbyte
 /// In text form, such as <c>User:alice</c> or <c>Group:sales</c>; <c>User:*</c> is every principal.
 /// </param>
 /// <param name="Host">A client's address, or <c>*</c>.</param>
-/// <param name="Operation">With <see cref="Operation.All"/> the rule is for each of them.</param>
+/// <param name="Operation">The operation, or <see cref="Operation.All"/> for every operation.</param>
 public sealed record AccessRule(
     ResourceType ResourceType,
     string ResourceName,
@@ -39,7 +39,7 @@ public sealed record AccessRule(
     /// <summary>Every user that is in at least one group.</summary>
     public const string EveryMember = "Group:*";
 
-    /// <returns>Null for a rule that can be kept, else what is wrong with it.</returns>
+    /// <returns>An error message, or null if the rule is valid.</returns>
     public string? Check()
     {
         if (!Enum.IsDefined(ResourceType))

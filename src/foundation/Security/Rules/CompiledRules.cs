@@ -23,7 +23,7 @@ internal sealed class CompiledRules
     /// <summary>One more than the highest number of a resource type.</summary>
     private const int ResourceTypeCount = (int)ResourceType.User + 1;
 
-    /// <param name="directory">Null where only tokens name groups.</param>
+    /// <param name="directory">The user directory for group lookups; null if groups come only from tokens.</param>
     public CompiledRules(IEnumerable<AccessRule> rules, IUserGroups? directory)
     {
         var parsed = rules.Select(rule => (Principal: Principal.Parse(rule.Principal), Rule: rule))
@@ -74,7 +74,7 @@ internal sealed class CompiledRules
     /// <summary>Whether any rule matches the resource, for any principal and operation.</summary>
     public bool HasRuleFor(Resource resource) => _allRules[(int)resource.Type]?.HasAny(resource.Name) == true;
 
-    /// <summary>Whether a name exists, or could, for which the operation is allowed.</summary>
+    /// <summary>Whether the operation is allowed on at least one possible resource name of this type.</summary>
     public bool IsAllowedSomewhere(Principal principal, string host, Operation operation, ResourceType type)
     {
         var groups = principal.Groups.Concat(FindDirectoryGroups(principal) ?? []).Append(AccessRule.Any);
@@ -83,7 +83,8 @@ internal sealed class CompiledRules
             .Prepend(_byPrincipal.GetValueOrDefault(principal));
         var names = ruleSets.SelectMany(rules => rules?[(int)type]?.Examples ?? []);
 
-        // An allowed name or prefix counts unless a rule for the same name, or for a shorter prefix, denies it.
+        // Test one sample name per rule with a full decision, because a deny rule for the same name or for a shorter
+        // prefix overrides an allow rule.
         return names.Any(name => Decide(principal, host, operation, new Resource(type, name)) == AclDecision.Allowed);
     }
 

@@ -1,7 +1,8 @@
 namespace Milena.Security.Rules;
 
 /// <summary>
-/// What a broker's directory says of one user. A client asks for it as a setting of the broker, to explain a rejection.
+/// A user's groups according to a broker's user directory. Clients read the report as a broker setting, in order to
+/// explain why access was denied.
 /// </summary>
 /// <param name="Groups">Null while the broker does not know them.</param>
 public sealed record GroupsReport(IReadOnlyList<string>? Groups) : IUserGroups
@@ -9,9 +10,10 @@ public sealed record GroupsReport(IReadOnlyList<string>? Groups) : IUserGroups
     private const string Prefix = "milena.report.groups.";
     private const string Known = "known";
 
+    /// <summary>The name of the broker setting that reports this user's groups.</summary>
     public static string NameFor(string user) => Prefix + user;
 
-    /// <returns>Null if the name is that of another setting.</returns>
+    /// <summary>Extracts the user from a setting name. Returns null if the setting is not a groups report.</summary>
     public static string? UserOf(string name) =>
         name.StartsWith(Prefix, StringComparison.Ordinal) ? name[Prefix.Length..] : null;
 
@@ -25,10 +27,10 @@ public sealed record GroupsReport(IReadOnlyList<string>? Groups) : IUserGroups
         return new(Groups: [.. groups.Select(Uri.UnescapeDataString)]);
     }
 
-    /// <summary>The same response for each name, since a report is about one user.</summary>
+    /// <summary>Returns <see cref="Groups"/>. The argument is ignored, because a report covers one user.</summary>
     public IReadOnlyList<string>? Of(string user) => Groups;
 
-    /// <summary>In ASCII.</summary>
+    /// <summary>Formats the report in ASCII: <c>unknown</c>, or <c>known</c> followed by the URL-encoded groups.</summary>
     public override string ToString() =>
         Groups is null ? "unknown" : string.Join(',', Groups.Select(Uri.EscapeDataString).Prepend(Known));
 }

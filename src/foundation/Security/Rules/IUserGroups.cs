@@ -1,12 +1,12 @@
 namespace Milena.Security.Rules;
 
-/// <summary>The groups that a directory has for users, however these log in.</summary>
+/// <summary>Looks up a user's groups in a user directory, regardless of how the user authenticated.</summary>
 public interface IUserGroups
 {
     /// <remarks>Called for each decision. It must be fast and must not allocate.</remarks>
     /// <returns>
-    /// Null while the groups are not known. No group then gives the user a right, and each rule that denies a group
-    /// applies.
+    /// The user's groups, or null while they are unknown. In that case, no directory group grants the user anything, and
+    /// the deny rules of all groups apply.
     /// </returns>
     IReadOnlyList<string>? Of(string user);
 }

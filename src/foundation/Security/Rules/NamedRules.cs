@@ -1,6 +1,6 @@
 namespace Milena.Security.Rules;
 
-/// <summary>The rules for one type of resource, by the names in them. Immutable.</summary>
+/// <summary>The rules for one resource type, indexed by resource name and prefix. Immutable.</summary>
 internal sealed class NamedRules
 {
     /// <summary>A name that no resource has, because names cannot contain this character.</summary>
@@ -59,10 +59,13 @@ internal sealed class NamedRules
     }
 
     /// <summary>
-    /// The index of the name's longest prefix, or -1. A name's prefixes sort before it, and every entry between the
-    /// longest prefix and the name starts with that prefix. So the entry before the name is the longest prefix, or
-    /// leads to it through its own shorter prefixes.
+    /// Returns the index of the longest prefix that matches the name, or -1.
     /// </summary>
+    /// <remarks>
+    /// A binary search finds the last entry that sorts at or before the name. Every entry between a matching prefix and
+    /// the name starts with that prefix. The longest match is therefore the found entry or one of its ancestors in
+    /// <see cref="_parentIndexes"/>.
+    /// </remarks>
     private int FindLongestPrefix(string name)
     {
         var low = 0;
@@ -95,7 +98,7 @@ internal sealed class NamedRules
     }
 }
 
-/// <summary>What the rules for one name say, by the client's address.</summary>
+/// <summary>The permissions for one resource name or prefix, indexed by client address.</summary>
 internal sealed class HostRules
 {
     private readonly Permissions _forAllHosts;

@@ -13,7 +13,7 @@ namespace Milena.Security.Rules;
 /// <param name="allowWithoutRule">
 /// Whether a resource that no rule matches is open to all (<c>allow.everyone.if.no.acl.found</c>).
 /// </param>
-/// <param name="directory">Null where only tokens name groups.</param>
+/// <param name="directory">The user directory for group lookups; null if groups come only from tokens.</param>
 public sealed class RuleAuthorizer(
     Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules,
     IEnumerable<string> superUsers,
@@ -43,8 +43,8 @@ public sealed class RuleAuthorizer(
         };
 
     /// <remarks>
-    /// Also checks a name that is in no rule: a client that is allowed on resources without a rule is allowed on some
-    /// resource.
+    /// The first check uses a name that no rule mentions. It covers super users, wildcard rules, and the setting that
+    /// opens resources without a rule.
     /// </remarks>
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
         IsAllowed(principal, host, operation, new Resource(type, NamedRules.Unnamed))

@@ -2,8 +2,8 @@ namespace Milena.Security.Rules;
 
 /// <summary>The filter of DescribeAcls and DeleteAcls. Null, or the number 1, matches any value.</summary>
 /// <param name="Pattern">
-/// 3 and 4 as in <see cref="RulePattern"/>, 1 for either, 2 for all rules that are in force for a resource of that
-/// name.
+/// Kafka's pattern type filter: 1 (ANY), 2 (MATCH: every rule that applies to the named resource, including wildcard and
+/// prefix rules), or a <see cref="RulePattern"/> value.
 /// </param>
 public sealed record RuleFilter(
     sbyte ResourceType,
@@ -17,7 +17,7 @@ public sealed record RuleFilter(
     private const sbyte Any = 1;
     private const sbyte InForce = 2;
 
-    /// <returns>Null for a filter that can be used, else what is wrong with it.</returns>
+    /// <returns>An error message, or null if the filter is valid.</returns>
     public string? Check()
     {
         if (ResourceType != Any && !Enum.IsDefined((ResourceType)ResourceType))
@@ -43,6 +43,7 @@ public sealed record RuleFilter(
         return null;
     }
 
+    /// <summary>Whether the rule matches this filter.</summary>
     public bool Takes(AccessRule rule) =>
         (ResourceType == Any || ResourceType == (sbyte)rule.ResourceType)
         && (Operation == Any || Operation == (sbyte)rule.Operation)

@@ -3,8 +3,8 @@ using Milena.Security.Auditing;
 namespace Milena.Security.Rules;
 
 /// <summary>
-/// The ACLs, plus fixed rights for three services: the registry and the audit may use their topics, and the metrics may
-/// describe everything and read topics.
+/// Adds built-in permissions for three services to the ACLs. The schema registry and the audit writer may use their own
+/// topics. The metrics service may describe everything and read topics.
 /// </summary>
 /// <remarks>
 /// Services get no more than that, because any principal with ClusterAction, such as a broker, can log in as a service.

@@ -7,7 +7,7 @@ namespace Milena.Security.Tokens;
 /// <summary>A public key of an issuer (RFC 7517): RSA, or an elliptic curve of NIST's.</summary>
 public sealed class JsonWebKey
 {
-    /// <summary>Shorter ones can be broken.</summary>
+    /// <summary>Shorter RSA keys are insecure.</summary>
     private const int MinRsaBits = 2048;
 
     private readonly RSA? _rsa;
@@ -24,10 +24,11 @@ public sealed class JsonWebKey
 
     public string? Id { get; }
 
+    /// <summary>Whether the signature algorithm is supported.</summary>
     public static bool Knows(string algorithm) => FindHashAlgorithm(algorithm) is not null;
 
-    /// <summary>The keys for signatures in a set; those of kinds that are not known are left out.</summary>
-    /// <exception cref="FormatException">The text is no set of keys.</exception>
+    /// <summary>Reads the signing keys of a JSON Web Key Set. Unsupported keys are skipped.</summary>
+    /// <exception cref="FormatException">The text is not a key set.</exception>
     public static IReadOnlyList<JsonWebKey> ReadSet(string json)
     {
         try

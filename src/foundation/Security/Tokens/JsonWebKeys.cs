@@ -8,7 +8,7 @@ namespace Milena.Security.Tokens;
 /// <param name="read">Fetches the set of keys as text.</param>
 /// <param name="failed">Receives the error when the keys cannot be read, for logging.</param>
 /// <param name="refresh">
-/// After so long the keys are read again (<c>sasl.oauthbearer.jwks.endpoint.refresh.ms</c>).
+/// The interval at which the keys are reloaded (<c>sasl.oauthbearer.jwks.endpoint.refresh.ms</c>).
 /// </param>
 /// <param name="pause">
 /// The minimum time between two reads (<c>sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms</c>).
@@ -42,7 +42,7 @@ public sealed class JsonWebKeys(
         var reload = ReloadIfDueAsync(age);
         if (cachedKeys.Count > 0)
         {
-            // The old keys are good enough until the new ones are there.
+            // Use the cached keys while the reload runs in the background.
             return (cachedKeys, null);
         }
 

@@ -9,7 +9,7 @@ namespace Milena.Security.Tokens;
 /// A token in the compact form of JSON Web Signature (RFC 7515): header, claims and signature. Nothing in it is checked
 /// yet.
 /// </summary>
-/// <param name="Signed">The text that the signature is for.</param>
+/// <param name="Signed">The signing input: the encoded header and claims, joined by a dot.</param>
 internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, string Signed, byte[] Signature)
 {
     private const int MaxDepth = 16;
@@ -65,8 +65,8 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
     }
 
     /// <summary>
-    /// The texts of a claim that is a text or a list of texts. Dots lead into objects, unless a claim has the whole
-    /// name.
+    /// Reads a claim that is a string or an array of strings. If no claim has exactly this name, the name is treated as
+    /// a dot-separated path into nested objects.
     /// </summary>
     /// <returns>
     /// Empty if the claim is missing. Null if it has another form, or the token only says where to fetch it
@@ -164,7 +164,7 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
         return true;
     }
 
-    /// <summary>Builds the text of a token without a signature, as development uses it.</summary>
+    /// <summary>Creates an unsigned token, for use in development.</summary>
     internal static string CreateUnsigned(string claims) =>
         $"{Base64Url.EncodeToString("""{"alg":"none"}"""u8)}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.";
 }

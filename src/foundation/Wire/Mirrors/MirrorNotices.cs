@@ -1,11 +1,12 @@
 namespace Milena.Wire;
 
 /// <summary>
-/// Notices of a mirrored partition's leader on which the mirror's supervisor acts. The texts are sent, and compared.
+/// Notices that a mirrored partition's leader reports to the mirror's supervisor. The supervisor recognizes them by
+/// their exact text, so the texts are part of the protocol.
 /// </summary>
 public static class MirrorNotices
 {
-    /// <summary>The source has replaced records by later ones, which have not arrived.</summary>
+    /// <summary>Compaction at the source removed records whose newer versions have not been copied yet.</summary>
     public const string Compacted =
         "The source has compacted records before they were copied. Keys may lack their values until later records arrive.";
 }

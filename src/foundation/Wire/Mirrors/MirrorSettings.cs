@@ -5,12 +5,12 @@ using Milena.Platform;
 
 namespace Milena.Wire;
 
-/// <summary>The settings of a mirror: those of a Kafka client for its source, and what it copies. Immutable.</summary>
+/// <summary>A mirror's settings: the client settings for its source cluster, and what to copy. Immutable.</summary>
 public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
 {
     private static readonly Redactor Redactor = new("(hidden)");
 
-    /// <summary>Among a client's settings, unlike a connector's, every key and header is a secret.</summary>
+    /// <summary>A client setting with such a suffix is a secret. That is not true of connector settings.</summary>
     private static readonly string[] SecretSuffixes = ["key", "key.pem"];
 
     private readonly Lazy<NamePatterns> _topics;
@@ -21,7 +21,7 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     private readonly Lazy<NamePatterns> _readerGroups;
     private readonly Lazy<NamePatterns> _writerGroups;
 
-    /// <summary>Takes the settings as they are. <see cref="Check"/> finds mistakes.</summary>
+    /// <summary>Stores the settings without validating them. Call <see cref="Check"/> to validate.</summary>
     public MirrorSettings(IReadOnlyDictionary<string, string> all)
     {
         All = all.ToImmutableSortedDictionary(StringComparer.Ordinal);
@@ -49,9 +49,9 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     public long? MaxBytesPerSecond => FindPositiveNumber("max.bytes.per.second", long.MaxValue);
 
     /// <summary>
-    /// How long nothing must be written to a topic of the source before it is switched (<c>switch.quiet.ms</c>).
+    /// How long a source topic must be without writes before its cutover (<c>switch.quiet.ms</c>).
     /// </summary>
-    public TimeSpan SwitchQuiet => TimeSpan.FromMilliseconds(FindPositiveNumber("switch.quiet.ms", 3_600_000) ?? 2000);
+    public TimeSpan SwitchQuiet => TimeSpan.FromMilliseconds(FindPositiveNumber("switch.quiet.ms", max: 3_600_000) ?? 2000);
 
     /// <summary>Whether any groups are copied.</summary>
     public bool HasGroups => Find("groups") is not null;
@@ -76,7 +76,7 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     /// </summary>
     public string? SqlServiceId => Find("sql.service.id");
 
-    /// <summary>A value as people may see it: null for a secret, and addresses without their logins.</summary>
+    /// <summary>Returns a value for display: null for a secret, and URLs without their credentials.</summary>
     public static string? Shown(string name, string value)
     {
         var isSecret = Redactor.IsSecretName(name)
@@ -90,8 +90,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
 
     /// <summary>Whether <c>topics</c> and <c>topics.exclude</c> choose a topic.</summary>
     /// <remarks>
-    /// The topics of coordinators and of the schema registry are never chosen. Those of other services are chosen only
-    /// by their exact names.
+    /// Coordinator topics and <c>_schemas</c> are never mirrored. The internal topics of other services are mirrored
+    /// only if they are listed by exact name.
     /// </remarks>
     public bool TakesTopic(string name)
     {
@@ -104,7 +104,7 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
         return isIncluded && !_excludedTopics.Value.IsMatch(name);
     }
 
-    /// <summary>The patterns of <c>topics</c> that choose none of some names. They may be mistyped.</summary>
+    /// <summary>The patterns in the <c>topics</c> setting that match none of these topics, and may be mistyped.</summary>
     public IEnumerable<string> PatternsWithout(IReadOnlyCollection<string> topics) =>
         _topicParts.Value.Where(part => !topics.Contains(part.Text) && !topics.Any(part.Pattern.Value.IsMatch))
             .Select(part => part.Text);
@@ -120,13 +120,13 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     /// </summary>
     public bool IsWriterGroup(string name) => _writerGroups.Value.IsMatch(name);
 
-    /// <summary>Finds a mistake that shows without asking the source.</summary>
-    /// <returns>Null if there is none.</returns>
+    /// <summary>Validates the settings without contacting the source.</summary>
+    /// <returns>An error message, or null if the settings are valid.</returns>
     public string? Check()
     {
         try
         {
-            // Reading a value parses its setting.
+            // Reading each property parses its setting, and throws if the setting is invalid.
             _ = (Security, MaxBytesPerSecond, SwitchQuiet, GroupsWait, _topics.Value, _excludedTopics.Value,
                 _groups.Value, _excludedGroups.Value);
             _ = (_readerGroups.Value, _writerGroups.Value);
@@ -208,7 +208,7 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     [GeneratedRegex(@"://[^/\s]*@")]
     private static partial Regex LoginInUrl();
 
-    /// <summary>People type passwords with spaces and slashes into addresses as they are.</summary>
+    /// <summary>Broader than <see cref="LoginInUrl"/>: users put unescaped spaces and slashes in URL passwords.</summary>
     [GeneratedRegex("://.*@", RegexOptions.Singleline)]
     private static partial Regex LoginInSetting();
 

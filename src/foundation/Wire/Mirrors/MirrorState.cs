@@ -2,16 +2,16 @@ using System.ComponentModel;
 
 namespace Milena.Wire;
 
-/// <summary>Which cluster a mirrored topic belongs to. The numbers are stored and sent.</summary>
+/// <summary>The cutover state of a mirrored topic. The numeric values are persisted and sent on the wire.</summary>
 public enum MirrorState : sbyte
 {
     /// <summary>Read-only. Its records come from the source.</summary>
     Following = 0,
 
-    /// <summary>As <see cref="Following"/>, while a switch waits for the last records.</summary>
+    /// <summary>Like <see cref="Following"/>, while a cutover waits for the last records.</summary>
     CatchingUp = 1,
 
-    /// <summary>Read-only, and nothing is fetched. The leaders make their ends final.</summary>
+    /// <summary>Read-only, and nothing is fetched. The partition leaders finalize their end offsets.</summary>
     Sealing = 2,
 
     /// <summary>Writable.</summary>
@@ -24,7 +24,7 @@ public enum MirrorState : sbyte
     HandingBack = 5,
 }
 
-/// <summary>What an AlterMirror request asks for. The numbers are sent.</summary>
+/// <summary>The action of an AlterMirror request. The numeric values are sent on the wire.</summary>
 public enum MirrorAction : sbyte
 {
     /// <summary>Creates a mirror.</summary>
@@ -59,20 +59,20 @@ public enum MirrorAction : sbyte
     /// <summary>Changes the state of topics.</summary>
     Move = 66,
 
-    /// <summary>Stores facts about topics.</summary>
+    /// <summary>Stores <see cref="MirrorMarks"/> on topics.</summary>
     Mark = 67,
 
     /// <summary>Pauses topics, and says why.</summary>
     Halt = 68,
 }
 
-/// <summary>The names of the marks that a supervisor and a switch leave on a mirrored topic.</summary>
+/// <summary>The keys of the metadata entries ("marks") that are stored on a mirrored topic.</summary>
 public static class MirrorMarks
 {
-    /// <summary>The same for all topics that are switched together.</summary>
+    /// <summary>The id of a cutover, shared by all topics that are cut over together.</summary>
     public const string Switch = "switch.id";
 
-    /// <summary>How long the switch waits for the last records, in milliseconds.</summary>
+    /// <summary>How long the cutover waits for the last records, in milliseconds.</summary>
     public const string SwitchTimeout = "switch.patience.ms";
 
     /// <summary>Another name for <see cref="SwitchTimeout"/>, for programs written against 0.3.0.</summary>
@@ -83,7 +83,8 @@ public static class MirrorMarks
     public const string SwitchedAt = "switch.at.ms";
 
     /// <summary>
-    /// The topic's highest leader epoch at the source. It is renewed when the source has used up half of the gap.
+    /// The topic's highest leader epoch at the source. It is updated when the source's epoch has advanced by half of
+    /// <see cref="LeaderEpochGap"/>.
     /// </summary>
     public const string SourceLeaderEpoch = "source.leader.epoch";
 

@@ -2,14 +2,16 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Wire;
 
-/// <summary>Regular expressions of which one must match a whole name. <c>*</c> matches every name. Immutable.</summary>
+/// <summary>Tests whether any of a list of regular expressions matches a whole name. <c>*</c> matches all. Immutable.</summary>
 /// <remarks>
-/// A list may have thousands of plain names, which are more than one automaton can hold. They are looked up instead.
+/// A list may have thousands of plain names, which exceeds the size limit of a non-backtracking regex. Plain names are
+/// therefore looked up in hash sets.
 /// </remarks>
 internal sealed partial class NamePatterns
 {
     /// <summary>
-    /// The plain names by their length, and then by the positions of their dots, each of which matches any character.
+    /// The plain names, grouped by length and then by the positions of their dots. A dot matches any character, so a
+    /// lookup first replaces the candidate's characters at those positions with dots.
     /// </summary>
     private readonly ILookup<int, (int[] Dots, HashSet<string> Names)> _names;
 
@@ -29,7 +31,7 @@ internal sealed partial class NamePatterns
         _names[name.Length].Any(shape => shape.Names.Contains(ReplaceWithDots(name, shape.Dots)))
         || _expressions.Exists(regex => regex.IsMatch(name));
 
-    /// <summary>Parses the pattern alone first, so that a stray parenthesis cannot reach out of its group.</summary>
+    /// <summary>Wraps a pattern in a group. It is parsed alone first, to reject unbalanced parentheses.</summary>
     private static string ToAlternative(string pattern) => pattern == "*" ? ".*" : $"(?:{new Regex(pattern)})";
 
     private static int[] FindDotPositions(string name) =>
@@ -60,6 +62,7 @@ internal sealed partial class NamePatterns
         }
         catch (NotSupportedException) when (patterns.Length > 1)
         {
+            // The combined regex may be too large, so split the list.
             var half = patterns.Length / 2;
             return [.. Compile(patterns[..half]), .. Compile(patterns[half..])];
         }

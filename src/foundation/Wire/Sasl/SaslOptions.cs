@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Wire;
 
-/// <summary>As which user a client logs in, and how. Names in parentheses are those of Kafka's settings.</summary>
+/// <summary>A client's SASL mechanism and credentials. Names in parentheses are Kafka's setting names.</summary>
 public sealed partial record SaslOptions
 {
     /// <summary>
@@ -83,7 +83,7 @@ public sealed partial record SaslOptions
         return options;
     }
 
-    /// <summary>Without secrets.</summary>
+    /// <summary>Describes the login without revealing secrets.</summary>
     public override string ToString() => $"{Mechanism}, user {User}";
 
     [GeneratedRegex(

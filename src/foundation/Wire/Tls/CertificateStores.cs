@@ -124,7 +124,7 @@ public sealed class CertificateStores
         if (OperatingSystem.IsWindows())
         {
             // Windows cannot use a key for TLS that exists only in memory.
-            identity = X509CertificateLoader.LoadPkcs12(identity.Export(X509ContentType.Pkcs12), null);
+            identity = X509CertificateLoader.LoadPkcs12(identity.Export(X509ContentType.Pkcs12), password: null);
         }
 
         // Offline: never download intermediate certificates from URLs that a certificate names.

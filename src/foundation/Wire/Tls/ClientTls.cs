@@ -10,7 +10,7 @@ public static class ClientTls
     /// <summary>Starts TLS on a connection on which nothing was sent yet.</summary>
     /// <param name="plain">Disposed with the returned stream, or when this fails.</param>
     /// <param name="host">The host name that the server's certificate must match.</param>
-    /// <exception cref="IOException">The two sides cannot agree. The message says why.</exception>
+    /// <exception cref="IOException">The TLS handshake failed. The message says why.</exception>
     public static async Task<Stream> OpenAsync(
         Stream plain, string host, CertificateStores stores, CancellationToken cancellation)
     {

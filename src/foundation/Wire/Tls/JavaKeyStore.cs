@@ -49,6 +49,7 @@ internal ref struct JavaKeyStore
         var body = content[..^DigestBytes];
         if (password is not null)
         {
+            // The JKS format prescribes this fixed text.
             var digest = SHA1.HashData([.. EncodePassword(password), .. "Mighty Aphrodite"u8, .. body]);
             if (!digest.AsSpan().SequenceEqual(content[^DigestBytes..]))
             {
@@ -57,7 +58,8 @@ internal ref struct JavaKeyStore
         }
 
         var reader = new JavaKeyStore { _rest = body[sizeof(uint)..] };
-        var hasTypes = reader.ReadUInt32() == 2;
+        var version = reader.ReadUInt32();
+        var hasTypes = version == 2;
         X509Certificate2? identity = null;
         var certificates = new X509Certificate2Collection();
         for (var entries = reader.ReadUInt32(); entries > 0; entries--)

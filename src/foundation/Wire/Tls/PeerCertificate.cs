@@ -32,10 +32,10 @@ public static class PeerCertificate
     }
 
     /// <summary>Decides whether the certificate of the other side is trusted.</summary>
-    /// <param name="errors">What the system found.</param>
+    /// <param name="errors">The errors from the platform's own validation.</param>
     /// <param name="host">The host name that a server's certificate must match; null for no check.</param>
     /// <returns>
-    /// Null for a certificate that is accepted, else why it is not, as the end of a sentence about the other side.
+    /// Null if the certificate is accepted; otherwise a clause about the peer, such as "it shows no certificate".
     /// </returns>
     public static string? WhyRefused(
         X509Certificate2? certificate,

@@ -15,7 +15,7 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
 
     /// <param name="content">A file in JKS, PKCS12 or PEM.</param>
     /// <param name="keyPassword">The password of the private key, if it differs from the store's.</param>
-    /// <exception cref="FormatException">It cannot be read. The message says why, in half a sentence.</exception>
+    /// <exception cref="FormatException">The store is unreadable. The message is a clause that gives the reason.</exception>
     public static StoreContents Read(byte[] content, string? password, string? keyPassword)
     {
         try
@@ -51,7 +51,7 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
 
         if (!text.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
         {
-            return new StoreContents(null, certificates);
+            return new StoreContents(Identity: null, certificates);
         }
 
         try
@@ -83,7 +83,7 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
 
     private static StoreContents ReadPkcs12(byte[] content, string? password)
     {
-        // On Windows, CertificateStores exports the key, which the system refuses by default.
+        // The key must be exportable, because CertificateStores exports and reloads it on Windows.
         var certificates = X509CertificateLoader.LoadPkcs12Collection(
             content, password, X509KeyStorageFlags.Exportable);
         return new StoreContents(certificates.FirstOrDefault(certificate => certificate.HasPrivateKey), certificates);

@@ -13,7 +13,7 @@ namespace Milena.Wire;
 public sealed record TlsOptions
 {
     /// <summary>
-    /// The file with this side's private key and certificates, its own one first (<c>ssl.keystore.location</c>).
+    /// The file with the private key and certificate chain, leaf certificate first (<c>ssl.keystore.location</c>).
     /// </summary>
     public string? KeyStoreFile { get; init; }
 
@@ -27,14 +27,14 @@ public sealed record TlsOptions
     public string? KeyPem { get; init; }
 
     /// <summary>
-    /// The certificates that belong to <see cref="KeyPem"/>, in PEM, this side's own one first
+    /// The certificate chain for <see cref="KeyPem"/>, in PEM, leaf certificate first
     /// (<c>ssl.keystore.certificate.chain</c>).
     /// </summary>
     public string? CertificatePem { get; init; }
 
     /// <summary>
-    /// The file with the certificates that are trusted (<c>ssl.truststore.location</c>). Without it and
-    /// <see cref="TrustedPem"/>, those that the system trusts.
+    /// The file with the trusted certificates (<c>ssl.truststore.location</c>). If neither this nor
+    /// <see cref="TrustedPem"/> is set, the system's trust store is used.
     /// </summary>
     public string? TrustStoreFile { get; init; }
 
@@ -76,7 +76,7 @@ public sealed record TlsOptions
             KeyPassword = Find("ssl.key.password"),
             KeyPem = Find("ssl.keystore.key"),
             CertificatePem = Find("ssl.keystore.certificate.chain"),
-            // The last one is librdkafka's name.
+            // ssl.ca.location is librdkafka's name for the setting.
             TrustStoreFile = Find("ssl.truststore.location") ?? Find("ssl.ca.location"),
             TrustStorePassword = Find("ssl.truststore.password"),
             TrustedPem = Find("ssl.truststore.certificates"),
@@ -86,7 +86,7 @@ public sealed record TlsOptions
         };
     }
 
-    /// <summary>Without secrets.</summary>
+    /// <summary>Describes the options without revealing secrets.</summary>
     public override string ToString() =>
         $"TLS, key store {KeyStoreFile ?? "none"}, trust store {TrustStoreFile ?? "none"}";
 
