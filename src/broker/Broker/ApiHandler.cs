@@ -19,14 +19,14 @@ public interface IApiHandler
     VersionRange Versions { get; }
 
     /// <summary>
-    /// Whether ApiVersions lists the API now. It is served either way, because a client keeps the list for its whole
-    /// connection.
+    /// Whether ApiVersions currently lists the API. An unlisted API is still served, because a client caches the list
+    /// for the lifetime of its connection.
     /// </summary>
     bool IsAdvertised => true;
 
     /// <summary>
-    /// Every permission that the API asks for, as in Kafka's table "Operations and Resources on Protocols"; empty where
-    /// every client may ask.
+    /// The permissions that the API checks, as in Kafka's table "Operations and Resources on Protocols"; empty if the
+    /// API is open to all clients.
     /// </summary>
     IReadOnlyList<Permission> Permissions { get; }
 
@@ -35,12 +35,12 @@ public interface IApiHandler
 }
 
 /// <summary>
-/// An API whose requests are refused as a whole to a client that lacks the first of its permissions. The dispatcher
-/// checks that one.
+/// A handler for which the dispatcher checks the first of <see cref="IApiHandler.Permissions"/>. If the client lacks
+/// that permission, the whole request is rejected.
 /// </summary>
 public interface IGuardedApiHandler : IApiHandler
 {
-    /// <summary>The resource that the request as a whole is about.</summary>
+    /// <summary>The resource on which the dispatcher checks the permission.</summary>
     Resource ResourceOf(IRequestMessage request);
 
     /// <summary>The response to a client that lacks the permission.</summary>
@@ -73,7 +73,7 @@ public abstract class ApiHandler<TRequest>(ApiKey key, VersionRange versions, IR
 }
 
 /// <summary>
-/// A handler of requests of one type that need a permission on the cluster, or on the one group that they are about.
+/// A handler for requests that need one permission as a whole, on the cluster or on the single group that they name.
 /// </summary>
 /// <param name="permissions">
 /// The dispatcher checks the first one, for the request as a whole; the handler checks the others, for each resource.

@@ -10,9 +10,10 @@ namespace Milena.Broker;
 /// </summary>
 internal static class AuditedNames
 {
+    /// <summary>Kafka's wire value for "any" in the enum fields of an ACL filter.</summary>
     private const sbyte Any = 1;
 
-    /// <returns>Empty for requests whose resources have names of their own.</returns>
+    /// <returns>Empty for other requests, whose audit events already name the resource.</returns>
     public static IEnumerable<string> Of(IRequestMessage? request) => request switch
     {
         AlterUserScramCredentialsRequest users => FormatUsers(users),

@@ -29,7 +29,7 @@ public sealed record BrokerContext(
     private static readonly TimeSpan MaxLeaderWait = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Writes one of <see cref="NodeReports"/>, given its name. Null where the broker has no node around it.
+    /// Produces one of the <see cref="NodeReports"/> by name. Null if the broker is not hosted in a full node.
     /// </summary>
     public Func<string, Task<string>>? Report { get; init; }
 
@@ -42,32 +42,32 @@ public sealed record BrokerContext(
     /// <inheritdoc cref="MetadataCatchUp.TryAsync"/>
     public Func<Task<bool>> TryCatchUpAsync { get; init; } = () => Task.FromResult(true);
 
-    /// <summary>Null where the broker has no node around it.</summary>
+    /// <summary>Provides group offsets from mirror sources. Null if the broker is not hosted in a full node.</summary>
     public Groups.ISourceOffsets? SourceOffsets { get; init; }
 
-    /// <summary>Null where the program that hosts the broker brings its own loggers.</summary>
+    /// <summary>The adjustable log levels. Null if the hosting program supplies its own loggers.</summary>
     public LogLevels? LogLevels { get; init; }
 
-    /// <summary>Null where the metrics that clients push have no place to go.</summary>
+    /// <summary>Receives the metrics that clients push. Null if no receiver is configured.</summary>
     public IClientMetricsReceiver? ClientMetrics { get; init; }
 
     /// <summary>
-    /// Takes the image that a change of settings would give, and the listener at which the change has arrived. Returns
-    /// why this broker's listeners cannot follow it, or null.
+    /// Validates a settings change against this broker's listeners. The arguments are the resulting metadata image and
+    /// the name of the listener that received the request. Returns an error message, or null if the change is valid.
     /// </summary>
     public Func<MetadataImage, string, string?> ListenersError { get; init; } = (_, _) => null;
 
-    /// <summary>Null where the broker fetches for no mirrors.</summary>
+    /// <summary>The progress of mirrored partitions. Null if the broker does not fetch for mirrors.</summary>
     public IMirrorProgress? MirrorProgress { get; init; }
 
-    /// <summary>Null where the broker has no node around it.</summary>
+    /// <summary>Null if the broker is not hosted in a full node.</summary>
     public Mirrors.IMirrorSupervisors? MirrorSupervisors { get; init; }
 
     public MetadataImage Image => Metadata.Current;
 
     /// <summary>The client quotas. One instance counts for all listeners.</summary>
     /// <remarks>
-    /// Kafka spreads a new client's usage over all windows but the current one, so these make the burst.
+    /// The burst covers <c>quota.window.num</c> - 1 windows, because Kafka averages a new client's usage over that time.
     /// </remarks>
     public ClientQuotas Quotas { get; } = new(
         () => Metadata.Current.Access.Quotas,
@@ -149,8 +149,8 @@ public sealed record BrokerContext(
     }
 
     /// <summary>
-    /// Whether the local replica, which was not the leader a moment ago, leads the partition by now or is about to,
-    /// according to the metadata.
+    /// Whether the metadata makes this broker the partition's leader, and the local replica has just taken over or is
+    /// about to. Called after the replica has reported that it is not the leader.
     /// </summary>
     public bool IsAboutToLead(Guid topicId, int partition)
     {

@@ -5,8 +5,7 @@ namespace Milena.Broker;
 
 /// <summary>The levels of a process's loggers, which may change while it runs (KIP-412). Thread-safe.</summary>
 /// <remarks>
-/// Names form a tree by their dots. A logger without a level of its own has that of its parent, and at last that of the
-/// root.
+/// Dotted names form a hierarchy. A logger without an explicit level inherits that of its nearest ancestor.
 /// </remarks>
 public sealed class LogLevels
 {
@@ -28,13 +27,13 @@ public sealed class LogLevels
         /// <summary>The lowest level that is written.</summary>
         public LogLevel Level => Own ?? parent!.Level;
 
-        /// <summary>Null while the logger follows its parent.</summary>
+        /// <summary>The level set on this logger; null if it inherits its parent's level.</summary>
         internal LogLevel? Own
         {
             get
             {
-                var own = _own;
-                return own != Inherited ? own : null;
+                var level = _own;
+                return level != Inherited ? level : null;
             }
 
             set => _own = value ?? Inherited;
@@ -43,7 +42,7 @@ public sealed class LogLevels
 
     public Logger Root { get; }
 
-    /// <summary>The root, the loggers that were asked for so far, and their parents.</summary>
+    /// <summary>All loggers created so far, including their ancestors and the root.</summary>
     public IReadOnlyDictionary<string, Logger> All => _loggers;
 
     public void Set(string name, LogLevel level) => Of(name).Own = level;

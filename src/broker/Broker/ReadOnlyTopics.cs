@@ -4,18 +4,19 @@ using Milena.Wire;
 
 namespace Milena.Broker;
 
-/// <summary>What clients are sent when they write to a topic that a mirror keeps read-only.</summary>
+/// <summary>The rules for writing to and reading from topics that are read-only because they are mirrored.</summary>
 internal static class ReadOnlyTopics
 {
-    /// <summary>No client retries it, and none takes it for a reason to end the producer.</summary>
+    /// <summary>The error for a write. Clients neither retry it nor treat it as fatal for the producer.</summary>
     public const ErrorCode Error = ErrorCode.PolicyViolation;
 
     public static bool RejectsWrites(MetadataImage image, string topic) =>
         image.FindTopic(topic) is { } found && FindRejectionReason(image, found.Id) is not null;
 
     /// <returns>
-    /// Null if the write may go on to the replica. That includes a topic that is being sealed: the cutover may be
-    /// complete on other nodes already. Until it is complete here, the replica responds with a retriable error.
+    /// The error message, or null if the write may proceed to the replica. Writes also proceed in the state
+    /// <see cref="MirrorState.Sealing"/>, because other nodes may have completed the cutover already. Until this node
+    /// has too, the replica returns a retriable error.
     /// </returns>
     public static string? FindRejectionReason(MetadataImage image, Guid topicId)
     {
@@ -39,7 +40,7 @@ internal static class ReadOnlyTopics
     }
 
     /// <summary>
-    /// Whether the source may hold offsets beyond the end of the topic's logs that will still arrive.
+    /// Whether more records may still arrive from the source. That ends when a forced cutover starts sealing the topic.
     /// </summary>
     public static bool MayGrowFromSource(MetadataImage image, Guid topicId) =>
         image.Mirrors.Find(topicId) is { IsReadOnly: true } and not { State: MirrorState.Sealing, IsForced: true };
@@ -48,8 +49,8 @@ internal static class ReadOnlyTopics
     /// Whether a consumer whose offset is beyond the end of a log waits, instead of getting OFFSET_OUT_OF_RANGE.
     /// </summary>
     /// <param name="checksEpochs">
-    /// Whether the consumer checks its offset under each new leader epoch. It then learns the end after a forced
-    /// cutover.
+    /// Whether the consumer validates its offset whenever the leader epoch changes. Such a consumer can keep waiting
+    /// during a forced cutover, because the validation will tell it the final end offset.
     /// </param>
     public static bool CanWaitBeyondLogEnd(MetadataImage image, Guid topicId, bool checksEpochs)
     {

@@ -6,7 +6,7 @@ using Milena.Security.Auditing;
 
 namespace Milena.Broker;
 
-/// <summary>What the client that sent a request may do, in Kafka's error codes.</summary>
+/// <summary>Authorization checks for the client of a request, and their mapping to Kafka's error codes.</summary>
 public static class RequestAuthorization
 {
     private static readonly Operation[] GroupOperations =
@@ -23,7 +23,7 @@ public static class RequestAuthorization
     ];
 
     /// <summary>Whether the client may perform an operation. The decision is audited.</summary>
-    /// <param name="elsewhere">Another resource on which the same right is enough.</param>
+    /// <param name="elsewhere">An alternative resource, such as the cluster, on which the permission also suffices.</param>
     public static bool Allows(
         this RequestContext context, Operation operation, Resource resource, Resource? elsewhere = null)
     {
@@ -70,8 +70,8 @@ public static class RequestAuthorization
     }
 
     /// <summary>
-    /// Like <see cref="Allows"/>, but not audited. For the broker's own checks, whose result refuses nothing that the
-    /// client asked for.
+    /// Like <see cref="Allows"/>, but not audited. Use it for checks that do not reject a request, such as filtering a
+    /// list of topics.
     /// </summary>
     /// <remarks>Without an authorizer, which the dispatcher sets, a client may do nothing.</remarks>
     public static bool WouldAllow(this RequestContext context, Operation operation, Resource resource) =>
@@ -89,7 +89,7 @@ public static class RequestAuthorization
 
     /// <summary>Removes the items from a list for which the client lacks the permission.</summary>
     /// <param name="elsewhere">As in <see cref="Allows"/>.</param>
-    /// <returns>What was taken out, in its order.</returns>
+    /// <returns>The removed items, in their original order.</returns>
     public static IReadOnlyList<T> TakeRejected<T>(
         this RequestContext context,
         List<T> requested,

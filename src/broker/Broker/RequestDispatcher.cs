@@ -19,9 +19,9 @@ public sealed class RequestDispatcher : IRequestDispatcher
     private readonly AuditTrail? _audit;
     private readonly Func<Principal, Operation, Resource, bool>? _serviceRejected;
 
-    /// <param name="quotas">Null for a broker that holds clients to no quotas.</param>
-    /// <param name="audit">Null for a broker without an audit.</param>
-    /// <param name="errors">Null for a broker without services on its node.</param>
+    /// <param name="quotas">Null if quotas are not enforced.</param>
+    /// <param name="audit">Null if auditing is disabled.</param>
+    /// <param name="errors">Logs permissions that services lack; null if the node runs no services.</param>
     public RequestDispatcher(
         IEnumerable<IApiHandler> handlers,
         IAuthorizer authorizer,
@@ -58,11 +58,13 @@ public sealed class RequestDispatcher : IRequestDispatcher
     }
 
     /// <summary>
-    /// Whether two requests of a connection may run at once. This is allowed for requests of the same key that fix
-    /// their order before the handler waits: appends in the replicas' mailboxes, and commits in the coordinators'.
-    /// Reads change nothing, and conditional appends have no order. Any other pipelined request must see the effects of
-    /// the earlier ones.
+    /// Whether two pipelined requests of a connection may run concurrently.
     /// </summary>
+    /// <remarks>
+    /// Normally a request must see the effects of all earlier ones. Two requests of the same API may overlap in these
+    /// cases: appends and commits, which are queued at their actor in order before the handler first awaits; reads,
+    /// which change nothing; and conditional appends, which promise no order.
+    /// </remarks>
     public bool MayOverlap(short earlierApiKey, short laterApiKey) =>
         earlierApiKey == laterApiKey
         && (ApiKey)laterApiKey is ApiKey.Produce or ApiKey.Fetch or ApiKey.OffsetCommit or ApiKey.AppendToKeys

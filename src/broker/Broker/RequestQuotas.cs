@@ -9,17 +9,17 @@ namespace Milena.Broker;
 /// <summary>Charges requests to their clients' quotas, and throttles clients that exceed them.</summary>
 /// <remarks>
 /// A throttled client gets its response at once, with the time to wait; its connection reads no further request until
-/// then. Followers, and brokers that ask on behalf of clients, have no quota here: replication has its own limits, and
-/// a throttled client must not break up the cluster.
+/// then. Requests from brokers are exempt, including those made on behalf of clients: replication has its own throttles,
+/// and throttling one client must not stall the traffic between brokers.
 /// </remarks>
 public sealed class RequestQuotas(ClientQuotas quotas)
 {
     private const int NoFollower = -1;
 
     /// <summary>
-    /// Consumers that share a quota would all return at the same moment, and the nearest would get the records each
-    /// time. A random addition to their pauses prevents that. It costs no throughput, because the quota accrues
-    /// meanwhile.
+    /// The maximum random addition to a consumer's throttle time. Without it, consumers that share a quota would all
+    /// resume together, and the one with the lowest latency would always use up the quota. Jitter costs no throughput,
+    /// because the quota keeps accruing.
     /// </summary>
     private static readonly TimeSpan MaxFetchJitter = TimeSpan.FromMilliseconds(100);
 
@@ -39,7 +39,7 @@ public sealed class RequestQuotas(ClientQuotas quotas)
             return await handler.HandleAsync(context, request);
         }
 
-        // Charge before the append, so that the requests that a producer has sent ahead wait too.
+        // Charge before appending, so that the producer's already pipelined requests are throttled too.
         var pause = ChargeProducer(context, request);
         context.Connection.Throttle.Pause(context.ApiKey, pause);
         var startedAt = Stopwatch.GetTimestamp();
@@ -77,16 +77,17 @@ public sealed class RequestQuotas(ClientQuotas quotas)
 
     private TimeSpan ChargeRequestTime(RequestContext context, TimeSpan handlerTime)
     {
+        // The quota is a percentage, so one second of handler time costs 100 units.
         var pause = quotas.Take(
             QuotaKeys.RequestPercentage,
             context.Connection.Principal,
             context.ClientId,
             100 * handlerTime.TotalSeconds);
-        // One stall of the broker must not cost a client its group membership (KIP-124).
+        // Cap the throttle time, so that one stall of the broker cannot cost a client its group membership (KIP-124).
         return pause < quotas.Sample ? pause : quotas.Sample;
     }
 
-    /// <summary>A response without records has a pause too, if the quota is what has left it empty.</summary>
+    /// <summary>Charges the fetched bytes. A response that is empty because of the quota is throttled too.</summary>
     private TimeSpan ChargeConsumer(RequestContext context, IResponseMessage? response)
     {
         if (CountFetchedBytes(response) is not { } bytes)

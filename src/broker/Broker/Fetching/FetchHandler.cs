@@ -118,7 +118,8 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     }
 
     /// <summary>
-    /// Reads the records only if they will be sent. A fetch that may wait although it has records measures them first.
+    /// Reads the records if the response is due. If the fetch might wait even though records exist, their size is
+    /// measured first, to avoid a read whose result would be discarded.
     /// </summary>
     /// <returns>Null if the fetch must wait.</returns>
     private FetchReadResult? ReadIfDue(
@@ -139,8 +140,8 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             result = _reader.Read(scope.Partitions, limits, isFirstRead: false);
             if (result.Bytes == 0)
             {
-                // The offsets may be a gap that compaction has left. An empty response would make the client ask again
-                // at once.
+                // The measured range may be empty because of compaction. Wait again, because an empty response would
+                // make the client fetch again immediately.
                 wait = ComputeNextWait(plan, limits, result, attempt);
             }
         }
@@ -169,15 +170,15 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     {
         var waitTime = attempt.Remaining;
         var endsOnChange = true;
-        // Hurried fetches keep the gathering pause too: a follower that gets thousands of partitions one by one hurries
-        // its fetches thousands of times.
+        // The linger delay (see FetchLinger) applies even when a later request is waiting. A follower that is assigned
+        // thousands of partitions one at a time interrupts its fetch for each of them.
         if (attempt.IsHurried || IsSatisfied(plan, limits, result))
         {
             waitTime = plan.Ready?.Gathering.Left(result, out endsOnChange) ?? TimeSpan.Zero;
         }
 
-        // Wake up early when a throttle may release records, but not during a gathering pause, which ends in a response
-        // anyway.
+        // Wake up early if the replication throttle expires sooner. A linger delay is not shortened, because a response
+        // follows it anyway.
         if (endsOnChange && result.ThrottleTime < waitTime)
         {
             waitTime = result.ThrottleTime;
@@ -212,7 +213,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             }
 
             var woken = WaitForNextAttemptAsync(scope, wait, connection.Closed);
-            // A timeout and a closed connection only end the wait: the next round checks for both.
+            // Suppress timeout and cancellation. The next iteration checks the deadline and the connection itself.
             await woken.ConfigureAwait(
                 ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
@@ -234,9 +235,9 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         var response = new FetchResponse { SessionId = plan.SessionId };
         foreach (var (state, data) in result.Partitions)
         {
-            var isWanted = !plan.Incremental || state.HasUpdate(data);
+            var shouldInclude = !plan.Incremental || state.HasUpdate(data);
             state.MarkSent(data);
-            if (isWanted)
+            if (shouldInclude)
             {
                 AddPartition(response, state, data, limits.Client);
             }

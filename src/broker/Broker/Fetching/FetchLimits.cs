@@ -4,15 +4,16 @@ using Milena.Security;
 
 namespace Milena.Broker.Fetching;
 
+/// <summary>The client, size limits and read options of one fetch.</summary>
 /// <param name="Client">The client's request context. The client sees only what it may read.</param>
 /// <param name="MinBytes">
-/// A fetch that finds less waits for as long as the client lets it. Never above <paramref name="MaxBytes"/>, or every
-/// fetch would wait.
+/// The fetch waits until this many bytes are available, or until its maximum wait time ends. It must not exceed
+/// <paramref name="MaxBytes"/>, or every fetch would wait.
 /// </param>
 /// <param name="MaxBytes">
 /// The limit for all partitions together. The first batch is returned even if it is larger (KIP-74).
 /// </param>
-/// <param name="ReadCommitted">Only what is below the last stable offset.</param>
+/// <param name="ReadCommitted">Whether to return only records below the last stable offset.</param>
 /// <param name="Follower">The fetching follower, which may read the whole log; null for a consumer.</param>
 public readonly record struct FetchLimits(
     RequestContext Client, int MinBytes, int MaxBytes, bool ReadCommitted, FetchingFollower? Follower)
@@ -31,7 +32,7 @@ public readonly record struct FetchLimits(
         init => _anyReplica = value;
     }
 
-    /// <summary>Consumers need a permission for each topic; followers one for all of them.</summary>
+    /// <summary>Authorizes the read. A consumer needs Read on the topic; a follower needs ClusterAction.</summary>
     public bool MayRead(string topic)
     {
         if (Follower is null)
@@ -48,12 +49,12 @@ public readonly record struct FetchLimits(
     /// <summary>The rack of a consumer that wants to be redirected to a replica in that rack; otherwise null.</summary>
     public string? Rack { get; init; }
 
-    /// <summary>The records of local logs are measured, not read.</summary>
+    /// <summary>Whether to compute only the size of the available local records, without reading them.</summary>
     internal bool OnlyMeasures { get; init; }
 
     /// <summary>
-    /// The consumer's quota has lowered <see cref="MaxBytes"/>. It then gets no partial batch, whose bytes would count
-    /// toward the quota twice.
+    /// Whether the consumer's quota has lowered <see cref="MaxBytes"/>. The response then has no partial batch, because
+    /// that batch would be fetched again and charged twice.
     /// </summary>
     internal bool IsLimitedByQuota { get; init; }
 

@@ -1,16 +1,26 @@
 namespace Milena.Broker.Fetching;
 
 /// <summary>
-/// Decides whether a follower's fetch that found little is served at once, or a little later with more records.
+/// Briefly delays small responses to a follower's fetches, so that each response carries more batches.
 /// </summary>
 /// <remarks>
-/// A response costs both nodes about the same for one small batch as for ten. So when batches come from many producers,
-/// responses are sent at most once per pause. A pause gains nothing from a producer that waits for each
-/// acknowledgement: after a few such pauses the next responses are sent at once, twice as many each time. A response
-/// with only a new high watermark waits twice as long, because the next batch usually carries it; that batch is not
-/// delayed. A session has one fetch in flight at a time; a second one could only disturb the timing.
+/// <para>
+/// A response with one small batch costs both nodes about as much as one with ten. Small responses are therefore sent
+/// at most once per pause.
+/// </para>
+/// <para>
+/// A pause is useless if no records arrive during it, as with a producer that waits for each acknowledgement. After
+/// several useless pauses in a row, pauses are skipped for an exponentially growing number of responses.
+/// </para>
+/// <para>
+/// A response with only a new high watermark waits up to two pauses, because the response for the next batch can
+/// usually carry the watermark. The arrival of that batch ends the wait.
+/// </para>
+/// <para>
+/// There is no locking, because a session has one fetch in flight. A concurrent fetch would affect only the timing.
+/// </para>
 /// </remarks>
-/// <param name="pause">The least time between two responses that carry little; zero for none.</param>
+/// <param name="pause">The minimum time between two small responses; zero disables the delay.</param>
 public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
 {
     /// <summary>A response of this many bytes is sent without a pause.</summary>
@@ -25,8 +35,8 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     private const int MaxUselessPauses = 3;
 
     /// <summary>
-    /// The most responses that are sent at once before a pause is tried again. Fewer than one in a hundred is then
-    /// delayed in vain.
+    /// The maximum number of responses that skip the pause before one is tried again. At this limit, fewer than 1% of
+    /// responses are delayed needlessly.
     /// </summary>
     private const int MaxSkippedPauses = 128;
 
@@ -41,7 +51,7 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     /// <summary>Whether a fetch that finds a few records now would wait for more.</summary>
     internal bool WouldPause => _pausesToSkip == 0 && pause - time.GetElapsedTime(_lastResponse) >= TimerResolution;
 
-    /// <param name="found">What the fetch would get.</param>
+    /// <param name="found">The result that would be sent now.</param>
     /// <param name="wakes">True if new data ends the wait.</param>
     /// <returns>How long the fetch should wait for more; zero to respond now.</returns>
     public TimeSpan Left(FetchReadResult found, out bool wakes)
@@ -65,7 +75,7 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
         return remaining;
     }
 
-    /// <summary>Notes that the fetch gets this many bytes.</summary>
+    /// <summary>Records that a response of this size is sent, and updates the backoff.</summary>
     public void OnResponse(long bytes)
     {
         _lastResponse = time.GetTimestamp();

@@ -27,7 +27,7 @@ public sealed class FetchReadResult : IDisposable
 
     public bool HasErrors { get; set; }
 
-    /// <summary>A replica is closer to the consumer, which must learn that at once.</summary>
+    /// <summary>The consumer is redirected to a closer replica, so the response must be sent at once.</summary>
     public bool HasPreferredReplica { get; set; }
 
     /// <summary>

@@ -49,7 +49,7 @@ public sealed class FetchReader(BrokerContext broker)
         return result;
     }
 
-    /// <summary>The local replicas of the partitions. A fetch cannot wait on the other partitions.</summary>
+    /// <summary>The readable local replicas of the partitions. Only these can wake a waiting fetch.</summary>
     public List<Replica> ReplicasOf(IEnumerable<FetchPartitionState> partitions, in FetchLimits limits)
     {
         var replicas = new List<Replica>();

@@ -18,7 +18,7 @@ internal interface IFetchScope : IDisposable
     FetchWait Changed { get; }
 }
 
-/// <summary>A consumer's fetch: all partitions that it names, or its session has.</summary>
+/// <summary>The scope of a fetch that reads every partition of its request or session, as a consumer's does.</summary>
 internal sealed class NamedPartitions(
     IReadOnlyList<FetchPartitionState> partitions, FetchReader reader, FetchLimits limits) : IFetchScope
 {
@@ -60,8 +60,8 @@ internal sealed class NamedPartitions(
 }
 
 /// <summary>
-/// A follower's fetch in a session: the partitions that it names, and those that changed since its last fetch or change
-/// while it waits.
+/// The scope of a fetch in a follower's session. It reads only the partitions that the request lists, and those that
+/// have changed since the previous fetch.
 /// </summary>
 internal sealed class ChangedPartitions(ReadyPartitions ready) : IFetchScope
 {
@@ -85,7 +85,8 @@ internal sealed class ChangedPartitions(ReadyPartitions ready) : IFetchScope
 
     public void Dispose()
     {
-        // Served partitions go last, so that a partition that is far behind does not starve the others in every fetch.
+        // Requeue the partitions that must be read again. Those that just returned records go last, so that a lagging
+        // partition does not starve the others.
         foreach (var partition in _partitions.Where(partition => !partition.IsSettled)
             .OrderBy(partition => partition.IsServed))
         {

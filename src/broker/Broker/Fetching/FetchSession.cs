@@ -34,11 +34,11 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     public PartitionWatcher? Watch { get; set; }
 
     /// <summary>
-    /// In a follower's session: the partition must be read. <see cref="ReadyPartitions"/> owns this property and the
-    /// next one.
+    /// In a follower's session: the partition is queued for reading. Only <see cref="ReadyPartitions"/> sets this.
     /// </summary>
     public bool IsReady { get; set; }
 
+    /// <summary>The partition was removed from the session. Only <see cref="ReadyPartitions"/> sets this.</summary>
     public bool IsForgotten { get; set; }
 
     /// <summary>
@@ -58,15 +58,15 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     public int WithheldBytes { get; set; }
 
     /// <summary>
-    /// The bytes that the last read measured instead of reading them; the maximum value if waiting would not add to
-    /// them.
+    /// The size of the records that the last read only measured; <see cref="int.MaxValue"/> if waiting cannot make the
+    /// result larger.
     /// </summary>
     internal int UnreadBytes { get; set; }
 
     /// <summary>The last measurement, from which the next one continues.</summary>
     internal LogExtent? Extent { get; set; }
 
-    /// <summary>The last read was in a segment that later readable records follow.</summary>
+    /// <summary>The last read was in an older segment, and a later segment has more readable records.</summary>
     public bool HasLaterSegment { get; set; }
 
     /// <summary>
@@ -227,7 +227,7 @@ public sealed class FetchSession(int id, bool usesTopicIds, int? follower, long 
     public void Advance() => NextEpoch = NextEpoch == int.MaxValue ? 1 : NextEpoch + 1;
 
     /// <summary>
-    /// A partition that just had records goes to the end, so that a busy one does not starve the others.
+    /// Moves a partition that just returned records to the end of the order, so that it does not starve the others.
     /// </summary>
     public void ServedRecords(FetchPartitionState partition)
     {

@@ -17,10 +17,10 @@ public readonly record struct FetchPlan(
     bool Incremental,
     ReadyPartitions? Ready = null)
 {
-    public static FetchPlan Reject(ErrorCode error) => new(error, 0, [], Incremental: true);
+    public static FetchPlan Reject(ErrorCode error) => new(error, SessionId: 0, Partitions: [], Incremental: true);
 }
 
-/// <summary>The fetch sessions of this broker: a bounded number.</summary>
+/// <summary>The broker's bounded cache of fetch sessions.</summary>
 /// <remarks>
 /// When all slots are taken, the least recently used session is evicted if it has been idle long enough. A follower may
 /// always evict a consumer's session: without a session, a follower names thousands of partitions in each fetch, and a
@@ -30,7 +30,7 @@ public readonly record struct FetchPlan(
 /// How often all partitions of a follower's session are read, even if no change was reported.
 /// </param>
 /// <param name="gather">
-/// The least time between two responses to a follower that carry little, see <see cref="FetchLinger"/>.
+/// The minimum time between two small responses to a follower. See <see cref="FetchLinger"/>.
 /// </param>
 public sealed class FetchSessions(
     int slots, TimeSpan fullScanInterval, TimeSpan gather, TimeProvider time, Random random)
@@ -41,7 +41,7 @@ public sealed class FetchSessions(
     private static readonly TimeSpan MinIdleToEvict = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// The longest interval between reads of all partitions of a small session. It is far shorter than the allowed lag.
+    /// The upper limit on the full scan interval of a small session. It is far below the maximum replica lag.
     /// </summary>
     private static readonly TimeSpan MaxFullScanInterval = TimeSpan.FromSeconds(1);
 
@@ -69,7 +69,7 @@ public sealed class FetchSessions(
     }
 
     /// <summary>
-    /// Up to this interval, a large session is scanned so rarely that it reads one idle partition per millisecond.
+    /// The upper limit on the full scan interval of a large session, which is one millisecond per partition.
     /// </summary>
     private TimeSpan LargeSessionScanInterval { get; init; }
 
@@ -109,7 +109,7 @@ public sealed class FetchSessions(
             && follower is { } brokerId
             && _sessionIdByFollower.TryGetValue(brokerId, out var previousSessionId))
         {
-            // A follower has one connection, so it has lost the connection of its earlier session.
+            // A follower uses only one connection, so its previous session belongs to a lost connection.
             RemoveSession(previousSessionId);
         }
 
@@ -169,6 +169,7 @@ public sealed class FetchSessions(
         }
 
         session.Advance();
+        // Scan a large session less often: its interval is one millisecond per partition, within the two bounds.
         var scanIntervalMs = Math.Max(
             fullScanInterval.TotalMilliseconds, Math.Min(session.Count, LargeSessionScanInterval.TotalMilliseconds));
         session.MarkAllReady(NowMs, (long)scanIntervalMs);

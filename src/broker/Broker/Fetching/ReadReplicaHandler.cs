@@ -7,8 +7,8 @@ using Milena.Storage;
 namespace Milena.Broker.Fetching;
 
 /// <summary>
-/// Serves this broker's copy of a partition to a broker that repairs its own, whichever of them leads. The API is
-/// Milena's own.
+/// Handles ReadReplica, a Milena-specific API. Another broker uses it to repair its log from this broker's replica,
+/// regardless of which broker is the leader.
 /// </summary>
 public sealed class ReadReplicaHandler(BrokerContext broker) : GuardedApiHandler<ReadReplicaRequest>(
     ApiKey.ReadReplica, new(0, 0), [new(Operation.ClusterAction, ResourceType.Cluster)])
@@ -53,7 +53,8 @@ public sealed class ReadReplicaHandler(BrokerContext broker) : GuardedApiHandler
             response.Batches = slice?.ToArray() ?? [];
         }
 
-        // After the records: the cleaner raises the purged offset before it removes anything.
+        // Read the purged offset after the records. The cleaner raises it before removing anything, so it then accounts
+        // for all records that were purged from the data above.
         response.PurgedOffset = log.PurgedOffset;
         response.LogStartOffset = log.LogStartOffset;
         response.LogEndOffset = log.LogEndOffset;

@@ -13,8 +13,8 @@ namespace Milena.Broker.Fetching;
 /// </param>
 internal readonly record struct ReadBudget(int MaxBytes, bool AtLeastOneBatch);
 
-/// <summary>One read of one replica, for a client that may read it. It fills in <paramref name="data"/>.</summary>
-/// <remarks>A struct, because there is one for every partition of every fetch.</remarks>
+/// <summary>Reads one replica into <paramref name="data"/>, for a client that is already authorized.</summary>
+/// <remarks>A struct, to avoid an allocation for every partition of every fetch.</remarks>
 /// <param name="isInSync">True for a follower in the ISR.</param>
 internal readonly struct ReplicaReader(
     BrokerContext broker,
@@ -67,8 +67,8 @@ internal readonly struct ReplicaReader(
             && ReadOnlyTopics.CanWaitBeyondLogEnd(
                 broker.Image, replica.Id.TopicId, checksEpochs: state.CurrentLeaderEpoch >= 0))
         {
-            // A consumer that has moved here may be ahead of the mirror. It waits, because OFFSET_OUT_OF_RANGE would
-            // reset its offset.
+            // A consumer that migrated from the source cluster may be ahead of this mirror. Return no records and let it
+            // wait, because OFFSET_OUT_OF_RANGE would make it reset its offset.
             return ErrorCode.None;
         }
 
@@ -91,8 +91,8 @@ internal readonly struct ReplicaReader(
             return ErrorCode.None;
         }
 
-        // Do not throttle a follower that has all committed records: it may be in the ISR before the metadata says so,
-        // and the high watermark waits for it.
+        // Throttle only followers that lack committed records. A caught-up follower may already count as in sync before
+        // the metadata shows it, and throttling it would hold back the high watermark.
         if (!IsConsumer && !isInSync && state.FetchOffset < _highWatermark)
         {
             state.ThrottleTime = broker.Replicas.LeaderThrottle.PauseOf(replica.TopicPartition);
@@ -107,8 +107,9 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// A follower that waits for disk space redirects consumers only if it has left the ISR. While it is in sync, it
-    /// lacks no committed records, and the leader would send the consumer back.
+    /// Whether this follower, which has stopped replicating for lack of disk space, must send a consumer to the leader.
+    /// It does so only after leaving the ISR. Until then it has all committed records, and the leader would redirect
+    /// the consumer straight back.
     /// </summary>
     private bool MustRedirectForDiskSpace()
     {
@@ -138,8 +139,8 @@ internal readonly struct ReplicaReader(
             return null;
         }
 
-        // Only damage gives a follower's batch an epoch that has not begun yet. An unknown epoch in the response would
-        // not make it truncate.
+        // A last fetched epoch above the current leader epoch means that the follower's log is corrupt. Look up the
+        // latest local epoch instead, because an "unknown epoch" response would not make the follower truncate.
         var isFutureEpoch = !IsConsumer
             && state.CurrentLeaderEpoch >= 0
             && state.LastFetchedEpoch > state.CurrentLeaderEpoch;
@@ -163,7 +164,8 @@ internal readonly struct ReplicaReader(
     /// the fetch is woken when they arrive.
     /// </summary>
     /// <returns>
-    /// Null if no record precedes the local log. <paramref name="offset"/> has then moved to the local log start.
+    /// Null if the tiered storage has no records between <paramref name="offset"/> and the local log start. The offset
+    /// is then advanced to the local log start.
     /// </returns>
     private ErrorCode? ReadTier(ref long offset)
     {
@@ -250,8 +252,8 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// Reports the fetch offset of a follower whose log is a prefix of the local log: it proved that with the epoch of
-    /// its last batch, or it has no batch at or after the local log start.
+    /// Reports a follower's fetch offset to the replica, if the follower's log is known to be a prefix of the local log.
+    /// That holds if its last fetched epoch passed the divergence check, or if it ends at or before the local log start.
     /// </summary>
     private void ReportFollowerPosition()
     {
@@ -263,7 +265,7 @@ internal readonly struct ReplicaReader(
         var isPrefixOfLocalLog = state.LastFetchedEpoch >= 0 || state.FetchOffset <= _log.LogStartOffset;
         if (isPrefixOfLocalLog)
         {
-            // Pass the leader epoch that was checked: the result is void if the replica has left that epoch meanwhile.
+            // Include the leader epoch, so that the replica can ignore this report if its epoch has since changed.
             replica.Actor.Tell(
                 new ReplicaActor.FollowerFetched(
                     follower.BrokerId,
@@ -385,9 +387,9 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// Notes whether a follower's session may skip the partition until it changes. An out-of-sync follower is never
-    /// settled: it may become eligible for the ISR without any event on this partition, when its broker is unfenced or
-    /// a rejection expires.
+    /// Marks the partition as settled if the follower's session may skip it until it changes. For an out-of-sync
+    /// follower it is never settled, because the follower can become eligible for the ISR without any change in the
+    /// partition: its broker may be unfenced, or an earlier rejection may expire.
     /// </summary>
     private void UpdateSettledState(long end)
     {
@@ -397,9 +399,9 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// The error for a damaged batch. Clients retry KAFKA_STORAGE_ERROR, while the log is checked or another replica
-    /// takes over. Only the last copy returns CORRUPT_MESSAGE, and names the end of the damage in a field that Kafka's
-    /// consumers ignore.
+    /// Chooses the error for a corrupt batch. Normally it is KAFKA_STORAGE_ERROR, which clients retry while the log is
+    /// checked or another replica takes over. If this is the only replica, it is CORRUPT_MESSAGE. The end of the corrupt
+    /// range is then sent in <c>SnapshotId</c>, which Kafka's consumers ignore.
     /// </summary>
     private ErrorCode RejectDamaged(long offset)
     {
@@ -418,8 +420,8 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// Reports to a follower up to which offset tombstones are removed, in a field that Kafka uses only for the
-    /// metadata log.
+    /// Sends a follower the offset up to which compaction has removed tombstones. It reuses <c>SnapshotId</c>, a field
+    /// that Kafka uses only for the metadata log.
     /// </summary>
     private void AddPurgedOffset(Log log)
     {

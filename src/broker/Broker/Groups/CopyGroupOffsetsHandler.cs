@@ -7,7 +7,8 @@ using Milena.Security;
 namespace Milena.Broker.Groups;
 
 /// <summary>
-/// Reads and sets the offsets of groups for a mirror, with the rights that a commit takes. The API is Milena's own.
+/// Handles CopyGroupOffsets, a Milena-specific API with which a mirror reads and sets group offsets. It requires the
+/// same permissions as an offset commit.
 /// </summary>
 public sealed class CopyGroupOffsetsHandler(BrokerContext broker, GroupRouting routing)
     : ApiHandler<CopyGroupOffsetsRequest>(

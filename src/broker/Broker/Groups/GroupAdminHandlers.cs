@@ -88,7 +88,7 @@ public sealed class DeleteGroupsHandler(GroupRouting routing) : ApiHandler<Delet
     }
 }
 
-/// <summary>Deletes committed offsets of topics that exist; the others get an error from this handler.</summary>
+/// <summary>Deletes committed offsets. Unknown partitions are rejected without involving the coordinator.</summary>
 public sealed class OffsetDeleteHandler(BrokerContext broker, GroupRouting routing)
     : GuardedApiHandler<OffsetDeleteRequest>(
         ApiKey.OffsetDelete,

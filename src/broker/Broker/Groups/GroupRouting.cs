@@ -67,9 +67,9 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
     /// Splits a request for several groups by coordinator partition, sends all parts at once, and collects each group's
     /// result.
     /// </summary>
-    /// <param name="requestFor">The request for some of the groups.</param>
-    /// <param name="partsOf">The parts of a response.</param>
-    /// <param name="failed">The part of a group whose coordinator cannot respond.</param>
+    /// <param name="requestFor">Creates the request for the groups of one coordinator.</param>
+    /// <param name="partsOf">Extracts the per-group results from a response.</param>
+    /// <param name="failed">Creates the error result for a group whose coordinator cannot respond.</param>
     public async Task<List<TPart>> ScatterAsync<TKey, TResponse, TPart>(
         RequestContext context,
         IEnumerable<TKey> keys,
@@ -111,7 +111,7 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
     }
 
     /// <summary>
-    /// Asks the coordinators about the groups that the client may describe. The errors for the other groups come first.
+    /// Describes groups through their coordinators. The result begins with the errors for unauthorized groups.
     /// </summary>
     public async Task<List<TGroup>> DescribeAsync<TResponse, TGroup>(
         RequestContext context,
@@ -143,8 +143,8 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
     }
 }
 
-/// <summary>A request about one group that its coordinator serves as a whole.</summary>
-/// <param name="failed">The response when the coordinator cannot give one.</param>
+/// <summary>Handles a request about a single group by forwarding it to the group's coordinator.</summary>
+/// <param name="failed">Creates an error response from the request, its version and the error code.</param>
 /// <param name="check">Validates a request before its group is looked up.</param>
 public sealed class OneGroupHandler<TRequest>(
     ApiKey key,

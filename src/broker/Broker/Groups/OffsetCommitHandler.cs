@@ -6,11 +6,12 @@ using Milena.Security;
 
 namespace Milena.Broker.Groups;
 
-/// <summary>Commits offsets of the partitions that exist; the others get an error from this handler.</summary>
+/// <summary>Commits offsets. Unknown partitions are rejected without involving the coordinator.</summary>
 /// <remarks>
-/// A name may belong to a new topic that this broker has not seen yet, and the offset would then be purged with the
-/// former topic. So a commit by name from outside the group is confirmed only against the controller's latest metadata.
-/// Members have fetched their offsets first, which brings the broker up to date.
+/// If a topic was recreated and this broker's metadata is stale, its name resolves to the old topic id, and the offset
+/// would be purged with the old topic. A commit by name from a non-member therefore succeeds only after the ids have
+/// been verified against the controller's latest metadata. Members need no such check: they fetch their offsets first,
+/// which updates the broker's metadata.
 /// </remarks>
 public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routing)
     : GuardedApiHandler<OffsetCommitRequest>(
@@ -44,7 +45,7 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
             RetentionTimeMs = request.RetentionTimeMs,
             Topics = resolvedTopics,
         };
-        // The commit takes its place in the coordinator's mailbox before anything is awaited.
+        // Send the commit before the first await, so that commits reach the coordinator in request order.
         var commit = routing.RequestAsync(context, request.GroupId, forwarded);
         var areTopicIdsCurrent = true;
         var isFromOutsideGroup = request.GenerationIdOrMemberEpoch < 0;
@@ -92,8 +93,8 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
     }
 
     /// <summary>
-    /// Fills in name and id of a topic that exists; what does not exist, or the client may not read, gets its error at
-    /// once.
+    /// Fills in the topic's name and id, and adds it to <paramref name="resolvedTopics"/>. Unknown or unauthorized
+    /// topics and partitions are added to <paramref name="response"/> as errors instead.
     /// </summary>
     private void ResolveTopic(
         RequestContext context,

@@ -93,8 +93,8 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>
-    /// The coordinator is unavailable when an earlier commit has failed. Older consumers throw on that error, but retry
-    /// after NOT_COORDINATOR.
+    /// Maps COORDINATOR_NOT_AVAILABLE, which can follow a failed commit, to NOT_COORDINATOR. Older consumers throw on
+    /// the first error but retry on the second.
     /// </summary>
     private static ErrorCode ToRetriableError(ErrorCode error) =>
         error == ErrorCode.CoordinatorNotAvailable ? ErrorCode.NotCoordinator : error;
@@ -125,8 +125,8 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>
-    /// Removes the groups whose offsets have yet to come from a mirror's source, and returns their errors. Consumers
-    /// name their partitions; tools that ask for all offsets of a group never wait.
+    /// Removes the groups whose offsets are still being copied from a mirror's source, and returns their errors. This
+    /// affects only requests that list partitions, as consumers do, and not tools that request all offsets of a group.
     /// </summary>
     private async ValueTask<IEnumerable<OffsetFetchResponse.OffsetFetchResponseGroup>> TakeGroupsAwaitingMirrorAsync(
         MetadataImage image, List<OffsetFetchRequest.OffsetFetchRequestGroup> groups)
@@ -150,8 +150,8 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>
-    /// Gives offsets in a topic that follows a mirror's source the present leader epoch. A consumer that waits beyond
-    /// the end then notices a forced cutover, and continues at that end.
+    /// For a mirrored topic, adds the current leader epoch to committed offsets that have none. With the epoch, a
+    /// consumer that waits beyond the log end can detect a forced cutover and resume at the log end.
     /// </summary>
     private static void AddLeaderEpochs(MetadataImage image, OffsetFetchResponse.OffsetFetchResponseTopics topic)
     {

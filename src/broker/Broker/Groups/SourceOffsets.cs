@@ -3,10 +3,10 @@ using Milena.Model;
 
 namespace Milena.Broker.Groups;
 
-/// <summary>Brings a group's offsets from the source of a mirror at the moment when a consumer needs them.</summary>
+/// <summary>Copies a group's offsets from a mirror's source cluster on demand, when a consumer requests them.</summary>
 public interface ISourceOffsets
 {
-    /// <summary>Returns within seconds, and never faults.</summary>
+    /// <summary>Refreshes the group's offsets. The task completes within seconds and never faults.</summary>
     /// <param name="partitions">Partitions of the mirror's topics.</param>
     /// <returns>False if the consumer has to ask again.</returns>
     Task<bool> TryRefreshAsync(string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions);

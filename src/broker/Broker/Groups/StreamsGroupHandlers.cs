@@ -31,7 +31,8 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
     protected override async ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, StreamsGroupHeartbeatRequest request)
     {
-        // An earlier version would skip the group's records, and take its offsets for those of a group without members.
+        // Require the feature level, because an older broker would skip the streams group's records and treat the group
+        // as having no members.
         if (!Features.HasStreamsGroups(broker.Image))
         {
             return CreateErrorResponse(

@@ -12,7 +12,7 @@ namespace Milena.Broker.Handlers;
 /// </summary>
 public sealed partial class ApiVersionsHandler(BrokerContext broker, Func<IEnumerable<ApiInfo>> served)
     : ApiHandler<ApiVersionsRequest>(
-        ApiKey.ApiVersions, new(0, 4), [])
+        ApiKey.ApiVersions, new(0, 4), permissions: [])
 {
     /// <summary>
     /// Produce is advertised from version 0, although no client sends 0 to 2: librdkafka switches compression off

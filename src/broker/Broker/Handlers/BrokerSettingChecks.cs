@@ -13,12 +13,12 @@ namespace Milena.Broker.Handlers;
 /// configuration nor its free ports.
 /// </summary>
 /// <remarks>
-/// Another broker's listeners may only be reset to its static configuration. That much is allowed because the broker
-/// may be gone for good.
+/// A listener change must be sent to the affected broker. The exception is a reset to the static configuration, which
+/// any broker forwards, because the affected broker may be permanently down.
 /// </remarks>
 internal static class BrokerSettingChecks
 {
-    /// <returns>The reason for a rejection; null if the controller may decide.</returns>
+    /// <returns>An error message, or null if the change may be forwarded to the controller.</returns>
     public static string? Check(
         BrokerContext broker, RequestContext context, IncrementalAlterConfigsRequest.AlterConfigsResource resource)
     {
@@ -30,7 +30,7 @@ internal static class BrokerSettingChecks
                 image, new IncrementalAlterConfigsRequest { Resources = [resource] }, controller);
     }
 
-    /// <returns>The reason for a rejection; null if the controller may decide.</returns>
+    /// <returns>An error message, or null if the change may be forwarded to the controller.</returns>
     public static string? Check(
         BrokerContext broker, RequestContext context, AlterConfigsRequest.AlterConfigsResource resource)
     {
@@ -41,7 +41,7 @@ internal static class BrokerSettingChecks
             AlterConfigsDecision.Decide(image, new AlterConfigsRequest { Resources = [resource] }, controller);
     }
 
-    /// <param name="decide">What the controller would decide.</param>
+    /// <param name="decide">Runs the controller's logic locally as a dry run, to get the resulting records.</param>
     private static string? ValidateChange(
         BrokerContext broker,
         RequestContext context,

@@ -5,7 +5,7 @@ using Milena.Security;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Describes the brokers (KIP-700), the fenced ones too where they are asked for (KIP-1073).</summary>
+/// <summary>Describes the brokers (KIP-700), including fenced brokers on request (KIP-1073).</summary>
 public sealed class DescribeClusterHandler(BrokerContext broker) : ApiHandler<DescribeClusterRequest>(
     ApiKey.DescribeCluster, new(0, 2), [new(Operation.Describe, ResourceType.Cluster)])
 {
@@ -92,7 +92,7 @@ public sealed class DescribeTopicPartitionsHandler(BrokerContext broker) : ApiHa
             var error = context.Check(Operation.Describe, Resource.Topic(name));
             if (error != ErrorCode.None)
             {
-                // The same response for a topic that does not exist: the client must not learn whether it does.
+                // Return the same error whether or not the topic exists, so that its existence is not revealed.
                 rejected.Add(new() { Name = name, ErrorCode = error });
                 continue;
             }

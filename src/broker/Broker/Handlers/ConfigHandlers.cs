@@ -42,15 +42,11 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             ResourceName = resource.ResourceName,
         };
 
-        // Sinks need a topic's forks to tell records apart, and producers of schedules need its target. Such clients
-        // may lack DescribeConfigs, so Describe is enough for these two settings.
-        var isForClients =
-            resource is
-            {
-                ResourceType: (sbyte)ConfigResourceType.Topic, ConfigurationKeys: [TopicForks.Setting
-                or Schedules.TargetSetting]
-            };
-        var operation = isForClients ? Operation.Describe : Operation.DescribeConfigs;
+        // Sink connectors read a topic's fork history (see TopicForks), and producers of delayed records read its
+        // schedule target. These clients may lack DescribeConfigs, so Describe suffices to request one of the two.
+        var isTopic = resource.ResourceType == (sbyte)ConfigResourceType.Topic;
+        var requestsClientSetting = resource.ConfigurationKeys is [TopicForks.Setting or Schedules.TargetSetting];
+        var operation = isTopic && requestsClientSetting ? Operation.Describe : Operation.DescribeConfigs;
         var rejection = context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
         {
@@ -157,7 +153,9 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             .Where(DynamicBrokerSettings.IsTemporary)
             .Select(name => DynamicBrokerSettings.Find(name)!);
 
-    /// <summary>Reported only to clients that ask for it by name, like all defaults that Kafka does not have.</summary>
+    /// <summary>
+    /// Describes the former tiered storage, if any. Its source is Default, so it is returned only if requested by name.
+    /// </summary>
     private static IEnumerable<ResolvedConfig> DescribeLeftTierStore(BrokerContext broker)
     {
         if (broker.LeftTierStore() is not { } location)
@@ -165,13 +163,13 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             return [];
         }
 
-        var definition = new SettingDefinition(LeftTierStore.Setting, SettingType.String, null, "", []);
+        var definition = new SettingDefinition(LeftTierStore.Setting, SettingType.String, Default: null, Valid: "", BrokerSynonyms: []);
         return [new ResolvedConfig(definition, location, ConfigSource.Default, [])];
     }
 
-    /// <summary>A setting that only a later version knows is reported as a secret, which it may be.</summary>
+    /// <summary>An unknown setting, written by a newer version, is treated as a password in case it is one.</summary>
     private static ResolvedConfig ResolveClusterDefault(string name, string value) => new(
-        DynamicBrokerSettings.Find(name) ?? new SettingDefinition(name, SettingType.Password, null, "", []),
+        DynamicBrokerSettings.Find(name) ?? new SettingDefinition(name, SettingType.Password, Default: null, Valid: "", BrokerSynonyms: []),
         value,
         ConfigSource.DynamicDefaultBroker,
         [new ConfigSynonym(name, value, ConfigSource.DynamicDefaultBroker)]);
@@ -208,7 +206,8 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         definition.IsSensitive || value is null ? null : definition.Spell(value);
 
     /// <summary>
-    /// If a value has no effect, the text says only that: <c>milena config set</c> takes its beginning for a warning.
+    /// Returns a setting's description or, if the setting has no effect, only the reason for that.
+    /// <c>milena config set</c> recognizes the start of the reason and shows it as a warning.
     /// </summary>
     private static string? FindDocumentation(ResolvedConfig config, ConfigResourceType type)
     {
@@ -315,7 +314,7 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
         };
         if (forwarded.Resources.Count == 0)
         {
-            // Log levels must change without a controller too: its absence may be what the operator looks into.
+            // Skip the controller, so that an operator can change log levels while diagnosing a controller outage.
             return new IncrementalAlterConfigsResponse { Responses = CordonChecks.Merge(localResults, []) };
         }
 
@@ -325,7 +324,7 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
         return new IncrementalAlterConfigsResponse { Responses = CordonChecks.Merge(localResults, forwardedResults) };
     }
 
-    /// <returns>Null if the controller decides.</returns>
+    /// <returns>The result, or null if the resource must be forwarded to the controller.</returns>
     private IncrementalAlterConfigsResponse.AlterConfigsResourceResponse? RespondLocally(
         RequestContext context, IncrementalAlterConfigsRequest.AlterConfigsResource resource, bool validateOnly)
     {
@@ -383,7 +382,7 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
         return new AlterConfigsResponse { Responses = CordonChecks.Merge(rejected, forwardedResults) };
     }
 
-    /// <returns>Null if the controller decides.</returns>
+    /// <returns>An error result, or null if the resource may be forwarded to the controller.</returns>
     private AlterConfigsResponse.AlterConfigsResourceResponse? ValidateResource(
         RequestContext context, AlterConfigsRequest.AlterConfigsResource resource)
     {

@@ -9,8 +9,8 @@ namespace Milena.Broker.Handlers;
 /// paths.
 /// </summary>
 /// <remarks>
-/// A broker validates its own paths. For another broker, which may be gone for good, it forwards only changes that
-/// uncordon.
+/// A broker can validate only its own paths. For another broker, it forwards only changes that uncordon directories.
+/// Those are allowed because the other broker may be permanently down.
 /// </remarks>
 internal static class CordonChecks
 {
@@ -19,7 +19,7 @@ internal static class CordonChecks
     public const sbyte Append = 2;
 
     /// <param name="given">The value in the request; null if there is none.</param>
-    /// <returns>The reason for a rejection; null if the controller may decide.</returns>
+    /// <returns>An error message, or null if the change may be forwarded to the controller.</returns>
     public static string? Validate(BrokerContext broker, sbyte type, string resource, sbyte operation, string? given)
     {
         var targetsOneBroker = (ConfigResourceType)type == ConfigResourceType.Broker && resource.Length > 0;
@@ -47,7 +47,8 @@ internal static class CordonChecks
     }
 
     /// <summary>Merges this broker's own responses and the controller's, in the order of the request.</summary>
-    /// <param name="rejected">One for each resource, null where the controller responded.</param>
+    /// <param name="rejected">The local result for each resource; null if the resource was forwarded.</param>
+    /// <param name="responded">The controller's results for the forwarded resources.</param>
     public static List<T> Merge<T>(IReadOnlyList<T?> rejected, IEnumerable<T> responded)
         where T : class
     {

@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>A handler of requests that need a permission on the cluster, and that the controller decides.</summary>
+/// <summary>Checks a cluster permission, and then forwards the request to the controller.</summary>
 public abstract class ForwardingHandler<TRequest>(
     BrokerContext broker, ApiKey key, VersionRange versions, IReadOnlyList<Permission> permissions)
     : GuardedApiHandler<TRequest>(key, versions, permissions)
@@ -20,9 +20,9 @@ public abstract class ForwardingHandler<TRequest>(
     protected override IResponseMessage Reject(TRequest request, short version, ErrorCode error) =>
         Failed(request, error, RequestAuthorization.Explain(error));
 
-    /// <summary>Zero stands for the broker's <c>request.timeout.ms</c>.</summary>
+    /// <summary>How long to wait for the controller. Zero means the broker's <c>request.timeout.ms</c>.</summary>
     protected virtual int TimeoutMsOf(TRequest request) => 0;
 
-    /// <summary>The response that fails the whole request.</summary>
+    /// <summary>Creates a response that fails the whole request.</summary>
     protected abstract IResponseMessage Failed(TRequest request, ErrorCode error, string? message);
 }

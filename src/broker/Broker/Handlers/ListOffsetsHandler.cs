@@ -13,6 +13,7 @@ namespace Milena.Broker.Handlers;
 public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOffsetsRequest>(
     ApiKey.ListOffsets, new(1, 11), [new(Operation.Describe, ResourceType.Topic)])
 {
+    // Kafka's special timestamp values, which request a particular offset instead of a search by time.
     internal const long Latest = -1;
     internal const long Earliest = -2;
     internal const long MaxTimestamp = -3;
@@ -53,6 +54,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                 else if (topicResponse.Partitions.TrueForAll(
                     result => result.PartitionIndex != partition.PartitionIndex))
                 {
+                    // A partition that is requested more than once gets a single error.
                     topicResponse.Partitions.Add(
                         new() { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.InvalidRequest });
                 }
@@ -78,7 +80,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
             .ToHashSet();
 
     /// <param name="tieredLookups">
-    /// Collects the lookups in the tiered storage that must still complete the response.
+    /// Receives the tiered storage lookups that the caller must run to complete the response.
     /// </param>
     private ListOffsetsResponse.ListOffsetsPartitionResponse LookUpPartition(
         ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition partition, short version,
@@ -126,7 +128,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     }
 
     /// <param name="replica">
-    /// Null where the response is an error that has nothing to do with what the partition holds.
+    /// The local leader replica; null if the request failed before the log was searched.
     /// </param>
     private ListOffsetsResponse.ListOffsetsPartitionResponse FindLocalOffset(
         ListOffsetsRequest request,
@@ -175,13 +177,13 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                 response.LeaderEpoch = epochs.EpochOf(start) ?? -1;
                 break;
             case LatestTiered or EarliestPendingUpload:
-                // Where nothing is tiered, the response for both is "no such offset".
+                // Leave the default, "no such offset". For a tiered topic, the tiered lookup fills in the offset.
                 break;
             default:
                 var found = partition.Timestamp == MaxTimestamp
                     ? log.FindMaxTimestamp()
                     : log.FindByTimestamp(partition.Timestamp, end);
-                // An offset that consumers may not read yet does not exist for them yet.
+                // An offset at or beyond the readable end counts as not found.
                 if (found.IsFound && found.Offset < end)
                 {
                     response.Offset = found.Offset;
@@ -239,7 +241,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
 }
 
 /// <summary>
-/// Where a leader epoch ended in a partition: clients and followers truncate by it (KIP-101, KIP-320).
+/// Returns the end offset of a leader epoch. Followers and clients use it to detect truncation (KIP-101, KIP-320).
 /// </summary>
 public sealed class OffsetForLeaderEpochHandler(BrokerContext broker) : ApiHandler<OffsetForLeaderEpochRequest>(
     ApiKey.OffsetForLeaderEpoch,

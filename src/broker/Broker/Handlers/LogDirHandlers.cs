@@ -80,13 +80,13 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
 
     private IEnumerable<(TopicPartition Partition, DescribeLogDirsResponse.DescribeLogDirsPartition Described)> DescribeFutureLogs(LogDirectory directory) =>
         from future in directory.Futures
-        let present = broker.Replicas.Find(future.Key)
-        where present is not null
+        let currentReplica = broker.Replicas.Find(future.Key)
+        where currentReplica is not null
         select (future.Key, new DescribeLogDirsResponse.DescribeLogDirsPartition
         {
             PartitionIndex = future.Key.Partition,
             PartitionSize = future.Value.SizeInBytes,
-            OffsetLag = new LogCopy(present.Log, future.Value).Lag,
+            OffsetLag = new LogCopy(currentReplica.Log, future.Value).Lag,
             IsFutureKey = true,
         });
 }

@@ -8,7 +8,7 @@ using Milena.Settings;
 namespace Milena.Broker.Handlers;
 
 /// <summary>
-/// This broker's log levels as a resource with settings (KIP-412). They are not stored, and end with the process.
+/// Exposes this broker's log levels as a config resource (KIP-412). Changes are not persisted across restarts.
 /// </summary>
 internal static class LoggerConfigs
 {
@@ -38,7 +38,7 @@ internal static class LoggerConfigs
     {
         foreach (var (name, logger) in levels.All)
         {
-            var definition = new SettingDefinition(name, SettingType.String, null, "", []);
+            var definition = new SettingDefinition(name, SettingType.String, Default: null, Valid: "", BrokerSynonyms: []);
             yield return new ResolvedConfig(
                 definition, LevelNames[(int)logger.Level], ConfigSource.DynamicBrokerLogger, []);
         }

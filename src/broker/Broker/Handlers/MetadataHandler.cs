@@ -38,7 +38,7 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
             };
         }
 
-        // Version 0 knows no null list: there an empty one asks for all topics, later it asks for none.
+        // In version 0, an empty list requests all topics. In later versions, null requests all and empty requests none.
         var isLegacyWildcard = context.ApiVersion == 0 && request.Topics is [];
         var wantsAll = request.Topics is null || isLegacyWildcard;
         var creationErrors = wantsAll ? NoErrors : await CreateMissingTopicsAsync(context, request);
@@ -54,8 +54,8 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
             ClusterId = broker.ClusterId,
             ControllerId = image.Brokers.Values.FirstOrDefault(registration => !registration.Fenced)?.Id ?? -1,
         };
-        // If one response both replaces a leader and omits its broker, librdkafka 2.16 forgets the new leader for up to
-        // a second.
+        // Keep listing a leader that has just failed, even if it is fenced. If one response both replaces a leader and
+        // omits its broker, librdkafka 2.16 forgets the new leader for up to a second.
         var listedBrokers = image.Brokers.Values.Where(
             registration => !registration.Fenced || outages.Any(outage => outage.Leader == registration.Id));
         foreach (var registration in listedBrokers)
@@ -93,10 +93,10 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
     private static bool IsRequestedById(MetadataRequest.MetadataRequestTopic topic) =>
         topic.TopicId != Guid.Empty || topic.Name is null;
 
-    /// <summary>Waits briefly while a requested topic has a leader that this broker has just lost.</summary>
+    /// <summary>Briefly delays the response while a broker that has just failed still leads a requested topic.</summary>
     /// <remarks>
-    /// A client asks as soon as it loses a leader. If the response still names that leader, librdkafka waits for up to
-    /// a second.
+    /// A client refreshes its metadata as soon as it loses its connection to a leader. If the response still names that
+    /// leader, librdkafka waits for up to a second before it tries again.
     /// </remarks>
     private async Task WaitForFailoverAsync(LeaderOutage outage, List<MetadataRequest.MetadataRequestTopic> topics)
     {

@@ -4,10 +4,10 @@ using Milena.Storage;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Where a leader epoch ends for a consumer that may have got it from the source of a mirror.</summary>
+/// <summary>Finds the end of a leader epoch for a consumer whose epoch may come from a mirror's source cluster.</summary>
 /// <remarks>
-/// The log does not have the source's epochs. Its own response would send such a consumer to the log's start, or make
-/// it reset its offset.
+/// The local log does not contain the source's epochs. A normal lookup would send such a consumer back to the start of
+/// the log, or make it reset its offset.
 /// </remarks>
 internal static class MirroredEpochs
 {
@@ -16,7 +16,8 @@ internal static class MirroredEpochs
         var currentEpoch = replica.Leadership.Epoch;
         if (epoch >= 0 && ReadOnlyTopics.MayGrowFromSource(image, replica.Id.TopicId))
         {
-            // The log is a prefix of the source's, so a consumer that is ahead of it waits.
+            // The local log is a prefix of the source's log. Report no end, so that a consumer that is ahead waits
+            // instead of truncating.
             return new EpochEnd(epoch, long.MaxValue);
         }
 

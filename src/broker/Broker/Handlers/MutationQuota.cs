@@ -17,8 +17,8 @@ internal sealed class MutationQuota(BrokerContext broker, RequestContext context
     private readonly Dictionary<string, long> _chargedPartitionsByTopic = [];
     private bool _mustThrottle;
 
-    /// <summary>Charges the topics of a list, and takes out those for which the client has no quota left.</summary>
-    /// <returns>What was taken out.</returns>
+    /// <summary>Charges each topic to the quota, and removes from the list the topics that exceed it.</summary>
+    /// <returns>The removed topics.</returns>
     public List<T> TakeExceeding<T>(List<T> topics, Func<T, string> nameOf, Func<T, int> partitionsOf)
     {
         if (!broker.MutationQuotas.AreSet)
@@ -32,8 +32,8 @@ internal sealed class MutationQuota(BrokerContext broker, RequestContext context
     }
 
     /// <summary>
-    /// Gives back the charge for a topic that the controller has refused. Without its response, the change may have
-    /// happened.
+    /// Refunds the charge for a topic that the controller has rejected. There is no refund after a timeout or a
+    /// controller change, because the request may have taken effect.
     /// </summary>
     public void RefundIfRefused(string topic, ErrorCode result)
     {

@@ -92,11 +92,14 @@ public sealed class RemoveRaftVoterHandler(ReplicatedMetadataLog quorum) : Guard
 /// </remarks>
 internal static class QuorumCalls
 {
-    /// <summary>Longer than the leader takes for a change of the voters, whatever the client allows it.</summary>
+    /// <summary>Exceeds the leader's own time limit for a voter change, regardless of the client's timeout.</summary>
     public static readonly TimeSpan ChangeTimeout = TimeSpan.FromMilliseconds(new QuorumSettings().VoterChangeMaxMs)
         + TimeSpan.FromSeconds(2);
 
-    /// <returns>The error applies if there is no response, or if the responding node is not the leader.</returns>
+    /// <returns>
+    /// The response, if any, and a fallback error. Callers use the error only if the response is null or reports
+    /// NOT_LEADER_OR_FOLLOWER.
+    /// </returns>
     public static async Task<(TResponse? Response, ErrorCode Error)> RequestAsync<TResponse>(
         ReplicatedMetadataLog quorum, IRequestMessage<TResponse> request, TimeSpan timeout)
         where TResponse : class, IResponseMessage

@@ -18,11 +18,12 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
 {
     private const long UnknownOffset = -1;
 
+    /// <summary>The deadlines for the three phases of a deletion.</summary>
     /// <param name="Local">
-    /// For the leader's own deletion. The request's timeout does not limit that, as in Kafka.
+    /// Limits the deletion on the leader. As in Kafka, a short request timeout does not cut this phase short.
     /// </param>
-    /// <param name="Followers">The request's timeout.</param>
-    /// <param name="Store">For the tiered storage.</param>
+    /// <param name="Followers">Limits the wait for the followers to the request's timeout.</param>
+    /// <param name="Store">Limits the deletion in the tiered storage.</param>
     private readonly record struct Timeouts(
         CancellationToken Local, CancellationToken Followers, CancellationToken Store);
 
@@ -31,14 +32,14 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
     {
         using var requestTimeout =
             new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Max(1, request.TimeoutMs)), broker.Time);
-        using var followers = CancellationTokenSource.CreateLinkedTokenSource(
+        using var followersCancellation = CancellationTokenSource.CreateLinkedTokenSource(
             requestTimeout.Token, context.Connection.Closed);
         var localMs = Math.Max(1, Math.Max(request.TimeoutMs, broker.Settings.GetInt("request.timeout.ms")));
         using var localTimeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(localMs), broker.Time);
-        using var local = CancellationTokenSource.CreateLinkedTokenSource(
+        using var localCancellation = CancellationTokenSource.CreateLinkedTokenSource(
             localTimeout.Token, context.Connection.Closed);
-        var storeToken = request.TimeoutMs > 0 ? followers.Token : local.Token;
-        var timeouts = new Timeouts(local.Token, followers.Token, storeToken);
+        var storeToken = request.TimeoutMs > 0 ? followersCancellation.Token : localCancellation.Token;
+        var timeouts = new Timeouts(localCancellation.Token, followersCancellation.Token, storeToken);
         var response = new DeleteRecordsResponse();
         foreach (var topic in request.Topics)
         {
@@ -128,7 +129,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
     private async Task<(ErrorCode Error, long LowWatermark)> DeleteOnAllReplicasAsync(
         Replica replica, long offset, Timeouts timeouts)
     {
-        bool IsAwaited(int brokerId) => IsReplicaAvailable(replica.TopicPartition, brokerId);
+        bool ShouldWaitFor(int brokerId) => IsReplicaAvailable(replica.TopicPartition, brokerId);
         var leaderEpoch = replica.Leadership.Epoch;
         var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(
             TaskCreationOptions.RunContinuationsAsynchronously);
@@ -144,18 +145,18 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
             // Wait even if the offset was already deleted: a client that retries after a timeout needs the same
             // guarantee.
             var targetOffset = offset < 0 ? start : offset;
-            if (!await replica.WhenDeletedAsync(targetOffset, leaderEpoch, IsAwaited, timeouts.Followers))
+            if (!await replica.WhenDeletedAsync(targetOffset, leaderEpoch, ShouldWaitFor, timeouts.Followers))
             {
                 return (ErrorCode.NotLeaderOrFollower, UnknownOffset);
             }
 
             if (!replica.Log.Settings.RemoteStorageEnable)
             {
-                return (ErrorCode.None, replica.LowWatermark(IsAwaited));
+                return (ErrorCode.None, replica.LowWatermark(ShouldWaitFor));
             }
 
-            // The store comes last: no replica that could lead next has the records now, so none copies them there
-            // again.
+            // Delete from the tiered storage last. By now no possible future leader has the records, so none can upload
+            // them again.
             return await DeleteFromTierAsync(replica, targetOffset, leaderEpoch, timeouts.Store);
         }
         catch (TierStoreException)
@@ -167,7 +168,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         {
             var lowWatermark = replica.Log.Settings.RemoteStorageEnable
                 ? UnknownOffset
-                : replica.LowWatermark(IsAwaited);
+                : replica.LowWatermark(ShouldWaitFor);
             return (ErrorCode.RequestTimedOut, lowWatermark);
         }
     }

@@ -10,21 +10,21 @@ using Milena.Settings;
 namespace Milena.Broker.Handlers;
 
 /// <summary>
-/// Adds the <see cref="NodeReports"/> and the <see cref="GroupsReport"/> that a client has named to this broker's
-/// settings.
+/// Adds the <see cref="NodeReports"/> and the <see cref="GroupsReport"/> to a DescribeConfigs response, as read-only
+/// broker settings, if the client has requested them by name.
 /// </summary>
 internal static class ReportConfigs
 {
     public static async ValueTask AddAsync(
         BrokerContext broker, RequestContext context, DescribeConfigsRequest request, DescribeConfigsResponse response)
     {
-        // Once for a request, however often it names the broker: a report takes time.
+        // Reports are expensive, so only the first resource that names this broker gets them.
         var (resource, result) = request.Resources.Zip(response.Results)
             .FirstOrDefault(pair => IsSingleBroker(pair.First) && pair.Second.ErrorCode == ErrorCode.None);
         var names = GetReportNames(broker, resource?.ConfigurationKeys ?? []);
 
-        // Describe on the cluster is enough: it already reveals connector failures (REST API) and the ACLs of groups
-        // (DescribeAcls).
+        // Describe on the cluster suffices, because that permission already reveals comparable data: connector failures
+        // through the REST API, and the ACLs of user groups through DescribeAcls.
         if (names.Count == 0
             || broker.Report is not { } report
             || context.Check(Operation.Describe, Resource.Cluster) != ErrorCode.None)

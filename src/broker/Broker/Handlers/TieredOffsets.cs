@@ -15,8 +15,8 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
 
     private readonly ILogger _logger = broker.Logs.CreateLogger("Milena.Broker");
 
-    /// <summary>Looks all partitions of a request up at once, within the time that the whole request has.</summary>
-    /// <param name="timeoutMs">The request's timeout (KIP-1075); not positive for the broker's.</param>
+    /// <summary>Runs the lookups of one request concurrently, under a shared timeout.</summary>
+    /// <param name="timeoutMs">The request's timeout (KIP-1075); zero or negative for the broker's default.</param>
     public async Task RunLookupsAsync(IEnumerable<Func<CancellationToken, Task>> lookUps, int timeoutMs)
     {
         long effectiveMs = timeoutMs;
@@ -31,8 +31,8 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
         await Task.WhenAll(lookUps.Select(lookUp => lookUp(timeout.Token)));
     }
 
-    /// <summary>Updates a response from the local log with the older records in the tiered storage.</summary>
-    /// <returns>False when the tiered storage cannot be asked now.</returns>
+    /// <summary>Amends a response that was computed from the local log, to account for older, tiered records.</summary>
+    /// <returns>False if the tiered storage is currently unavailable.</returns>
     public async ValueTask<bool> TryAddAsync(
         Replica replica,
         long timestamp,
@@ -128,7 +128,7 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
         }
         catch (Exception e)
         {
-            // A store can fail in any way. The client asks again.
+            // An object store can throw any exception. Report it as unavailable, so that the client retries.
             if (e is not TierStoreException)
             {
                 NotSearched(_logger, replica.TopicPartition, e);

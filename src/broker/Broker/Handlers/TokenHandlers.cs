@@ -8,10 +8,10 @@ using Milena.Security.Authentication;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>The APIs of delegation tokens, and what they share.</summary>
+/// <summary>Creates the handlers of the delegation token APIs, and holds their shared logic.</summary>
 public static class TokenHandlers
 {
-    /// <summary>None for a broker without a secret key for tokens.</summary>
+    /// <summary>Returns the handlers, or none if the broker has no secret key for tokens.</summary>
     public static IEnumerable<IApiHandler> All(BrokerContext broker)
     {
         if (TokensOf(broker) is not { } tokens)
@@ -55,8 +55,8 @@ public static class TokenHandlers
 
     internal static bool IsUser(string? type) => type == Principal.Anonymous.Type;
 
-    /// <summary>Finds the token that a client wants to renew or end.</summary>
-    /// <returns>Its id as the controller takes it, or the error.</returns>
+    /// <summary>Finds a token by its HMAC, and checks that the client may renew or expire it.</summary>
+    /// <returns>The token's id in UTF-8, which the controller expects in place of the HMAC, or an error.</returns>
     internal static async Task<(byte[] Id, ErrorCode Error)> ResolveTokenIdAsync(
         BrokerContext broker, DelegationTokens tokens, RequestContext context, ReadOnlyMemory<byte> hmac)
     {
@@ -82,7 +82,7 @@ public static class TokenHandlers
         return (Encoding.UTF8.GetBytes(token.Id), ErrorCode.None);
     }
 
-    /// <summary>A token may be so new that only the broker that has created it knows it.</summary>
+    /// <summary>Finds a token. On a miss, it catches up with the metadata, because the token may be very new.</summary>
     private static async ValueTask<IssuedToken?> FindTokenAsync(BrokerContext broker, Func<IssuedToken?> find)
     {
         if (find() is { } token)
@@ -117,6 +117,7 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
         {
             OwnerPrincipalType = owner.Type,
             OwnerPrincipalName = owner.Name,
+            // The request has no field for the requester, so the requester is passed as the first renewer.
             Renewers = [new() { PrincipalType = requester.Type, PrincipalName = requester.Name }, .. request.Renewers],
             MaxLifetimeMs = request.MaxLifetimeMs,
         };
@@ -143,16 +144,16 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
     private static ErrorCode ValidateRequest(
         RequestContext context, Principal owner, CreateDelegationTokenRequest forwarded)
     {
-        var isOwn = Principal.ByName.Equals(owner, context.Connection.Principal);
-        // A delegation token cannot carry the groups of the token that the client has logged in with, and would escape
-        // the rules that deny them.
-        var losesGroups = isOwn && context.Connection.Principal.Groups.Count > 0;
+        var isOwnerTheRequester = Principal.ByName.Equals(owner, context.Connection.Principal);
+        // A delegation token does not carry the groups from the client's OAuth token. The client could otherwise use it
+        // to bypass the deny rules of those groups.
+        var losesGroups = isOwnerTheRequester && context.Connection.Principal.Groups.Count > 0;
         if (!TokenHandlers.MayRequestTokens(context) || losesGroups)
         {
             return ErrorCode.DelegationTokenRequestNotAllowed;
         }
 
-        if (!isOwn && !context.Allows(Operation.CreateTokens, new Resource(ResourceType.User, owner.ToString())))
+        if (!isOwnerTheRequester && !context.Allows(Operation.CreateTokens, new Resource(ResourceType.User, owner.ToString())))
         {
             return ErrorCode.DelegationTokenAuthorizationFailed;
         }
@@ -171,7 +172,7 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
     }
 }
 
-/// <summary>Moves a token's expiry, through the controller.</summary>
+/// <summary>Extends a token's lifetime, through the controller.</summary>
 internal sealed class RenewDelegationTokenHandler(BrokerContext broker, DelegationTokens tokens)
     : ApiHandler<RenewDelegationTokenRequest>(ApiKey.RenewDelegationToken, new(1, 2), [])
 {
@@ -190,7 +191,7 @@ internal sealed class RenewDelegationTokenHandler(BrokerContext broker, Delegati
     }
 }
 
-/// <summary>Ends a token, at once or after a time, through the controller.</summary>
+/// <summary>Expires a token, immediately or after a period, through the controller.</summary>
 internal sealed class ExpireDelegationTokenHandler(BrokerContext broker, DelegationTokens tokens)
     : ApiHandler<ExpireDelegationTokenRequest>(ApiKey.ExpireDelegationToken, new(1, 2), [])
 {

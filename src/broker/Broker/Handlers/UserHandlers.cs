@@ -94,7 +94,7 @@ public sealed class AlterUserScramCredentialsHandler(BrokerContext broker)
 }
 
 /// <summary>
-/// Returns the stored SCRAM keys, so that another cluster's mirror can copy them. The API is Milena's own.
+/// A Milena-specific API that returns the stored SCRAM keys, so that another cluster's mirror can copy them.
 /// </summary>
 /// <remarks>
 /// Weak passwords can be guessed from the keys. So a client needs both Alter and ClusterAction, the permission of
@@ -106,8 +106,8 @@ public sealed class DescribeScramKeysHandler(BrokerContext broker) : GuardedApiH
     [new(Operation.Alter, ResourceType.Cluster), new(Operation.ClusterAction, ResourceType.Cluster)])
 {
     /// <summary>
-    /// The local mirror service compares this cluster's keys with those of its source. Only principals with
-    /// ClusterAction can log in as a service.
+    /// This cluster's mirror service, which reads the keys to compare them with its source's. It is exempt from the
+    /// ClusterAction check, because logging in as a service already requires that permission.
     /// </summary>
     private static readonly Principal OwnMirror = Principal.Service("mirror");
 
@@ -141,7 +141,7 @@ public sealed class DescribeScramKeysHandler(BrokerContext broker) : GuardedApiH
 }
 
 /// <summary>
-/// Stores a user's keys as another cluster keeps them, through the controller. The API is Milena's own.
+/// A Milena-specific API that stores SCRAM keys copied from another cluster, through the controller.
 /// </summary>
 public sealed class SetScramKeysHandler(BrokerContext broker) : ForwardingHandler<SetScramKeysRequest>(
     broker, ApiKey.SetScramKeys, new(0, 0), [new(Operation.Alter, ResourceType.Cluster)])

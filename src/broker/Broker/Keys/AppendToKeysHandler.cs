@@ -9,8 +9,8 @@ using Milena.Storage;
 namespace Milena.Broker.Keys;
 
 /// <summary>
-/// Appends each batch if its key has the expected version, and if it passes the validation of Produce. The API is
-/// Milena's own.
+/// A Milena-specific API for conditional appends. It appends each batch only if the batch's key has the expected
+/// version, and the batch passes the same validation as in Produce.
 /// </summary>
 /// <param name="schemas">Null for a broker without a schema registry.</param>
 public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? schemas = null)
@@ -27,7 +27,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
                 $"a request has {request.Appends.Count} conditional appends, and the limit is {KeyIndexes.MaxAppendsPerRequest}");
         }
 
-        // All are started before the first is awaited, so that they share writes and commits.
+        // Start all appends before awaiting any, so that they share writes and commits.
         var pendingAppends = request.Appends.ConvertAll(append => AppendBatchAsync(context, append, request.TimeoutMs));
         var response = new AppendToKeysResponse();
         foreach (var pending in pendingAppends)
@@ -124,8 +124,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
             return null;
         }
 
-        // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it
-        // retries.
+        // Copy the batch, because it is modified in place, and an in-process client reuses its buffer for retries.
         var batch = append.Records.Memory.ToArray();
         var schemaCheck = _requirements.Of(leader.TopicPartition.Topic) is { } requirement
             ? new SchemaCheck(requirement, schemas)
@@ -153,7 +152,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
     }
 
     /// <summary>
-    /// Checks that all records of a batch have one key, and notes it with the append id of the last record.
+    /// Checks that all records of a batch have the same key. Captures that key, and the last record's append id.
     /// </summary>
     private sealed class OneKey(KeyPlacement placement, IRecordCheck? next) : IRecordCheck
     {

@@ -53,7 +53,7 @@ internal static class KeyTopics
 
     private static KeyResult CreateMissingIndexError(MetadataImage image, TopicImage topic)
     {
-        // The setting reaches a replica just after the metadata, so the client should retry.
+        // The index is enabled in the metadata, but the replica has not applied that yet. Return a retriable error.
         if (KeyIndexRules.IsOn(image.ConfigOf(ConfigResource.Topic(topic.Name))))
         {
             return new KeyResult(ErrorCode.OffsetNotAvailable);
@@ -70,9 +70,9 @@ internal static class KeyTopics
 }
 
 /// <summary>
-/// Rejects keys that a read by key could not find: those of another partition, and those past the limit.
+/// Rejects keys that a lookup could never find: keys that hash to another partition, and keys that are too long.
 /// </summary>
-/// <param name="next">The topic's other conditions; null for none.</param>
+/// <param name="next">The next check to apply to each record; null for none.</param>
 internal sealed class KeyPlacement(int partition, int partitions, IRecordCheck? next) : IRecordCheck
 {
     public string? FindProblem(in RecordView record)
@@ -88,7 +88,7 @@ internal sealed class KeyPlacement(int partition, int partitions, IRecordCheck? 
     public string? FindProblem(ReadOnlySpan<byte> key) =>
         KeyIndexes.CheckLimits(key.Length) ?? CheckPartition(key, partition, partitions, "topic with a key index");
 
-    /// <param name="kind">The kind of topic that demands the Java client's placement, for the message.</param>
+    /// <param name="kind">Describes the topic in the error message, such as "topic with a key index".</param>
     /// <returns>Null if the key belongs in the partition.</returns>
     public static string? CheckPartition(ReadOnlySpan<byte> key, int partition, int partitions, string kind)
     {

@@ -7,13 +7,13 @@ using Milena.Storage;
 
 namespace Milena.Broker.Keys;
 
-/// <summary>Returns the version and the committed records of one key. The API is Milena's own.</summary>
+/// <summary>A Milena-specific API that returns the version and the committed records of one key.</summary>
 public sealed class ReadKeyHandler(BrokerContext broker)
     : ApiHandler<ReadKeyRequest>(ApiKey.ReadKey, new(0, 0), [new(Operation.Read, ResourceType.Topic)])
 {
     private const int MaxBytes = 4 << 20;
 
-    /// <summary>Small records are copied into arrays of up to this size, which saves an allocation for each.</summary>
+    /// <summary>Small records share arrays of up to this size, to avoid an allocation per record.</summary>
     private const int MaxSharedBytes = 16 << 10;
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ReadKeyRequest request)

@@ -6,8 +6,8 @@ using Milena.Protocol;
 namespace Milena.Broker.Metering;
 
 /// <summary>
-/// The parts of a request's time, as Kafka has them. All but <see cref="Throttle"/> follow each other, and add up to
-/// the total.
+/// The phases of a request, as in Kafka's request metrics. The phases from <see cref="RequestQueue"/> to
+/// <see cref="ResponseSend"/> are consecutive and add up to <see cref="Total"/>.
 /// </summary>
 public enum RequestPart
 {
@@ -20,18 +20,18 @@ public enum RequestPart
     Throttle,
 }
 
-/// <summary>How often requests of each kind come, and where they spend their time.</summary>
-/// <remarks>A request allocates nothing here, and reads the clock twice; three times if its handler waits.</remarks>
+/// <summary>Collects request counts and phase durations for each API.</summary>
+/// <remarks>Measuring allocates nothing. It reads the clock twice, or three times for an asynchronous handler.</remarks>
 public sealed class RequestTimes(TimeProvider time)
 {
     private const int VersionCount = 32;
 
     private static readonly int ApiKeyCount = ApiCatalog.KeyCount;
 
-    /// <summary>By API key. One more, at the end, is for the fetches of followers.</summary>
+    /// <summary>Indexed by API key. The extra last element is for follower fetches.</summary>
     private readonly Kind?[] _kinds = new Kind?[ApiKeyCount + 1];
 
-    /// <summary>One API's requests. Fetches are two kinds: those of consumers, and those of followers.</summary>
+    /// <summary>The metrics of one API. Consumer fetches and follower fetches are measured separately.</summary>
     public sealed class Kind(ApiKey key, bool isOfFollowers, TimeProvider time) : IRequestMeter
     {
         private readonly long[] _countByVersion = new long[VersionCount];
@@ -66,10 +66,10 @@ public sealed class RequestTimes(TimeProvider time)
         }
     }
 
-    /// <summary>The kinds of which a request has come.</summary>
+    /// <summary>The metrics of the APIs that have received at least one request.</summary>
     public IEnumerable<Kind> Kinds => _kinds.OfType<Kind>();
 
-    /// <summary>Call it with what the handler returns, as soon as the handler has returned.</summary>
+    /// <summary>Measures the wait for a handler's response. Call it as soon as the handler returns its task.</summary>
     internal static ValueTask<IResponseMessage?> Measure(RequestContext context, ValueTask<IResponseMessage?> response)
     {
         context.WaitingAt = context.Connection.Time.GetTimestamp();
@@ -82,15 +82,15 @@ public sealed class RequestTimes(TimeProvider time)
         return response;
     }
 
-    /// <summary>Call it just before the handler.</summary>
+    /// <summary>Starts measuring a request. Call it just before the handler.</summary>
     internal void Begin(RequestContext context, IRequestMessage request)
     {
-        var isOfFollower = request is FetchRequest fetch && RequestQuotas.IsFromFollower(fetch);
-        var index = isOfFollower ? ApiKeyCount : context.ApiKey;
+        var isFollowerFetch = request is FetchRequest fetch && RequestQuotas.IsFromFollower(fetch);
+        var index = isFollowerFetch ? ApiKeyCount : context.ApiKey;
         ref var kind = ref _kinds[index];
         if (Volatile.Read(ref kind) is null)
         {
-            Interlocked.CompareExchange(ref kind, new Kind((ApiKey)context.ApiKey, isOfFollower, time), null);
+            Interlocked.CompareExchange(ref kind, new Kind((ApiKey)context.ApiKey, isFollowerFetch, time), null);
         }
 
         context.Meter = kind;
@@ -116,7 +116,7 @@ public sealed class RequestTimes(TimeProvider time)
         context.RespondedAt = now;
         if (context.ReceivedAt == 0)
         {
-            // Without a socket there is no sending to measure.
+            // The request did not arrive over a socket, so no send phase follows. Record it now.
             context.Meter!.Add(context, now);
         }
     }

@@ -10,7 +10,8 @@ using Milena.Wire;
 namespace Milena.Broker.Mirrors;
 
 /// <summary>
-/// Starts, changes, switches and stops a mirror, through the controller. New settings are tried at the source first.
+/// Starts, changes, cuts over and stops a mirror, through the controller. New connection settings are first tested
+/// against the source cluster.
 /// </summary>
 public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler<AlterMirrorRequest>(
     ApiKey.AlterMirror, new(0, 0), [new(Operation.Alter, ResourceType.Cluster)])
@@ -39,8 +40,8 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
             return await ForwardToControllerAsync(request);
         }
 
-        // The controller finds the mistakes that need no source. Its response also brings this broker's image up to
-        // date.
+        // First let the controller validate everything that does not need the source cluster. Waiting for its response
+        // also brings this broker's metadata up to date.
         var validateOnly = request.ValidateOnly;
         request.ValidateOnly = true;
         if (await ForwardToControllerAsync(request) is { ErrorCode: not ErrorCode.None } rejected)

@@ -8,8 +8,8 @@ using Milena.Wire;
 namespace Milena.Broker.Mirrors;
 
 /// <summary>
-/// Tells what this broker knows of mirrors: their metadata without secrets, the partitions that it leads, and its
-/// supervisors.
+/// Describes mirrors: their metadata without secrets, the progress of the partitions that this broker leads, and the
+/// status of the mirror supervisors on this node.
 /// </summary>
 public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHandler<DescribeMirrorsRequest>(
     ApiKey.DescribeMirrors, new(0, 0), [new(Operation.Describe, ResourceType.Cluster)])
@@ -64,9 +64,9 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
             Note = topic.Note,
             SwitchOffsets = [.. topic.SwitchOffsets],
             Marks =
-        [
-            .. topic.Marks.Select(mark => new DescribeMirrorsResponse.Mark { Name = mark.Key, Value = mark.Value }),
-        ],
+            [
+                .. topic.Marks.Select(mark => new DescribeMirrorsResponse.Mark { Name = mark.Key, Value = mark.Value }),
+            ],
             Partitions = [.. DescribeLedPartitions(topic, localTopic, mirror)],
         };
 

@@ -28,13 +28,13 @@ internal struct PartitionAppend(ProduceResponse.PartitionProduceResponse respons
 {
     public readonly ProduceResponse.PartitionProduceResponse Response = response;
 
-    /// <summary>Set if the batch is queued. The task's result then replaces this value.</summary>
+    /// <summary>Set if the batch is queued. The task returns the updated state, which supersedes this struct.</summary>
     public Task<PartitionAppend>? Queued;
 
     /// <summary>Set if the batch was sent to its replica.</summary>
     public ValueTask<AppendOutcome>? Outcome;
 
-    /// <summary>Set, with the batch's size as received, if there is a whole batch and a leader to take it.</summary>
+    /// <summary>The leader replica. This and the next two fields are set once a complete batch has been found.</summary>
     public Replica? Leader;
     public int Bytes;
     public int RecordCount;
@@ -48,7 +48,7 @@ internal struct PartitionAppend(ProduceResponse.PartitionProduceResponse respons
 internal sealed class BatchAppender(
     BrokerContext broker, IRecordSchemas? schemas, TransactionVerification? transactions)
 {
-    /// <summary>Clients that may send zstd say so by their version (KIP-110).</summary>
+    /// <summary>The first Produce version that allows zstd (KIP-110).</summary>
     private const short ZstdVersion = 7;
 
     private readonly WaitingBatches _waiting = new(broker);
@@ -56,8 +56,8 @@ internal sealed class BatchAppender(
     private readonly ScheduleTopics _schedules = new();
 
     /// <summary>
-    /// How an attempt to append ends: done (sent or rejected), or with the batch unchanged, because it needs something
-    /// first.
+    /// The result of an append attempt. Done means sent or rejected. Otherwise the batch is untouched, and must wait for
+    /// earlier batches, for transaction verification, or for schemas.
     /// </summary>
     private enum Attempt { Done, NeedsTurn, NeedsVerification, NeedsSchemas }
 
@@ -108,7 +108,7 @@ internal sealed class BatchAppender(
     private async Task<PartitionAppend> EnqueueBatchAsync(
         WaitingBatches.Key queueKey, ProducedBatch batch, PartitionAppend append)
     {
-        using var bytes = batch.Context.HoldBytes();
+        using var bufferLease = batch.Context.HoldBytes();
         return await _waiting.RunAsync(queueKey, () => AppendQueuedAsync(batch, append));
     }
 
@@ -176,7 +176,7 @@ internal sealed class BatchAppender(
         in ProducedBatch batch, Replica leader, ref PartitionAppend append, bool hasAllSchemas = false)
     {
         var (context, request, _, data) = batch;
-        // The frame is this request's own, so its bytes may be stamped in place.
+        // This request owns its buffer, so the batch header may be modified in place.
         var records = MemoryMarshal.AsMemory(data.Records.Memory);
         var error = ProducedRecords.FindBatch(records.Span, out var length, out var message);
         if (error != ErrorCode.None)

@@ -7,7 +7,7 @@ public interface IRecordSchemas
     /// <param name="header">The value of the header that may name the schema; empty where there is none.</param>
     /// <param name="data">The key or the value.</param>
     /// <param name="mayPassLater">Whether the result may change after <see cref="RefreshAsync"/>.</param>
-    /// <returns>What is wrong with it, in a sentence for the client; null where nothing is.</returns>
+    /// <returns>An error message for the client, or null if the data is valid.</returns>
     string? FindProblem(
         SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater);
 
@@ -16,12 +16,12 @@ public interface IRecordSchemas
     Task<string?> RefreshAsync(CancellationToken cancellation);
 }
 
-/// <summary>What a topic demands of the keys, or of the values, of its records.</summary>
+/// <summary>A topic's schema validation settings for either its keys or its values.</summary>
 /// <param name="OfKeys">True for the keys, false for the values.</param>
-/// <param name="ChecksData">True if the bytes must be valid for the schema, and not only name it.</param>
+/// <param name="ChecksData">True to validate the payload against the schema; false to check only the schema id.</param>
 public sealed record SchemaRequirement(string Topic, bool OfKeys, SubjectStrategy Strategy, bool ChecksData);
 
-/// <summary>Which subject must have the schema, by the name of Confluent's class.</summary>
+/// <summary>How a record's schema subject is derived. The members are named after Confluent's classes.</summary>
 public enum SubjectStrategy
 {
     /// <summary><c>topic-key</c> or <c>topic-value</c></summary>

@@ -190,13 +190,11 @@ public sealed class ProduceHandler(
         response.LogStartOffset = outcome.LogStartOffset;
         response.LogAppendTimeMs = outcome.LogAppendTimeMs;
         response.ErrorMessage = outcome.Message;
-        if (outcome is
-            {
-                MayBeWritten: true, Error: not (ErrorCode.RequestTimedOut
-            or ErrorCode.NotEnoughReplicasAfterAppend)
-            })
+        var errorImpliesPossibleWrite =
+            outcome.Error is ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicasAfterAppend;
+        if (outcome.MayBeWritten && !errorImpliesPossibleWrite)
         {
-            // Clients take the other codes for "not written": librdkafka sends the batch again even with retries=0.
+            // Clients interpret any other error as "not written". librdkafka then resends the batch even with retries=0.
             response.ErrorCode = ErrorCode.NotEnoughReplicasAfterAppend;
             response.ErrorMessage = $"The batch was appended, and its leader gave up before it was committed ({outcome.Error}). It may be stored.";
         }

@@ -9,14 +9,14 @@ using Milena.Security;
 namespace Milena.Broker.Producing;
 
 /// <summary>
-/// Appends a batch at the offsets that it had in another log, so that keys keep their versions. The API is Milena's
-/// own.
+/// A Milena-specific API that appends a batch at its original offsets from another log. This preserves key versions,
+/// which are offsets.
 /// </summary>
 /// <remarks>
-/// The batch must begin at the log end offset, and is then stored and replicated like a produced one: its producer id
-/// makes a retry harmless. A restore bypasses the restriction to conditional appends, and can move the log start
-/// offset. So the client needs AlterConfigs besides Write: with that permission it could lift the restriction and have
-/// records deleted anyway.
+/// The batch must begin at the log end offset. It is stored and replicated like a produced batch, and its producer id
+/// makes retries idempotent. A restore bypasses a topic's restriction to conditional appends, and can move the log start
+/// offset. The client therefore needs AlterConfigs as well as Write, since AlterConfigs already lets it lift that
+/// restriction and have records deleted.
 /// </remarks>
 /// <param name="schemas">Null for a broker without a schema registry.</param>
 public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? schemas = null)
@@ -83,8 +83,7 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
     private async Task<(ErrorCode Error, string? Message)> AppendBatchAsync(
         RequestContext context, RestoreRecordsRequest request, Replica leader)
     {
-        // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it
-        // retries.
+        // Copy the batch, because it is modified in place, and an in-process client reuses its buffer for retries.
         var records = request.Records.Memory.ToArray();
         if (RecordBatchHeader.TryRead(records, out var header) != ErrorCode.None)
         {

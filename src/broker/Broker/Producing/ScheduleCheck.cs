@@ -9,8 +9,8 @@ using Milena.Settings;
 namespace Milena.Broker.Producing;
 
 /// <summary>
-/// Checks the records of one batch for a schedule topic, so that the producer learns at once what could not be
-/// delivered later.
+/// Validates a batch for a schedule topic, whose records are delivered to a target topic at a later time. Records that
+/// the target would reject are rejected now, while the producer can still be told.
 /// </summary>
 /// <remarks>The node's authorizer has already required the permission to write to the target.</remarks>
 internal sealed class ScheduleCheck : IRecordCheck
@@ -69,6 +69,7 @@ internal sealed class ScheduleCheck : IRecordCheck
             return keyProblem;
         }
 
+        // The record as the target will receive it. A header can override its key.
         var delivered = record;
         var timeHeaderCount = 0;
         var dueMs = 0L;
@@ -116,8 +117,8 @@ internal sealed class ScheduleCheck : IRecordCheck
             return $"The tombstone of this schedule takes {tombstoneBytes} bytes, more than max.message.bytes ({_maxBytes}) of the schedule topic.";
         }
 
-        // A restore writes old schedules into a paused topic, and the target may have changed since. It checks each
-        // delivery itself.
+        // A restore writes old records into a paused topic, and the target's rules may have changed since then. Check
+        // only the size here. The target still validates each record on delivery.
         return _isPaused ? FindSizeProblem(record) : FindDeliveryProblem(delivered);
     }
 
@@ -145,7 +146,7 @@ internal sealed class ScheduleCheck : IRecordCheck
             return $"The key of a schedule may have {Schedules.MaxKeyBytes} bytes, and this one has {record.Key.Length}.";
         }
 
-        // A cancel in another partition than its schedule would have no effect.
+        // Enforce the partitioning, because a cancellation works only in the partition of the record that it cancels.
         return KeyPlacement.CheckPartition(record.Key, _partition, _partitionCount, "schedule topic");
     }
 

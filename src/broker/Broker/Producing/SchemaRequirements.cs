@@ -5,7 +5,7 @@ using Milena.Settings;
 
 namespace Milena.Broker.Producing;
 
-/// <summary>The topics whose records have to name schemas, as their settings say.</summary>
+/// <summary>Caches the schema validation settings of all topics.</summary>
 internal sealed class SchemaRequirements(BrokerContext broker)
 {
     private volatile Snapshot _snapshot = new(
@@ -16,7 +16,7 @@ internal sealed class SchemaRequirements(BrokerContext broker)
         ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> Configs,
         FrozenDictionary<string, TopicRequirement> ByTopic);
 
-    /// <returns>Null for a topic that takes any record.</returns>
+    /// <returns>Null if the topic has no schema validation.</returns>
     public TopicRequirement? Of(string topic)
     {
         var snapshot = _snapshot;
@@ -80,6 +80,6 @@ internal sealed class SchemaRequirements(BrokerContext broker)
     }
 }
 
-/// <param name="Keys">Null where any key is taken.</param>
-/// <param name="Values">Null where any value is taken.</param>
+/// <param name="Keys">Null if keys are not validated.</param>
+/// <param name="Values">Null if values are not validated.</param>
 internal sealed record TopicRequirement(SchemaRequirement? Keys, SchemaRequirement? Values);

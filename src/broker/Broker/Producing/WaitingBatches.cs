@@ -3,18 +3,18 @@ using Milena.Model;
 namespace Milena.Broker.Producing;
 
 /// <summary>
-/// Holds batches of a partition, in the order in which they came, while this broker is about to lead it, or reads the
-/// schemas that they name.
+/// Queues a partition's batches in arrival order while the local replica is becoming leader, or while an earlier batch
+/// waits for schemas or for transaction verification.
 /// </summary>
 /// <remarks>
-/// Brokers name a leader as soon as the metadata does, but its replica needs a moment to take over. A producer that is
+/// Clients learn of a new leader from the metadata slightly before its replica has taken over. A producer that is
 /// refused in that moment waits for up to a second before it retries, and may resend its in-flight batches out of
 /// order.
 /// </remarks>
 public sealed class WaitingBatches(BrokerContext broker)
 {
     /// <summary>
-    /// Short, because the responses for other partitions wait as well: a connection's responses keep their order.
+    /// The maximum wait for leadership. It is short because it delays all later responses on the connection.
     /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
@@ -38,7 +38,7 @@ public sealed class WaitingBatches(BrokerContext broker)
     }
 
     /// <summary>Whether a batch has to wait.</summary>
-    /// <param name="error">What it would be refused with now; None where the partition is led here.</param>
+    /// <param name="error">The result of the leader lookup; None if this broker leads the partition.</param>
     public bool MustWait(in Key partition, ErrorCode error)
     {
         if (error == ErrorCode.NotLeaderOrFollower && broker.IsAboutToLead(partition.TopicId, partition.Partition))

@@ -3,8 +3,8 @@ namespace Milena.Broker.Sharing;
 /// <summary>The checks of acknowledgements that do not depend on the state of the records.</summary>
 internal static class AcknowledgementRules
 {
-    /// <param name="mayRenew">The request's version and its flag allow it.</param>
-    /// <returns>A sentence for the client; null where nothing is wrong.</returns>
+    /// <param name="mayRenew">Whether the request's version and renew flag permit renewing record locks.</param>
+    /// <returns>An error message for the client, or null if the acknowledgements are valid.</returns>
     public static string? Validate(IReadOnlyList<Acknowledgement> acknowledgements, bool mayRenew)
     {
         var nextOffset = 0L;
@@ -21,6 +21,7 @@ internal static class AcknowledgementRules
                 return $"The acknowledgement of offsets {first} to {last} has {types.Count} types: one for all of them is wanted, or one for each.";
             }
 
+            // Zero is a valid type, so it can stand for "no invalid type found".
             var invalidType = types.FirstOrDefault(type => type < 0 || type > (sbyte)maxType, (sbyte)0);
             if (invalidType == (sbyte)AcknowledgeType.Renew)
             {

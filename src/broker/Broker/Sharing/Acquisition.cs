@@ -1,13 +1,16 @@
 namespace Milena.Broker.Sharing;
 
-/// <summary>Gives free records to one consumer, until it has enough.</summary>
+/// <summary>Acquires available records for one fetch of a share consumer, up to the consumer's record limit.</summary>
 /// <remarks>
-/// A record that crashes its consumers also fails the records that were delivered with it. So records that return
-/// repeatedly are delivered in smaller numbers, and one by one for their last delivery. In the end only the bad record
-/// is given up.
+/// A poison record that crashes its consumer also fails the records that were delivered with it. Records that have been
+/// redelivered several times are therefore "suspect": they are delivered in ever smaller groups, and alone on their last
+/// attempt. That way, only the poison record exceeds the delivery limit.
 /// </remarks>
-/// <param name="order">Says which records have to wait for others; null where none has to.</param>
-/// <param name="giveUp">What becomes of a record that was delivered too often.</param>
+/// <param name="isStrict">Whether the record limit applies even in the middle of a batch.</param>
+/// <param name="order">Enforces per-key ordering; null if the group is unordered.</param>
+/// <param name="giveUp">
+/// Returns the new state of a range that will not be delivered again. The flag says whether a consumer rejected it.
+/// </param>
 internal sealed class Acquisition(
     string member,
     int maxRecords,
@@ -27,8 +30,8 @@ internal sealed class Acquisition(
     public bool IsFull => _hasSuspectRecords || Count >= maxRecords;
 
     /// <summary>
-    /// There were records that had been delivered too often: the limit was lowered, or the dead-letter topic has not
-    /// taken them.
+    /// Whether available records had already reached the delivery limit and were abandoned. This happens if the limit
+    /// was lowered, or if an earlier write to the dead-letter topic failed.
     /// </summary>
     public bool HasGivenUp { get; private set; }
 
@@ -93,6 +96,7 @@ internal sealed class Acquisition(
         }
     }
 
+    /// <summary>Returns how many records with this delivery count may still be acquired.</summary>
     private long ClaimCapacity(short deliveries)
     {
         if (_hasSuspectRecords)
@@ -105,7 +109,7 @@ internal sealed class Acquisition(
             return isStrict ? maxRecords - Count : long.MaxValue;
         }
 
-        // Records that return repeatedly are never delivered together with others.
+        // Suspect records are never delivered together with other records.
         if (Count > 0)
         {
             return 0;

@@ -16,7 +16,7 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
     /// </summary>
     private const int ChunkBytes = 8 << 10;
 
-    /// <summary>Where each batch was, in the slice.</summary>
+    /// <summary>The offset range and byte range of each batch that has been enumerated.</summary>
     private readonly List<(long First, long Last, int Start, int End)> _batchPositions = [];
 
     /// <param name="beforeEach">
@@ -38,7 +38,7 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
         }
     }
 
-    /// <summary>The headers of the whole batches in a slice, and where these begin in it.</summary>
+    /// <summary>Reads the header and byte position of each complete batch in a slice.</summary>
     public static IEnumerable<(RecordBatchHeader Header, int Position)> ReadHeaders(LogSlice slice)
     {
         var chunk = BytePool.Rent(ChunkBytes);

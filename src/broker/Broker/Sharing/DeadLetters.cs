@@ -12,16 +12,16 @@ using Milena.Storage;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>Records that a share group has given up.</summary>
+/// <summary>A range of records that a share group will not deliver again, because their processing failed.</summary>
 /// <param name="IsRejected">
 /// True if a consumer rejected the records; false if they reached the group's delivery limit.
 /// </param>
 public readonly record struct DeadLetter(long First, long Last, short Deliveries, bool IsRejected);
 
-/// <summary>Writes what share groups give up to their dead-letter topics (KIP-1191).</summary>
+/// <summary>Writes the failed records of share groups to their dead-letter topics (KIP-1191).</summary>
 /// <remarks>
-/// The topic must allow it, or a group could write to any topic of the cluster. Records that cannot be written stay
-/// with the group, and a warning gives the reason.
+/// A topic must opt in with <see cref="AllowSetting"/>; otherwise a group could write to any topic. Records that cannot
+/// be written remain in the share partition, and a warning is logged.
 /// </remarks>
 public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests others)
 {
@@ -36,7 +36,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private const short AllInSync = -1;
 
     /// <summary>
-    /// The most bytes that are read or sent at once. For a single larger record, the topic's limit decides.
+    /// The maximum bytes to read or send at once. A single larger record is limited only by <c>max.message.bytes</c>.
     /// </summary>
     private const int BatchBytes = 512 << 10;
 
@@ -69,8 +69,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
 
     /// <param name="letters">The dead letters, in order of offset.</param>
     /// <returns>
-    /// The offset below which the letters are written, or need not be: the group has no dead-letter topic any more, or
-    /// the log no such record.
+    /// The offset below which all records are handled. A record is handled if it was written, if it is no longer in the
+    /// log, or if the group no longer has a dead-letter topic.
     /// </returns>
     internal async Task<long> WriteAsync(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters)
     {
@@ -121,19 +121,19 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         return writtenEndOffset;
     }
 
-    private string? ValidateTopic(string name)
+    private string? ValidateTopic(string topicName)
     {
-        if (!name.StartsWith(TopicPrefix, StringComparison.Ordinal))
+        if (!topicName.StartsWith(TopicPrefix, StringComparison.Ordinal))
         {
             return $"the names of dead-letter topics begin with {TopicPrefix}";
         }
 
-        if (broker.Image.FindTopic(name) is null)
+        if (broker.Image.FindTopic(topicName) is null)
         {
             return "there is no such topic";
         }
 
-        if (broker.Configs.TopicValue(broker.Image, name, AllowSetting) != "true")
+        if (broker.Configs.TopicValue(broker.Image, topicName, AllowSetting) != "true")
         {
             return $"the topic does not allow it; set its {AllowSetting} to true";
         }
@@ -141,11 +141,11 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         return null;
     }
 
-    /// <summary>No batch is too large for the topic unless its only record is.</summary>
-    private IEnumerable<List<Letter>> SplitIntoBatches(string name, IEnumerable<Letter> letters)
+    /// <summary>Splits records into batches that fit the topic's size limit. An oversized record goes alone.</summary>
+    private IEnumerable<List<Letter>> SplitIntoBatches(string topicName, IEnumerable<Letter> letters)
     {
         var maxMessageBytes = int.Parse(
-            broker.Configs.TopicValue(broker.Image, name, "max.message.bytes")!, CultureInfo.InvariantCulture);
+            broker.Configs.TopicValue(broker.Image, topicName, "max.message.bytes")!, CultureInfo.InvariantCulture);
         var limit = Math.Min(BatchBytes, maxMessageBytes);
         var batch = new List<Letter>();
         var bytes = 0L;
@@ -170,7 +170,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
 
     private byte[] BuildBatch(List<Letter> batch)
     {
-        // A large record is alone in its batch, and may have fitted its own topic only because it was compressed.
+        // Keep the original codec for a single record: it may be so large that it fits a topic only when compressed.
         var codec = batch.Count == 1 ? batch[0].Codec : CompressionCodec.None;
         using var builder = new RecordBatchBuilder { Codec = codec };
         var now = broker.Replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
@@ -211,7 +211,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             using var slice = log.Read(readOffset, log.LogEndOffset, BatchBytes, atLeastOneBatch: true, out var info);
             if (info.Error != ErrorCode.None)
             {
-                // A replica that has moved to another directory has the same records in another log.
+                // Retry if the replica has moved to another log directory, or if retention has deleted the offset.
                 if (source.Log == log && readOffset >= log.LogStartOffset)
                 {
                     throw new InvalidDataException($"the record at offset {readOffset} cannot be read ({info.Error})");
@@ -289,7 +289,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             new(HeaderPrefix + name, Encoding.UTF8.GetBytes(value));
     }
 
-    /// <returns>Null when the batch is written.</returns>
+    /// <returns>An error message, or null if the batch was written.</returns>
     private async Task<string?> SendBatchAsync(string name, int sourcePartition, byte[] batch)
     {
         var started = broker.Replicas.Time.GetTimestamp();

@@ -13,17 +13,17 @@ public enum DeliveryState : sbyte
 
     Acknowledged = DeliveryStates.Acknowledged,
 
-    /// <summary>Given up, and being written to the group's dead-letter topic. Persisted as available.</summary>
+    /// <summary>Failed for good, and being written to the group's dead-letter topic. Persisted as available.</summary>
     Archiving = 3,
 
-    /// <summary>Given up, or no record for consumers.</summary>
+    /// <summary>Never to be delivered: the record failed for good, or the offset has no deliverable record.</summary>
     Archived = DeliveryStates.Archived,
 }
 
-/// <summary>Neighbouring offsets of a share partition that have the same state.</summary>
-/// <param name="Last">Inclusive.</param>
-/// <param name="Deliveries">How often they were given to a consumer.</param>
-/// <param name="Member">The consumer that has them; null while none has.</param>
+/// <summary>A range of consecutive offsets in a share partition that have the same delivery state.</summary>
+/// <param name="Last">The last offset, inclusive.</param>
+/// <param name="Deliveries">The number of times that the records have been delivered.</param>
+/// <param name="Member">The consumer that has acquired the records; null if they are not acquired.</param>
 /// <param name="UntilMs">
 /// For acquired records, when the lock expires. For available records, when they may be delivered again.
 /// </param>
@@ -50,8 +50,8 @@ public readonly record struct InFlight(
 }
 
 /// <summary>
-/// The records in flight, in order and without a gap. Neighbours of the same state are one entry, so the cost of a
-/// change depends on the entries that it touches.
+/// The in-flight records, as sorted, contiguous ranges. Adjacent ranges with the same state are merged, so the cost of a
+/// change depends on the number of ranges that it touches, not the number of records.
 /// </summary>
 internal sealed class InFlightList
 {
@@ -76,7 +76,7 @@ internal sealed class InFlightList
     }
 
     /// <returns>
-    /// The entry that holds an offset, or the next one behind it; <see cref="Count"/> where there is none.
+    /// The index of the first range that ends at or after the offset; <see cref="Count"/> if there is none.
     /// </returns>
     public int IndexOf(long offset)
     {

@@ -12,7 +12,7 @@ internal sealed class KeyOrder
     private readonly Dictionary<long, ulong> _keyHashByOffset = [];
     private readonly HashSet<ulong> _blockedKeys = [];
 
-    /// <summary>Begins to give out records from an offset on.</summary>
+    /// <summary>Recomputes the blocked keys for an acquisition that starts at <paramref name="from"/>.</summary>
     /// <param name="flight">
     /// The records in flight. Acquired and waiting records hold back later records of their keys.
     /// </param>

@@ -17,7 +17,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
         new(1, 2),
         [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
-    /// <summary>The consumer wants no more records than it names, not even the rest of a batch.</summary>
+    /// <summary>The acquire mode in which the record limit is exact, even in the middle of a batch.</summary>
     private const sbyte StrictMode = 1;
 
     private const int MaxRecords = 10_000;
@@ -182,7 +182,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
     /// Subscribes to new records and to records that other consumers release. Called repeatedly, because a partition is
     /// replaced when its leader epoch changes.
     /// </summary>
-    /// <returns>True if a partition is not served, which the consumer must learn.</returns>
+    /// <returns>True if a partition lookup failed, so that the error must be sent at once.</returns>
     private bool WatchPartitions(
         RequestContext context,
         IReadOnlyList<SharePartitionId> partitionIds,
@@ -210,7 +210,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
         return hasFailed;
     }
 
-    /// <returns>Whether the consumer is to be served now.</returns>
+    /// <returns>Whether the response must be sent now, without waiting for more records.</returns>
     private bool AcquireRecords(
         RequestContext context,
         ShareFetchRequest request,
@@ -269,7 +269,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
 
         if (mustRespond && context.Connection.Closed.IsCancellationRequested)
         {
-            // The session has ended while records were taken for it.
+            // The connection closed during the acquisition, so release the records for other consumers.
             foreach (var id in partitionIds)
             {
                 requests.Partitions.FindExisting(id)?.Release(session.Member);

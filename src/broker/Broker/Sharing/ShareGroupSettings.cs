@@ -6,19 +6,19 @@ using Milena.Settings;
 namespace Milena.Broker.Sharing;
 
 /// <summary>
-/// What share groups are allowed: the settings of each group, within the limits of the broker (KIP-1240).
+/// Resolves the effective settings of a share group: its own values, clamped to the broker's limits (KIP-1240).
 /// </summary>
 public sealed class ShareGroupSettings(StaticSettings broker)
 {
-    /// <summary>From which record on a group begins to consume a partition.</summary>
+    /// <summary>The setting for the offset at which a group starts to consume a partition.</summary>
     public const string OffsetReset = "share.auto.offset.reset";
 
     public const string IsolationLevel = "share.isolation.level";
 
-    /// <summary>Milena's own: <c>key</c> has the records of a key processed one after the other.</summary>
+    /// <summary>A Milena-specific setting. With <c>key</c>, records with the same key are processed in order.</summary>
     public const string Ordering = "share.ordering";
 
-    /// <summary>Milena's own: how long a record that a consumer released is held back.</summary>
+    /// <summary>A Milena-specific setting: the delay before a released record is delivered again.</summary>
     public const string ReleaseBackoff = "share.release.backoff.ms";
 
     /// <inheritdoc cref="ReleaseBackoff"/>

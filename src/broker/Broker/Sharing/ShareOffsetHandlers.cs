@@ -44,6 +44,7 @@ public sealed class DescribeShareGroupOffsetsHandler(
             (group, error) => new() { GroupId = group.GroupId, ErrorCode = error });
         foreach (var group in groups)
         {
+            // A request for all topics may return unauthorized ones. Drop them without an error.
             context.TakeRejected(group.Topics, Operation.Describe, topic => Resource.Topic(topic.TopicName));
             await FillGroupOffsetsAsync(group);
             if (group.ErrorCode == ErrorCode.None)

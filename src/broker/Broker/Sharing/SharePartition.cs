@@ -3,10 +3,10 @@ using Milena.Model;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>What a share group allows in one partition.</summary>
+/// <summary>A share group's delivery limits, which apply to each partition.</summary>
 /// <param name="MaxRecordLocks">New records are acquired only while fewer than this many are in flight.</param>
-/// <param name="MaxDeliveries">How often a record is given to a consumer before the group gives it up.</param>
-/// <param name="LockMs">How long a consumer may keep a record before it must have responded.</param>
+/// <param name="MaxDeliveries">The maximum number of delivery attempts for a record.</param>
+/// <param name="LockMs">The acquisition lock duration: the time that a consumer has to acknowledge a record.</param>
 public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int LockMs)
 {
     private const int MaxBackoffDoublings = 30;
@@ -19,7 +19,7 @@ public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int Lock
 
     public int MaxReleaseBackoffMs { get; init; } = 60_000;
 
-    /// <summary>Records that are given up are written to another topic.</summary>
+    /// <summary>Whether records that are rejected or reach the delivery limit go to a dead-letter topic.</summary>
     public bool KeepsDeadLetters { get; init; }
 
     /// <summary>No two records of one key are acquired at the same time.</summary>
@@ -34,11 +34,10 @@ public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int Lock
     }
 }
 
-/// <summary>A batch as it lies in the log.</summary>
-/// <param name="Last">Inclusive.</param>
+/// <summary>The offset range of a batch in the log.</summary>
+/// <param name="Last">The last offset, inclusive.</param>
 /// <param name="HasRecords">
-/// False for what consumers never see: control records, and those of aborted transactions where only committed ones
-/// count.
+/// False if the batch has nothing to deliver: it is a control batch, or it is aborted and the group is read_committed.
 /// </param>
 public readonly record struct LogBatch(long First, long Last, bool HasRecords);
 
@@ -48,7 +47,7 @@ public readonly record struct AcquiredRange(long First, long Last, short Deliver
 /// <summary>The types of acknowledgement, with the protocol's numbers.</summary>
 public enum AcknowledgeType : sbyte
 {
-    /// <summary>There is no such record: compaction took it, or it is a control record.</summary>
+    /// <summary>The offset has no record for consumers: it was compacted away, or holds a control record.</summary>
     Gap = 0,
     Accept = 1,
     Release = 2,
@@ -59,8 +58,8 @@ public enum AcknowledgeType : sbyte
 }
 
 /// <summary>A consumer's acknowledgement of a range of records.</summary>
-/// <param name="Last">Inclusive.</param>
-/// <param name="Types">One for all of them, or one for each.</param>
+/// <param name="Last">The last offset, inclusive.</param>
+/// <param name="Types">Either one <see cref="AcknowledgeType"/> for the whole range, or one per offset.</param>
 public readonly record struct Acknowledgement(long First, long Last, IReadOnlyList<sbyte> Types);
 
 /// <summary>A change of state for the share coordinator to persist.</summary>
@@ -72,18 +71,19 @@ public sealed record ShareChange(long StartOffset, int CompleteCount, IReadOnlyL
 /// delivery state of the others.
 /// </summary>
 /// <remarks>
-/// No clock, no I/O, one thread at a time. Acknowledgements are confirmed when the result of <see cref="TakeChanges"/>
-/// is persisted. If that fails for good, the instance is dropped and a new one starts from the share coordinator's
+/// A state machine without clock or I/O; not thread-safe. It tracks the "window" of offsets from
+/// <see cref="StartOffset"/> to <see cref="EndOffset"/>. Acknowledgements are confirmed once the result of
+/// <see cref="TakeChanges"/> is persisted. If that fails permanently, a new instance starts from the share coordinator's
 /// state. Only records whose acknowledgement was not confirmed may then be delivered again.
 /// </remarks>
 public sealed class SharePartition
 {
     /// <summary>
-    /// The most offsets in flight, whatever the size of the batches. The state of the window must fit into one record.
+    /// A hard limit on the offsets in flight, even for very large batches, so that the persisted state fits in a record.
     /// </summary>
     private const int MaxWindow = 20_000;
 
-    /// <summary>How long records are held back that the dead-letter topic has not taken.</summary>
+    /// <summary>The delay before records become available again after a failed write to the dead-letter topic.</summary>
     private const int DeadLetterPauseMs = 1000;
 
     private readonly InFlightList _inFlight = new();
@@ -115,7 +115,7 @@ public sealed class SharePartition
     /// <summary>All records below this offset are complete.</summary>
     public long StartOffset { get; private set; }
 
-    /// <summary>Nothing from here on was given to a consumer.</summary>
+    /// <summary>The offset after the window. No record at or after it has been delivered.</summary>
     public long EndOffset => _inFlight.Count > 0 ? _inFlight[_inFlight.Count - 1].Last + 1 : StartOffset;
 
     /// <summary>True if there are changes for the share coordinator to persist.</summary>
@@ -141,12 +141,12 @@ public sealed class SharePartition
         return hasRoom ? EndOffset : null;
     }
 
-    /// <summary>Gives records to a consumer.</summary>
+    /// <summary>Acquires available records for a consumer.</summary>
     /// <param name="from">Where the log was read from, see <see cref="NextOffset"/>.</param>
     /// <param name="batches">
     /// The batches that were read. They are enumerated only until the consumer has enough.
     /// </param>
-    /// <param name="maxRecords">A batch that is begun is given as a whole, unless <paramref name="isStrict"/>.</param>
+    /// <param name="maxRecords">The record limit. Unless <paramref name="isStrict"/>, the last batch may exceed it.</param>
     /// <returns>
     /// The acquired records, in order. Each batch between the first and the last range contains some of them.
     /// </returns>
@@ -215,9 +215,9 @@ public sealed class SharePartition
 
     /// <summary>Applies a consumer's acknowledgements, either all of them or none.</summary>
     /// <param name="acknowledgements">
-    /// In order, none of an offset twice; see <see cref="AcknowledgementRules"/>.
+    /// Sorted, non-overlapping ranges; see <see cref="AcknowledgementRules"/>.
     /// </param>
-    /// <returns>INVALID_RECORD_STATE where the consumer does not have one of the records, or no longer.</returns>
+    /// <returns>INVALID_RECORD_STATE if the consumer does not currently hold all of the records.</returns>
     public ErrorCode Acknowledge(string member, IReadOnlyList<Acknowledgement> acknowledgements, long nowMs)
     {
         foreach (var acknowledgement in acknowledgements)
@@ -263,8 +263,7 @@ public sealed class SharePartition
     public void Expire(long nowMs) => ReleaseMatchingRanges(range => range.UntilMs <= nowMs, nowMs);
 
     /// <summary>
-    /// When <see cref="Expire"/> has something to do, or a record that was held back may be given out; null where that
-    /// is never.
+    /// The earliest time at which a lock expires or a redelivery backoff ends; null if there is neither.
     /// </summary>
     public long? NextDueMs(long nowMs)
     {
@@ -282,7 +281,7 @@ public sealed class SharePartition
         return due;
     }
 
-    /// <summary>The log has no records below that offset any more.</summary>
+    /// <summary>Advances the start offset past records that have been deleted from the log.</summary>
     public void LogStartMoved(long logStartOffset)
     {
         if (logStartOffset > StartOffset)
@@ -295,7 +294,7 @@ public sealed class SharePartition
     }
 
     /// <summary>
-    /// Takes the records that the group has given up since the last call, in order. They are not complete until
+    /// Removes and returns the records that are waiting for the dead-letter topic, in order. They are not complete until
     /// <see cref="SettleDeadLetters"/> archives them.
     /// </summary>
     public List<DeadLetter> TakeDeadLetters()
@@ -306,10 +305,10 @@ public sealed class SharePartition
     }
 
     /// <summary>
-    /// Archives the records that the dead-letter topic has. The others are delivered again; those that have had all
-    /// their deliveries are given up again.
+    /// Archives the records that were written to the dead-letter topic. The others become available again after a pause.
+    /// If they have reached the delivery limit, the next acquisition dead-letters them again instead of delivering them.
     /// </summary>
-    /// <param name="writtenEndOffset">The topic has the records below this offset.</param>
+    /// <param name="writtenEndOffset">The records below this offset were written.</param>
     public void SettleDeadLetters(IReadOnlyList<DeadLetter> letters, long writtenEndOffset, long nowMs)
     {
         foreach (var letter in letters.Where(letter => letter.Last >= StartOffset))
@@ -366,7 +365,7 @@ public sealed class SharePartition
         return new ShareChange(StartOffset, (int)completeCount, batches);
     }
 
-    /// <summary>The state of each record in flight, for tests.</summary>
+    /// <summary>The in-flight ranges, in offset order.</summary>
     public IEnumerable<InFlight> Flight => Enumerable.Range(0, _inFlight.Count).Select(index => _inFlight[index]);
 
     private static InFlight UnlockWithState(InFlight range, DeliveryState state) =>
@@ -462,7 +461,7 @@ public sealed class SharePartition
         return false;
     }
 
-    /// <summary>How far a batch may be given out: new records only while few enough are in flight.</summary>
+    /// <summary>Limits a batch's last offset to what may be acquired without exceeding the in-flight limits.</summary>
     private long ClampToWindow(long last)
     {
         if (last < EndOffset)

@@ -6,7 +6,7 @@ using Milena.Security;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>What ShareFetch and ShareAcknowledge have in common.</summary>
+/// <summary>The logic shared by the ShareFetch and ShareAcknowledge handlers.</summary>
 public sealed class ShareRequests(BrokerContext broker, SharedPartitions partitions)
 {
     /// <summary>An error code with an optional message for the client.</summary>
@@ -17,7 +17,7 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
 
     internal SharedPartitions Partitions => partitions;
 
-    /// <summary>What is wrong with the request as a whole.</summary>
+    /// <summary>Checks that share groups are enabled, and that the request has a group id and a member id.</summary>
     internal Outcome ValidateGroupAndMember(string? group, string? member)
     {
         if (!Features.SharesGroups(broker.Image))
@@ -83,14 +83,14 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
         return await partition!.AcknowledgeAsync(member, acknowledgements);
     }
 
-    /// <summary>The leader that a client is to ask instead of this broker.</summary>
+    /// <summary>The current leader, to which the client is redirected after a leadership error.</summary>
     internal (int Leader, int Epoch, BrokerAddress? Address) FindLeaderHint(
         RequestContext context, SharePartitionId id, ErrorCode error)
     {
         if (error is not (ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch)
             || broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is not { } registration)
         {
-            return (-1, -1, null);
+            return (Leader: -1, Epoch: -1, Address: null);
         }
 
         var leader = registration.Leader;

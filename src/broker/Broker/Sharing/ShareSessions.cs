@@ -5,7 +5,7 @@ using Milena.Network;
 namespace Milena.Broker.Sharing;
 
 /// <summary>
-/// What one consumer of a share group fetches from this broker, so that its requests name only what changes.
+/// The partitions that one share consumer fetches from this broker. Its requests list only changes to this set.
 /// </summary>
 /// <remarks>Belongs to <see cref="ShareSessions"/>, whose lock is held around every change.</remarks>
 internal sealed class ShareSession(string group, string member, ClientConnection connection)
@@ -33,7 +33,7 @@ internal sealed class ShareSession(string group, string member, ClientConnection
         _partitions.ExceptWith(forgotten);
     }
 
-    /// <summary>The partitions, each time beginning with another one: a busy one does not starve the others.</summary>
+    /// <summary>Returns the partitions, rotated by one on each call, so that a busy one cannot starve the others.</summary>
     public IReadOnlyList<SharePartitionId> RotatePartitions()
     {
         if (_partitions.Count == 0)
@@ -72,9 +72,9 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
     }
 
     /// <summary>Finds the session of a request, or begins one.</summary>
-    /// <param name="mayBegin">False for acknowledgements, which are about what was fetched before.</param>
+    /// <param name="mayBegin">False for ShareAcknowledge, which requires an existing session.</param>
     /// <param name="isLast">
-    /// The consumer ends the session: the caller calls <see cref="End"/> when its acknowledgements are taken.
+    /// Whether the request closes the session. The caller must call <see cref="End"/> after applying its acknowledgements.
     /// </param>
     internal ErrorCode ContinueOrBeginSession(
         string group,
@@ -139,7 +139,7 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
     {
         lock (_gate)
         {
-            // Another connection may have begun a new session of the same member, whose records these are now.
+            // If the member has since begun a session on another connection, that session now owns its records.
             if (!_sessions.TryGetValue((session.Group, session.Member), out var current)
                 || !ReferenceEquals(current.Connection, session.Connection))
             {

@@ -8,12 +8,13 @@ using Milena.Security;
 namespace Milena.Broker.Sharing;
 
 /// <summary>
-/// A request of another broker about the states of share partitions. Each coordinator that runs here gets its part.
+/// Handles an inter-broker request about share partition state. It splits the request among the local share
+/// coordinators, and merges their responses.
 /// </summary>
-/// <param name="idsOf">The share partitions that the request names.</param>
-/// <param name="partOf">The request for some of them.</param>
-/// <param name="resultsOf">The results in the response to a part, by topic.</param>
-/// <param name="failure">The result of a partition whose coordinator gave none.</param>
+/// <param name="idsOf">Lists the share partitions in a request.</param>
+/// <param name="partOf">Creates a request for a subset of the share partitions.</param>
+/// <param name="resultsOf">Extracts the results from a coordinator's response, by topic.</param>
+/// <param name="failure">Creates the error result for a partition.</param>
 /// <param name="addTopic">Adds the results of one topic to the merged response.</param>
 public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
     ApiKey key,
@@ -93,7 +94,7 @@ public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
     }
 }
 
-/// <summary>The handlers of keys 83 to 87, which differ only in their messages.</summary>
+/// <summary>Creates the handlers of the five share group state APIs, which differ only in their message types.</summary>
 public static class ShareStateHandlers
 {
     public static IEnumerable<IApiHandler> All(

@@ -9,7 +9,7 @@ namespace Milena.Broker.Sharing;
 /// go together into the next write.
 /// </summary>
 /// <remarks><see cref="ScheduleWrite"/> and <see cref="WhenIdle"/> are called with the owner's lock held.</remarks>
-/// <param name="take">What is to be written; null for nothing.</param>
+/// <param name="take">Takes the changes since the last write; returns null if there are none.</param>
 internal sealed class ShareStateWriter(
     SharedPartition owner, ShareStates states, TimeProvider time, Func<Task<ShareChange?>> take)
 {
@@ -17,8 +17,7 @@ internal sealed class ShareStateWriter(
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// How long temporary errors are retried. It covers a move of the coordinator, and clients wait no longer for a
-    /// response.
+    /// How long transient errors are retried. It is enough for a coordinator failover, and clients would not wait longer.
     /// </summary>
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(15);
 
@@ -79,7 +78,7 @@ internal sealed class ShareStateWriter(
         });
         if (error != ErrorCode.None)
         {
-            return (error, 0, []);
+            return (error, StartOffset: 0, Batches: []);
         }
 
         _stateEpoch = state!.StateEpoch;
@@ -163,7 +162,7 @@ internal sealed class ShareStateWriter(
         }
     }
 
-    /// <summary>Asks until the coordinator has responded, wherever it is by then.</summary>
+    /// <summary>Sends a request to the current share coordinator, and retries transient errors with backoff.</summary>
     private async Task<ErrorCode> SendWithRetriesAsync<TResponse>(
         IRequestMessage<TResponse> request, Func<TResponse, ErrorCode> errorOf)
         where TResponse : class, IResponseMessage

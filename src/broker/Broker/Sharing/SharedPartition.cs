@@ -8,8 +8,8 @@ using Milena.Storage;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>What a consumer is given of one partition.</summary>
-/// <param name="Records">Whole batches, which may hold records that are not the consumer's.</param>
+/// <summary>The records that a consumer has acquired from one partition.</summary>
+/// <param name="Records">Whole batches, which may also contain records that the consumer has not acquired.</param>
 internal readonly record struct ShareRead(Records Records, IReadOnlyList<AcquiredRange> Acquired, long Count);
 
 /// <summary>
@@ -106,7 +106,7 @@ internal sealed partial class SharedPartition : IDisposable
         }
     }
 
-    /// <summary>The damaged range at which the group stands, if no other replica can repair it.</summary>
+    /// <summary>The corrupt range that blocks the group's progress, if there is no other replica to repair it.</summary>
     public DamagedRange? FindBlockingDamage()
     {
         lock (_gate)
@@ -167,7 +167,7 @@ internal sealed partial class SharedPartition : IDisposable
         Waiters.Wake();
     }
 
-    /// <summary>Completes when the share coordinator knows all that has happened.</summary>
+    /// <summary>Completes when all pending writes to the share coordinator have finished.</summary>
     public Task WhenWrittenAsync()
     {
         lock (_gate)
@@ -190,7 +190,7 @@ internal sealed partial class SharedPartition : IDisposable
         Waiters.Wake();
     }
 
-    /// <summary>Logs an exception that no step expects.</summary>
+    /// <summary>Logs an unexpected exception.</summary>
     /// <returns>The error code for consumers.</returns>
     public ErrorCode ReportFailure(Exception exception)
     {
@@ -280,12 +280,13 @@ internal sealed partial class SharedPartition : IDisposable
     }
 
     /// <summary>
-    /// A read checks every batch, so it must end where the acquisition will. The limit of bytes is mostly far beyond
-    /// that.
+    /// An upper bound on the records that an acquisition can use. A read validates every batch that it returns, so
+    /// reading up to the byte limit, which is usually much larger, would waste work.
     /// </summary>
     private static long CountRecordsToRead(SharePartition partition, long from, int maxRecords)
     {
-        // Other consumers may hold records in flight, and any record of the window may have to wait for its key.
+        // In-flight records may be held by other consumers, so read past all of them. With key ordering, any new record
+        // may be blocked too, so read a full window.
         var inFlight = partition.EndOffset - from;
         var maxLocks = partition.Limits.MaxRecordLocks;
         var newRecords = partition.Limits.OrdersByKey ? maxLocks : Math.Min(maxRecords, maxLocks);
@@ -351,8 +352,8 @@ internal sealed partial class SharedPartition : IDisposable
     }
 
     /// <summary>
-    /// Dead letters are written before their records count as archived: a crash in between writes them twice, and loses
-    /// none.
+    /// Writes pending dead letters, and then takes the state changes to persist. In this order, a crash in between can
+    /// duplicate dead letters but cannot lose them.
     /// </summary>
     private async Task<ShareChange?> TakeChangesAsync()
     {
@@ -396,13 +397,13 @@ internal sealed partial class SharedPartition : IDisposable
             {
                 // The group's first fetch decides the start offset. Persist it, so that no later leader decides again.
                 start = ChooseInitialOffset();
-                error = await _writer.WriteAsync(new ShareChange(start, 0, []));
+                error = await _writer.WriteAsync(new ShareChange(start, CompleteCount: 0, Batches: []));
             }
 
             if (error != ErrorCode.None)
             {
-                // A missing state does not appear on a retry. Report it to the consumer, instead of asking the
-                // coordinator again at once.
+                // This broker still leads, so the error means that the coordinator has no usable state. Replace the
+                // error: NOT_LEADER_OR_FOLLOWER would cause an immediate, futile reload instead of being reported.
                 if (error == ErrorCode.NotLeaderOrFollower && IsLeading)
                 {
                     error = ErrorCode.UnknownServerError;

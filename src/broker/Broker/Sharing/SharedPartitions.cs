@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>The partitions that this broker leads and share groups consume.</summary>
+/// <summary>The active share partitions of this broker: one for each share group and locally led partition.</summary>
 public sealed class SharedPartitions
 {
     private readonly ConcurrentDictionary<SharePartitionId, SharedPartition> _partitions = new();
@@ -26,8 +26,8 @@ public sealed class SharedPartitions
 
     internal ShareGroupSettings Settings => _settings;
 
-    /// <summary>The partition as the group consumes it here; made at the first fetch.</summary>
-    /// <returns>Why this broker does not serve it, if it does not.</returns>
+    /// <summary>Finds a share partition, or creates it at the group's first fetch.</summary>
+    /// <returns>None, or the error if this broker cannot serve the partition.</returns>
     internal ErrorCode FindOrCreate(SharePartitionId id, out SharedPartition? partition)
     {
         partition = null;
@@ -71,8 +71,8 @@ public sealed class SharedPartitions
     internal SharedPartition? FindExisting(SharePartitionId id) => _partitions.GetValueOrDefault(id);
 
     /// <summary>
-    /// Drops the partitions of a group that has no sessions here. An administrator may now change its offsets, which
-    /// only the share coordinator learns.
+    /// Unloads the partitions of a group that has no sessions on this broker. An administrator may now reset the group's
+    /// offsets at the share coordinator, which would make the loaded state stale.
     /// </summary>
     /// <param name="isIdle">Checked again after all changes are persisted.</param>
     internal async Task RemoveIdleGroupAsync(string group, Func<bool> isIdle)

@@ -12,8 +12,8 @@ public interface IClientMetricsReceiver
     bool TryReceive(MetricsClient client, AskedMetrics asked, ReadOnlyMemory<byte> metrics);
 }
 
-/// <summary>What all subscriptions that select a client ask of it.</summary>
-/// <param name="Prefixes">Prefixes of names, in order; or only <see cref="MetricsSubscription.All"/>.</param>
+/// <summary>The metrics that a client must push, merged from all subscriptions that match it.</summary>
+/// <param name="Prefixes">Sorted metric name prefixes, or only <see cref="MetricsSubscription.All"/>.</param>
 public sealed record AskedMetrics(IReadOnlyList<string> Prefixes, int IntervalMs)
 {
     public bool Has(string name) =>

@@ -11,11 +11,11 @@ using Milena.Network;
 namespace Milena.Broker.Telemetry;
 
 /// <summary>
-/// The subscriptions to the metrics of clients, and the clients that follow them at this broker. Thread-safe.
+/// Tracks the client metrics subscriptions (KIP-714) and the telemetry state of connected clients. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A client's state belongs to its connection, so the limits on connections bound it. Every broker computes the same
-/// subscription id, so a client may push at another broker than the one that it has asked.
+/// State is stored per connection, so the connection limits also bound its size. Every broker computes the same
+/// subscription id, so a client can get its subscription from one broker and push metrics to another.
 /// </remarks>
 public sealed partial class TelemetryClients(BrokerContext broker)
 {
@@ -25,7 +25,7 @@ public sealed partial class TelemetryClients(BrokerContext broker)
 
     private sealed record Snapshot(object Configs, MetricsSubscription[] Subscriptions);
 
-    /// <summary>One client on one connection. The connection's requests come one after the other.</summary>
+    /// <summary>The state of one client. It needs no lock, because a connection's requests are handled in turn.</summary>
     internal sealed record Client(
         Guid InstanceId,
         MetricsClient Names,

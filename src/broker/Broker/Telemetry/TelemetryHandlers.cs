@@ -32,7 +32,7 @@ public sealed class GetTelemetrySubscriptionsHandler(BrokerContext broker, Telem
                 ],
             PushIntervalMs = client.Asked.IntervalMs,
             TelemetryMaxBytes = broker.Settings.GetInt("telemetry.max.bytes"),
-            // Totals stay right when a push is lost, and when the client goes on at another broker.
+            // Request cumulative values. They stay correct if a push is lost or the client switches brokers.
             DeltaTemporality = false,
             RequestedMetrics = [.. client.Asked.Prefixes],
         });
