@@ -11,16 +11,16 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>The last rejection that was logged: clients ask again many times a second.</summary>
+    /// <summary>The last logged error. Repeats are not logged, because clients retry many times a second.</summary>
     private string? _lastLoggedError;
 
     /// <summary>
-    /// Whether the broker makes a topic that a client names (<c>auto.create.topics.enable</c>). Internal topics are
-    /// always made.
+    /// Whether topics that clients request are created automatically (<c>auto.create.topics.enable</c>). Internal topics
+    /// are created regardless.
     /// </summary>
     public bool Enabled => broker.Settings.GetBool("auto.create.topics.enable");
 
-    /// <returns>For each name None when it exists now, else why it cannot be made.</returns>
+    /// <returns>The result for each name: None if the topic now exists, otherwise the error.</returns>
     public async Task<IReadOnlyDictionary<string, ErrorCode>> CreateAsync(IEnumerable<string> names)
     {
         var request = new CreateTopicsRequest
@@ -93,10 +93,11 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
             ("cleanup.policy", "delete"),
             ("retention.ms", "-1"),
             ("retention.bytes", "-1")),
+        // -1 selects the broker's defaults.
         _ => new() { Name = name, NumPartitions = -1, ReplicationFactor = -1 },
     };
 
-    /// <param name="sizeSettings">The settings that say how large the topic is to be.</param>
+    /// <param name="sizeSettings">The names of the broker settings for partitions, replicas and segment size.</param>
     private CreateTopicsRequest.CreatableTopic DefineInternalTopic(
         string name,
         (string Partitions, string Replicas, string SegmentBytes) sizeSettings,

@@ -49,8 +49,8 @@ public sealed class TopicDescriber(MetadataImage image, string listenerName)
             OfflineReplicas = [.. partition.Replicas.Where(id => IsOffline(partition, id))],
         };
 
-    // Name a leader even before its replica has taken over: the other brokers already name it, and a client that finds
-    // no leader waits before it asks again.
+    // Report the leader from the metadata even if its replica has not taken over yet. Other brokers already report it,
+    // and a client that finds no leader backs off before it retries.
     private ErrorCode GetLeaderError(PartitionRegistration partition, short version)
     {
         if (IsReachable(partition.Leader))

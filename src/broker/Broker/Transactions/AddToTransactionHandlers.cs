@@ -99,8 +99,8 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
     }
 
     /// <remarks>
-    /// Refuses unknown partitions. The asking broker may have seen a new topic before this broker. When the transaction
-    /// ends, this broker would take the topic for a deleted one, and write no marker to it.
+    /// Rejects partitions that this broker does not know. The requesting broker may have learned of a new topic first.
+    /// If the transaction ended now, this broker would assume that the topic was deleted, and write no marker to it.
     /// </remarks>
     private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> AddKnownPartitionsAsync(
         AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction, short version)

@@ -15,7 +15,7 @@ public sealed class EndTxnHandler(TransactionRouting routing, ProducerIds ids) :
     private const short ProducerFencedVersion = 2;
 
     /// <summary>
-    /// From this epoch on the coordinator may need another producer id for the transaction that follows.
+    /// At this epoch the producer id is exhausted, so the coordinator may need a new id for the next transaction.
     /// </summary>
     private const short LastEpoch = short.MaxValue - 1;
 

@@ -6,8 +6,7 @@ using Milena.Security;
 namespace Milena.Broker.Transactions;
 
 /// <summary>
-/// Gives idempotent producers their ids (KIP-98), and transactional ones the epoch by which earlier ones of the same
-/// transactional id are fenced.
+/// Assigns a producer id and epoch (KIP-98). For a transactional id, the new epoch fences all earlier producers.
 /// </summary>
 /// <remarks>
 /// Version 6 is not served: Kafka does not advertise it either while two-phase commit (KIP-939) is not stable.
@@ -44,7 +43,7 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
             return await InitTransactionalProducerAsync(context, transactionalId, request);
         }
 
-        // A client that may write to some topic may do so without duplicates (KIP-679).
+        // Write permission on any topic implies IdempotentWrite (KIP-679).
         if (!context.AllowsOnAny(Operation.Write, ResourceType.Topic)
             && !context.Allows(Operation.IdempotentWrite, Resource.Cluster))
         {
@@ -69,8 +68,8 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
             return CreateErrorResponse(ErrorCode.NotCoordinator);
         }
 
-        // The coordinator needs a spare id for a new transactional id, and to replace a used-up or retired one. It
-        // serves others without one.
+        // The coordinator needs a spare producer id only for a new transactional id, or to replace an exhausted or
+        // retired producer id. So continue even if the allocation fails.
         var allocation = await ids.TakeAsync(context.Connection.Closed);
         long? spareProducerId = allocation.Error == ErrorCode.None ? allocation.Id : null;
         var result = await routing.RequestAsync(transactionalId, request, context.ApiVersion, spareProducerId);

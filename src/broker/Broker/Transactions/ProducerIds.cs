@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Unused producer ids, out of blocks that the controller gives this broker (KIP-730).</summary>
+/// <summary>Hands out producer ids from blocks that the controller allocates to this broker (KIP-730).</summary>
 public sealed class ProducerIds(BrokerContext broker) : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);

@@ -45,7 +45,7 @@ public sealed class ListTransactionsHandler(TransactionRouting routing) : ApiHan
     }
 }
 
-/// <summary>Describes transactional ids and what they have open.</summary>
+/// <summary>Describes the state of transactional ids, including the partitions of their open transactions.</summary>
 public sealed class DescribeTransactionsHandler(TransactionRouting routing) : ApiHandler<DescribeTransactionsRequest>(
     ApiKey.DescribeTransactions,
     new(0, 0),

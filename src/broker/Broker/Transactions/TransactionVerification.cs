@@ -12,28 +12,30 @@ namespace Milena.Broker.Transactions;
 /// (KIP-890).
 /// </summary>
 /// <remarks>
-/// Otherwise no marker would ever come, and read_committed consumers would wait forever. For clients of transaction
-/// protocol version 2 the broker adds the partition; for other clients it verifies that they added it.
+/// Otherwise the partition would never get a marker, and read_committed consumers would wait forever. For clients of
+/// transaction protocol version 2, the broker adds the partition. For other clients, it verifies that they added it.
+/// An "entry" is a value from the log that changes with each of the producer's transaction markers. It ties a
+/// verification to one transaction.
 /// </remarks>
 public sealed class TransactionVerification(
     BrokerContext broker, TransactionRouting routing, BrokerRequests requests, TopicAutoCreation autoCreation)
 {
     private const short RequestVersion = 5;
 
-    /// <summary>The version of Produce from which on clients know that a transaction may have to be aborted.</summary>
+    /// <summary>The first Produce version whose clients understand TRANSACTION_ABORTABLE.</summary>
     private const short AbortableVersion = 11;
 
-    /// <summary>The version of Produce from which on brokers add partitions to transactions.</summary>
+    /// <summary>The first Produce version for which the broker adds partitions to the transaction implicitly.</summary>
     private const short ImplicitAddVersion = 12;
 
-    /// <summary>Bounds the cache. A forgotten entry only costs another request to the coordinator.</summary>
+    /// <summary>Bounds the cache. An eviction only costs another request to the coordinator.</summary>
     private const int MaxCacheEntries = 10_000;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private const string VerificationSetting = "transaction.partition.verification.enable";
 
-    /// <summary>Producers whose first batch of a transaction may not be in the log yet.</summary>
+    /// <summary>Successful verifications. Each is needed until the transaction's first batch is in the log.</summary>
     private readonly ConcurrentDictionary<(Replica Replica, long ProducerId), (short Epoch, long Entry)> _verified =
         new();
 
@@ -75,7 +77,7 @@ public sealed class TransactionVerification(
         return isVerified ? entry : null;
     }
 
-    /// <summary>Asks the coordinator about a batch for which <see cref="Find"/> knows nothing.</summary>
+    /// <summary>Verifies a transaction with its coordinator, after <see cref="Find"/> has returned null.</summary>
     /// <returns>
     /// None if the partition is in the transaction, which <see cref="Find"/> reports from then on. Otherwise the error
     /// for the client.
@@ -138,8 +140,9 @@ public sealed class TransactionVerification(
             ],
         };
 
-        // A producer that comes from another cluster looks for no coordinator here. Without one to reject its id, it
-        // would retry until its timeout.
+        // A producer that has moved here from another cluster never sent FindCoordinator, so the transaction topic may
+        // not exist. Create it, so that a coordinator can reject the producer's id. Otherwise the producer would retry
+        // until its timeout.
         if (routing.PartitionOf(transactionalId) is null)
         {
             await autoCreation.CreateAsync([TopicNames.TransactionState]);

@@ -7,7 +7,7 @@ using Milena.Security;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Commits a group's offsets as a part of a transaction: they count when it is committed.</summary>
+/// <summary>Commits a group's offsets within a transaction. They take effect when the transaction commits.</summary>
 public sealed class TxnOffsetCommitHandler(
     BrokerContext broker, GroupRouting groups, TransactionVerification transactions)
     : ApiHandler<TxnOffsetCommitRequest>(
@@ -19,7 +19,7 @@ public sealed class TxnOffsetCommitHandler(
             new(Operation.Read, ResourceType.Topic),
         ])
 {
-    /// <summary>From this version on clients know that a transaction may have to be aborted.</summary>
+    /// <summary>The first version whose clients understand TRANSACTION_ABORTABLE.</summary>
     private const short AbortableVersion = 4;
 
     /// <summary>
@@ -41,7 +41,8 @@ public sealed class TxnOffsetCommitHandler(
             return BuildResponse(request, (_, _) => error);
         }
 
-        // Catch up first, as for OffsetCommit: a name may belong to a new topic by now.
+        // For a commit from outside the group, update the metadata first: the topic may have been recreated under the
+        // same name. See OffsetCommitHandler.
         if (request.GenerationId < 0 && !await broker.TryCatchUpAsync())
         {
             return BuildResponse(request, (_, _) => ErrorCode.CoordinatorLoadInProgress);
@@ -57,7 +58,7 @@ public sealed class TxnOffsetCommitHandler(
         return BuildResponse(request, (topic, partition) => errors[new(topic, partition)]);
     }
 
-    /// <summary>Takes out what the client may not read, and what does not exist.</summary>
+    /// <summary>Returns the partitions that exist and are authorized, and records errors for the others.</summary>
     private List<OffsetCommitRequest.OffsetCommitRequestTopic> ResolveTopics(
         RequestContext context, TxnOffsetCommitRequest request, Dictionary<TopicPartition, ErrorCode> errors)
     {
@@ -157,8 +158,8 @@ public sealed class TxnOffsetCommitHandler(
             return (ErrorCode.NotCoordinator, null);
         }
 
-        // Read the entry before asking the coordinator, because the transaction may end meanwhile. Versions in which
-        // the broker adds partitions need no entry: each transaction has its own epoch.
+        // The entry identifies the producer's current transaction in the log. Read it before asking the coordinator,
+        // because the transaction may end meanwhile. Newer versions need no entry: each transaction has its own epoch.
         var addsPartition = context.ApiVersion >= ImplicitAddVersion;
         long? entry = addsPartition ? null : replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry;
         var error = await transactions.VerifyAsync(

@@ -5,13 +5,13 @@ using Milena.Settings;
 
 namespace Milena.Coordinators.Groups;
 
-/// <summary>A broker's default for a number, with the bounds for a group's own setting.</summary>
+/// <summary>A numeric group setting: the broker's default, and the bounds for a per-group override.</summary>
 public readonly record struct BoundedSetting(int Default, int Min, int Max)
 {
     public static BoundedSetting From(StaticSettings settings, string defaultName, string minName, string maxName) =>
         new(settings.GetInt(defaultName), settings.GetInt(minName), settings.GetInt(maxName));
 
-    /// <summary>This setting with the default that is set at run time, if there is one.</summary>
+    /// <summary>Returns a copy whose default is the dynamic broker setting, if that is set.</summary>
     public BoundedSetting InForce(string brokerSetting, int brokerId, MetadataImage cluster)
     {
         if (ConfigResolver.DynamicValue(cluster, brokerId, brokerSetting) is not { } text)
@@ -23,7 +23,8 @@ public readonly record struct BoundedSetting(int Default, int Min, int Max)
     }
 
     /// <summary>
-    /// The value that <c>kafka-configs</c> has set for the group, clamped to the bounds, which may have changed since.
+    /// Returns the group's override, or the default. The override is clamped, because the bounds may have changed since
+    /// it was set.
     /// </summary>
     public int Of(string name, string groupId, MetadataImage cluster)
     {

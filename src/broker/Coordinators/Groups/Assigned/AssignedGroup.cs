@@ -57,8 +57,8 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
 
     /// <summary>Compares the subscribed topics with their hash at the current group epoch.</summary>
     /// <returns>
-    /// Whether the group needs a new epoch. False at once if the cluster's topics are those of the last call, unless
-    /// subscriptions have changed.
+    /// Whether the group needs a new epoch. The hash is recomputed only if the cluster's topics or the subscriptions have
+    /// changed since the last call.
     /// </returns>
     public bool HaveTopicsChanged(MetadataImage cluster, bool subscriptionsChanged, out long hash)
     {

@@ -1,8 +1,8 @@
 namespace Milena.Coordinators.Groups.Assigned;
 
 /// <summary>
-/// A member of a group whose partitions the coordinator assigns. A change makes a new instance, so that it can be
-/// compared with the former.
+/// A member of a group whose partitions the coordinator assigns. It is immutable, so that the states before and after a
+/// change can be compared.
 /// </summary>
 /// <param name="Epoch">
 /// The epoch of the assignment that the member has reached. It grows until it equals the group's.
@@ -20,7 +20,7 @@ internal abstract record AssignedMember(
     int PreviousEpoch,
     PartitionSet Share) : IEpochMember
 {
-    /// <summary>The name of a static member, null for a dynamic one.</summary>
+    /// <summary>The <c>group.instance.id</c> of a static member; null for a dynamic member.</summary>
     public string? InstanceId { get; init; }
 
     /// <summary>Whether the member subscribes to the topics that the other one does.</summary>

@@ -77,8 +77,8 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     }
 
     /// <summary>
-    /// Whether a member may take its next step. One that may have missed a response gets the same step again, so it is
-    /// never two steps behind.
+    /// Whether a member may take its next reconciliation step. A member that may have missed the last response gets the
+    /// same assignment again instead, so that it is never more than one step behind.
     /// </summary>
     /// <param name="epoch">The member epoch of the heartbeat; 0 if the member joins.</param>
     /// <param name="reportsOwned">Whether the heartbeat says what the member owns.</param>
@@ -100,7 +100,7 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
 
     /// <summary>Checks the member epoch of a heartbeat. A fenced member has lost its assignment.</summary>
     /// <param name="claimsMore">
-    /// Whether the heartbeat reports something as owned that the member neither has nor is revoking.
+    /// Whether the member claims to own a partition or task that is neither assigned to it nor pending revocation.
     /// </param>
     public GroupError? CheckEpoch(TMember member, int epoch, bool claimsMore)
     {
@@ -144,7 +144,7 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
         return unchecked((long)sum);
     }
 
-    /// <param name="details">What only this kind of group records.</param>
+    /// <param name="details">Additional state that is specific to the group type.</param>
     protected GroupSnapshot CreateSnapshot(Func<TMember, string> describe, string details)
     {
         var lines = Members.OrderBy(member => member.Id, StringComparer.Ordinal).Select(describe)

@@ -25,7 +25,7 @@ internal abstract class GroupReplay<TGroup>(GroupTable groups, Func<string, TGro
         where TValue : class, IMessage<TValue> =>
         _handlers.Add(new TKey().KeyType, (keyBytes, valueBytes) =>
         {
-            if (!TKey.TryRead(keyBytes, 0, out var key))
+            if (!TKey.TryRead(keyBytes, version: 0, out var key))
             {
                 return false;
             }
@@ -54,7 +54,7 @@ internal abstract class GroupReplay<TGroup>(GroupTable groups, Func<string, TGro
     /// <summary>Registers a type of record that changes nothing.</summary>
     protected void Ignore<TKey>()
         where TKey : class, IMessage<TKey>, IRecordKey, new() =>
-        _handlers.Add(new TKey().KeyType, (keyBytes, _) => TKey.TryRead(keyBytes, 0, out var _));
+        _handlers.Add(new TKey().KeyType, (keyBytes, _) => TKey.TryRead(keyBytes, version: 0, out var _));
 
     protected void Forget(TGroup group) => groups.RemoveKeepingOffsets<TGroup>(group.Id);
 }

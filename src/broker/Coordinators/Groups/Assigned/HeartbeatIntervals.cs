@@ -6,9 +6,9 @@ namespace Milena.Coordinators.Groups.Assigned;
 /// Shortens the heartbeat interval while a group is reconciling, because each step takes one heartbeat.
 /// </summary>
 /// <remarks>
-/// librdkafka uses the interval as the timeout of its next heartbeat. On a link that is slower than the interval, it
-/// receives no further response, so the coordinator could not take a short interval back. Its bindings report many
-/// names, so the list here names the clients that are safe.
+/// This is unsafe for librdkafka, which uses the interval as the timeout of its next heartbeat. If the round trip takes
+/// longer, it receives no more responses, so the coordinator can never restore the longer interval. librdkafka's
+/// bindings report many different software names, so the safe clients are listed instead.
 /// </remarks>
 internal static class HeartbeatIntervals
 {

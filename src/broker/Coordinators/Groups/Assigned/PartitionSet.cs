@@ -11,7 +11,7 @@ internal readonly record struct PartitionId(Guid Topic, int Partition) : ICompar
     public int CompareTo(PartitionId other) => (Topic, Partition).CompareTo((other.Topic, other.Partition));
 }
 
-/// <summary>A set of partitions in ascending order, such as a member's share. Immutable.</summary>
+/// <summary>An immutable, sorted set of partitions, such as a member's assignment.</summary>
 internal sealed class PartitionSet : IReadOnlyList<PartitionId>, IEquatable<PartitionSet>
 {
     public static readonly PartitionSet Empty = new([]);

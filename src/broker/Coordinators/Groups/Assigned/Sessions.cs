@@ -3,8 +3,8 @@ using Milena.Coordinators.Runtime;
 namespace Milena.Coordinators.Groups.Assigned;
 
 /// <summary>
-/// Deadlines for members, such as for their next heartbeat. They are not recorded, so they start again after a change
-/// of leader.
+/// Tracks per-member deadlines, such as session timeouts. They are not persisted, so they restart when the coordinator
+/// moves.
 /// </summary>
 /// <param name="kind">The kind of the timers that this instance sets.</param>
 internal sealed class Sessions(string kind)

@@ -1,15 +1,16 @@
 namespace Milena.Coordinators.Groups.Assigned;
 
 /// <summary>
-/// The members that were sent more partitions or tasks within their epoch, and have not reported what they own since.
+/// Tracks members that were sent additional partitions or tasks without an epoch change, and have not yet reported what
+/// they own.
 /// </summary>
 /// <remarks>
-/// The epoch of a member's next heartbeat does not show whether such a response arrived. Nothing here is recorded: a
-/// member reports what it owns to a new coordinator.
+/// Because the epoch is unchanged, the next heartbeat does not show whether the member received the response. This state
+/// is not persisted, because members report what they own to a new coordinator.
 /// </remarks>
 internal sealed class UnconfirmedAssignments
 {
-    /// <summary>A member that cannot use its assignment, such as one of a deleted topic, may never report.</summary>
+    /// <summary>Bounds the wait. A member may never confirm an unusable assignment, such as a deleted topic.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, DateTimeOffset> _sentAt = new(StringComparer.Ordinal);
@@ -21,8 +22,8 @@ internal sealed class UnconfirmedAssignments
     public bool Contains(string memberId) => _sentAt.ContainsKey(memberId);
 
     /// <summary>
-    /// Whether the member's next step must wait. A member that is asked to revoke what it never received sees no
-    /// change, and reports nothing.
+    /// Whether reconciliation must wait for the member's confirmation. Otherwise the coordinator might revoke a
+    /// partition that the member never received. The member would see no change, and never acknowledge the revocation.
     /// </summary>
     public bool IsAwaited(string memberId, DateTimeOffset now) =>
         _sentAt.TryGetValue(memberId, out var sentAt) && now - sentAt < MaxWait;

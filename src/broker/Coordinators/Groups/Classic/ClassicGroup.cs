@@ -9,9 +9,9 @@ namespace Milena.Coordinators.Groups.Classic;
 /// response.
 /// </summary>
 /// <remarks>
-/// Members keep the order in which they came, so that elections are the same on every run. Invariants: the leader is a
-/// member, or null in a group without members; each static instance has one member; the counts of protocols and of
-/// waiting members follow from the members.
+/// Members are kept in join order, so that elections are deterministic. Invariants: the leader is a member, or null if
+/// the group is empty; each static instance id maps to one member; and the cached counts of protocols and of waiting
+/// members match the members.
 /// </remarks>
 internal sealed class ClassicGroup(string id) : Group(id)
 {
@@ -52,7 +52,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <summary>The topics that members of the consumer protocol subscribe to; null where that is not known.</summary>
     public IReadOnlySet<string>? SubscribedTopics { get; private set; }
 
-    /// <summary>When the time for joining is up; null outside PreparingRebalance.</summary>
+    /// <summary>The deadline of the join phase; null outside PreparingRebalance.</summary>
     public DateTimeOffset? JoinDeadline { get; set; }
 
     /// <summary>
@@ -66,7 +66,8 @@ internal sealed class ClassicGroup(string id) : Group(id)
     public bool IsRestored { get; init; }
 
     /// <summary>
-    /// The former coordinator was still waiting for the group's first members. Their ids are not in the log.
+    /// Whether the group was loaded before its first rebalance completed. Member ids that the previous coordinator had
+    /// issued by then are not in the log.
     /// </summary>
     public bool WasForming => IsRestored && Generation == 0;
 
@@ -257,8 +258,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
     }
 
     /// <summary>
-    /// Whether a member with these protocols could be in the group: an assignor that all members know must be among
-    /// them.
+    /// Whether a member with these protocols may join: it must offer an assignor that all current members support.
     /// </summary>
     public bool Supports(string protocolType, IReadOnlyList<GroupProtocol> protocols)
     {
@@ -321,7 +321,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public void ReadSubscriptions() => SubscribedTopics = Subscriptions.ReadSubscribedTopics(this);
 
-    /// <summary>Where the subscriptions cannot be read, a consumer group may be subscribed to anything.</summary>
+    /// <summary>If the subscriptions are unreadable, a consumer group is assumed to subscribe to every topic.</summary>
     public override bool IsSubscribedTo(string topic) => SubscribedTopics?.Contains(topic) ?? UsesConsumerProtocol;
 
     public override ErrorCode CheckCommit(OffsetCommitRequest request, short version)

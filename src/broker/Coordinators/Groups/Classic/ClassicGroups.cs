@@ -41,7 +41,7 @@ internal sealed class ClassicGroups(GroupSettings settings, GroupTable groups, F
 
     public bool Replay(short keyType, ReadOnlyMemory<byte> key, byte[]? value)
     {
-        if (!GroupMetadataKey.TryRead(key, 0, out var groupKey))
+        if (!GroupMetadataKey.TryRead(key, version: 0, out var groupKey))
         {
             return false;
         }

@@ -15,8 +15,8 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
     private static readonly TimeSpan NewMemberJoinTimeout = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// The shortest wait before a rebalance that no member joined is checked again. A client may set a rebalance
-    /// timeout of zero.
+    /// The minimum delay before rechecking a rebalance that no member has joined. It prevents a busy loop if a client
+    /// sets a rebalance timeout of zero.
     /// </summary>
     private static readonly TimeSpan MinPostponement = TimeSpan.FromSeconds(1);
 
@@ -71,8 +71,8 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
     }
 
     /// <summary>
-    /// An empty group's first rebalance ends by time only, so that members that start together are not rebalanced one
-    /// by one.
+    /// Ends the join phase if all members have joined. An empty group's first rebalance waits for its timer instead, so
+    /// that members which start together cause only one rebalance.
     /// </summary>
     public void CompleteIfAllJoined(ClassicGroup group, in Step step)
     {
@@ -171,7 +171,7 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
     /// </summary>
     public void RemoveMember(ClassicGroup group, ClassicMember member, in Step step)
     {
-        step.FailParkedRequests(group, member, "", ErrorCode.UnknownMemberId);
+        step.FailParkedRequests(group, member, reportedId: "", ErrorCode.UnknownMemberId);
         group.Remove(member.Id);
         step.Effects.CancelTimer(TimerKinds.SessionOf(group.Id, member.Id));
     }
@@ -283,7 +283,7 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
             RemoveMember(group, absent, step);
         }
 
-        // Static members that are away keep their place until their session ends, but they cannot assign.
+        // Absent static members stay until their sessions expire, but cannot be leader. If only they remain, wait longer.
         if (!group.ElectLeaderAmongJoined() && group.Members.Count > 0)
         {
             var postponement = group.RebalanceTimeout < MinPostponement ? MinPostponement : group.RebalanceTimeout;

@@ -52,7 +52,7 @@ internal static class ClassicRecords
     public static CoordinatorRecord Tombstone(string groupId) =>
         new(new GroupMetadataKey { Group = groupId }, Value: null);
 
-    /// <summary>An upper bound of what the group's record takes in a batch.</summary>
+    /// <summary>An upper bound on the size of the group's record in a batch.</summary>
     public static long GetMaxRecordBytes(ClassicGroup group)
     {
         var bytes = RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(group.ProtocolType)

@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>DescribeGroups, versions 0 to 6. Groups of other kinds are not found by it.</summary>
+/// <summary>Handles DescribeGroups, versions 0 to 6. Groups that are not classic are reported as unknown.</summary>
 /// <remarks>The caller fills in the authorized operations.</remarks>
 internal sealed class DescribeHandler(GroupTable groups)
 {

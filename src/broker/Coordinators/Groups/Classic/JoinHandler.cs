@@ -56,9 +56,8 @@ internal sealed class JoinHandler(
         }
         else if (groups.TryGet(request.GroupId, out _))
         {
-            // The group is of a kind that takes no classic members. On UNKNOWN_MEMBER_ID, clients would join again
-            // forever.
-            step.FailJoin(join.ParkedRequest, "", ErrorCode.InconsistentGroupProtocol);
+            // This type of group accepts no classic members. Avoid UNKNOWN_MEMBER_ID, which clients would retry forever.
+            step.FailJoin(join.ParkedRequest, memberId: "", ErrorCode.InconsistentGroupProtocol);
         }
         else if (request.MemberId.Length > 0)
         {
@@ -107,7 +106,7 @@ internal sealed class JoinHandler(
         if (!HasCapacityFor(group, memberId))
         {
             EvictMember(group, memberId, step);
-            step.FailJoin(join.ParkedRequest, "", ErrorCode.GroupMaxSizeReached);
+            step.FailJoin(join.ParkedRequest, memberId: "", ErrorCode.GroupMaxSizeReached);
         }
         else if (!group.Supports(join.Request.ProtocolType, join.Protocols))
         {
@@ -206,8 +205,8 @@ internal sealed class JoinHandler(
     {
         var memberId = join.Request.MemberId;
         var instanceId = join.Request.GroupInstanceId;
-        // Also accept a member id that the former coordinator issued while the group was forming: no member can hold
-        // partitions under it yet, and librdkafka waits three seconds after UNKNOWN_MEMBER_ID.
+        // Also accept a member id that the previous coordinator issued before the group's first generation. That is safe,
+        // because no partitions are assigned yet, and it avoids librdkafka's three-second wait after UNKNOWN_MEMBER_ID.
         var isIdOfFormerCoordinator = group.WasForming && !group.HasMember(memberId);
         var isUnusedId = group.PendingJoins.ContainsKey(memberId) || isIdOfFormerCoordinator;
         if (instanceId is null && isUnusedId)
@@ -286,8 +285,8 @@ internal sealed class JoinHandler(
         FenceStaticMember(group, former, step);
         var member = group.Replace(former, memberId);
         UpdateMemberAndParkJoin(group, member, join, step);
-        var nothingChanges = group.State == GroupState.Stable && group.SelectProtocol() == group.ProtocolName;
-        if (nothingChanges && ClassicRecords.GetMaxRecordBytes(group) <= settings.MaxBatchBytes)
+        var isStableWithSameProtocol = group.State == GroupState.Stable && group.SelectProtocol() == group.ProtocolName;
+        if (isStableWithSameProtocol && ClassicRecords.GetMaxRecordBytes(group) <= settings.MaxBatchBytes)
         {
             // The assignment of a static member belongs to its instance id, so its restart needs no rebalance
             // (KIP-345).

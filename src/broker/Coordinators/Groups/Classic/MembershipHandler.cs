@@ -71,11 +71,11 @@ internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer reb
     private void RemoveMembers(LeaveGroupRequest request, LeaveGroupResponse response, in Step step)
     {
         groups.TryGet(request.GroupId, out ClassicGroup? group);
-        var anyLeft = false;
+        var hasAnyMemberLeft = false;
         foreach (var leaving in request.Members)
         {
             var error = RemoveMember(group, leaving.MemberId, leaving.GroupInstanceId, step);
-            anyLeft |= error == ErrorCode.None;
+            hasAnyMemberLeft |= error == ErrorCode.None;
             response.Members.Add(new LeaveGroupResponse.MemberResponse
             {
                 MemberId = leaving.MemberId,
@@ -84,7 +84,7 @@ internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer reb
             });
         }
 
-        RebalanceAfterLeave(group, anyLeft, step);
+        RebalanceAfterLeave(group, hasAnyMemberLeft, step);
     }
 
     private ErrorCode RemoveMember(ClassicGroup? group, string memberId, string? instanceId, in Step step)
@@ -124,9 +124,9 @@ internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer reb
     }
 
     /// <summary>Starts one rebalance, however many members have left.</summary>
-    private void RebalanceAfterLeave(ClassicGroup? group, bool anyLeft, in Step step)
+    private void RebalanceAfterLeave(ClassicGroup? group, bool hasAnyMemberLeft, in Step step)
     {
-        if (group is null || !anyLeft)
+        if (group is null || !hasAnyMemberLeft)
         {
             return;
         }

@@ -8,7 +8,7 @@ namespace Milena.Coordinators.Groups.Classic;
 internal static class Subscriptions
 {
     /// <returns>
-    /// Null where it cannot be known: other protocols than the consumer's, or metadata that is not a subscription.
+    /// Null if the group does not use the consumer protocol, or if a member's metadata is not a valid subscription.
     /// </returns>
     public static IReadOnlySet<string>? ReadSubscribedTopics(ClassicGroup group)
     {
@@ -24,7 +24,7 @@ internal static class Subscriptions
             // newer clients too.
             var reader = new ProtocolReader(member.MetadataFor(group.ProtocolName));
             reader.ReadInt16();
-            if (!ConsumerProtocolSubscription.TryRead(ref reader, 0, out var subscription))
+            if (!ConsumerProtocolSubscription.TryRead(ref reader, version: 0, out var subscription))
             {
                 return null;
             }

@@ -6,8 +6,7 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Consumer;
 
 /// <summary>
-/// JoinGroup, SyncGroup, Heartbeat and LeaveGroup of members that speak the classic protocol in a group of the newer
-/// one.
+/// Handles JoinGroup, SyncGroup, Heartbeat and LeaveGroup for classic-protocol members of a consumer group (KIP-848).
 /// </summary>
 /// <remarks>
 /// Such a member learns from its heartbeat that it must join again, revokes partitions by omitting them from its
