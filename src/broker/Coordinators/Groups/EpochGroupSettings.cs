@@ -7,16 +7,16 @@ namespace Milena.Coordinators.Groups;
 public abstract record EpochGroupSettings
 {
     /// <summary><c>group.KIND.session.timeout.ms</c></summary>
-    public BoundedSetting SessionTimeout { get; init; } = new(45_000, 45_000, 60_000);
+    public BoundedSetting SessionTimeout { get; init; } = new(Default: 45_000, Min: 45_000, Max: 60_000);
 
     /// <summary><c>group.KIND.heartbeat.interval.ms</c></summary>
-    public BoundedSetting HeartbeatInterval { get; init; } = new(5_000, 5_000, 15_000);
+    public BoundedSetting HeartbeatInterval { get; init; } = new(Default: 5_000, Min: 5_000, Max: 15_000);
 
     /// <summary>
-    /// <c>group.KIND.assignment.interval.ms</c>: how long an assignment lasts before the next is made.
+    /// <c>group.KIND.assignment.interval.ms</c>: the minimum time between two target assignments.
     /// </summary>
-    public BoundedSetting AssignmentInterval { get; init; } = new(1_000, 0, 15_000);
+    public BoundedSetting AssignmentInterval { get; init; } = new(Default: 1_000, Min: 0, Max: 15_000);
 
-    /// <summary>The broker whose run-time settings count.</summary>
+    /// <summary>The id of the broker whose dynamic configuration overrides these settings.</summary>
     public int BrokerId { get; init; } = -1;
 }

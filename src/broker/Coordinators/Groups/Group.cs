@@ -4,12 +4,12 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups;
 
-/// <summary>A group of any kind, as offset handling and administration see it.</summary>
+/// <summary>The base class of all group types. It exposes what offset handling and admin requests need.</summary>
 internal abstract class Group(string id)
 {
     public string Id { get; } = id;
 
-    /// <summary>The kind's name, as clients see it in lists of groups.</summary>
+    /// <summary>The name of the group type, as ListGroups reports it.</summary>
     public abstract string Type { get; }
 
     public virtual GroupState State { get; protected set; } = GroupState.Empty;
@@ -45,14 +45,14 @@ internal abstract class Group(string id)
     /// <param name="version">The version of the request.</param>
     public abstract ErrorCode CheckCommit(OffsetCommitRequest request, short version);
 
-    /// <summary>Whether the sender of a TxnOffsetCommit may commit, if it says which member it is.</summary>
+    /// <summary>Checks whether the member that a TxnOffsetCommit request identifies may commit.</summary>
     public abstract ErrorCode CheckTransactionalCommit(OffsetCommitRequest request);
 
-    /// <summary>Whether a member that names itself in an OffsetFetch may read (KIP-848).</summary>
-    /// <param name="memberId">Null where the sender is no member.</param>
+    /// <summary>Checks whether the member that an OffsetFetch request identifies may read offsets (KIP-848).</summary>
+    /// <param name="memberId">Null if the sender is not a member.</param>
     public virtual ErrorCode CheckFetch(string? memberId, int memberEpoch) => ErrorCode.None;
 
-    /// <summary>A member has committed offsets: it is alive.</summary>
+    /// <summary>Called when a member commits offsets, which shows that the member is alive.</summary>
     public virtual void RenewSession(string memberId, in Step step)
     {
     }
@@ -64,8 +64,8 @@ internal abstract class Group(string id)
     public virtual bool IsReadyForDeletion(in Step step) => true;
 
     /// <summary>
-    /// The group is removed: appends the tombstones of its own records, and cancels its timers. Its offsets are gone
-    /// already.
+    /// Appends the tombstones of the group's own records and cancels its timers. The caller is responsible for the
+    /// group's offsets.
     /// </summary>
     public abstract void Remove(in Step step);
 

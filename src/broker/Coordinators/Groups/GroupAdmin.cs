@@ -88,8 +88,8 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
             return ErrorCode.CoordinatorLoadInProgress;
         }
 
-        // The group's own tombstone alone would not do: once it is compacted away, the offsets would bring the group
-        // back.
+        // Each offset needs its own tombstone. Otherwise, once compaction has removed the group's tombstone, a replay
+        // of the offset records would recreate the group.
         DeleteOffsets(group, ref remainingBytes, step);
         remainingBytes -= OffsetRecords.MaxBytesOfTombstone(groupId, topic: "");
         if (!group.Offsets.IsEmpty || groups.InTransactions.HasAny(groupId) || remainingBytes < 0)

@@ -36,12 +36,13 @@ public sealed class GroupCoordinator : ICoordinator
     private DateTimeOffset? _monotonicTime;
 
     /// <param name="newGuid">The source of member ids; seeded in tests.</param>
-    /// <param name="cluster">The latest metadata, read at each step; without it there are no topics to assign.</param>
+    /// <param name="cluster">Returns the latest metadata for each step. If null, no topics are assigned.</param>
     public GroupCoordinator(GroupSettings settings, Func<Guid> newGuid, Func<MetadataImage>? cluster = null)
     {
         _cluster = cluster ?? (() => MetadataImage.Empty);
         _shareGroups = new ShareGroups(settings.Share, _groups);
-        // The classic kind comes after those that may first turn an empty group into a classic one.
+        // Order matters: the consumer and streams handlers may convert an empty group to a classic group, so they
+        // must see a request before the classic handler does.
         _kinds =
         [
             new ConsumerGroups(settings, _groups, newGuid),
@@ -72,8 +73,8 @@ public sealed class GroupCoordinator : ICoordinator
     /// count.
     /// </summary>
     /// <remarks>
-    /// This differs from record keys, whose hash has its sign bit cleared. The smallest integer has no absolute value
-    /// and counts as 0.
+    /// Record keys are partitioned differently: their hash has its sign bit cleared. <see cref="int.MinValue"/> has no
+    /// absolute value and maps to partition 0.
     /// </remarks>
     public static int PartitionFor(string groupId, int partitionCount)
     {
@@ -240,7 +241,7 @@ public sealed class GroupCoordinator : ICoordinator
         }
     }
 
-    /// <summary>In order of group id.</summary>
+    /// <summary>Returns snapshots of all groups, sorted by group id.</summary>
     public IReadOnlyList<GroupSnapshot> Snapshot() =>
         [.. _groups.All.OrderBy(group => group.Id, StringComparer.Ordinal).Select(GroupSnapshot.Of)];
 
@@ -273,7 +274,8 @@ public sealed class GroupCoordinator : ICoordinator
             return;
         }
 
-        // Only classic groups change their state without records. For the others, computing it may visit every member.
+        // Only classic groups change their state without appending records. Skip the other types if nothing was
+        // appended, because computing their state may visit every member.
         if (effects.Appends || group is ClassicGroup)
         {
             PublishState(group, effects);
@@ -288,14 +290,14 @@ public sealed class GroupCoordinator : ICoordinator
     /// are discarded.
     /// </summary>
     private void EndTransaction(
-        in CoordinatorRequest request, WriteTxnMarkersRequest.WritableTxnMarker end, in Step step)
+        in CoordinatorRequest request, WriteTxnMarkersRequest.WritableTxnMarker requestedMarker, in Step step)
     {
-        var producer = new TransactionalProducer(end.ProducerId, end.ProducerEpoch);
-        var error = _groups.InTransactions.CheckEnd(producer, end.CoordinatorEpoch, end.TransactionVersion);
+        var producer = new TransactionalProducer(requestedMarker.ProducerId, requestedMarker.ProducerEpoch);
+        var error = _groups.InTransactions.CheckEnd(producer, requestedMarker.CoordinatorEpoch, requestedMarker.TransactionVersion);
         if (error == ErrorCode.None)
         {
-            var markerType = end.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort;
-            var marker = new EndTransactionMarker(markerType, end.CoordinatorEpoch);
+            var markerType = requestedMarker.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort;
+            var marker = new EndTransactionMarker(markerType, requestedMarker.CoordinatorEpoch);
             step.Effects.Producer = producer;
             step.Effects.Marker = marker;
             ReplayMarker(producer, marker, step.WallTime);
@@ -305,7 +307,7 @@ public sealed class GroupCoordinator : ICoordinator
         {
             Markers =
             [
-                new() { ProducerId = end.ProducerId, Topics = [new() { Partitions = [new() { ErrorCode = error }] }] },
+                new() { ProducerId = requestedMarker.ProducerId, Topics = [new() { Partitions = [new() { ErrorCode = error }] }] },
             ],
         });
     }

@@ -9,8 +9,8 @@ namespace Milena.Coordinators.Groups;
 /// <param name="Members">The recorded state of the members, one per line, in order of id.</param>
 /// <param name="Offsets">One offset per line, in order of topic and partition.</param>
 /// <remarks>
-/// <see cref="Generation"/> is the epoch of a group whose partitions the coordinator assigns. A group in the middle of
-/// a rebalance has state that is not in the log, and shows it; it must not be compared.
+/// If the coordinator assigns the group's partitions, <see cref="Generation"/> is the group epoch. Do not compare
+/// snapshots taken during a rebalance, because they include state that is not in the log.
 /// </remarks>
 public sealed record GroupSnapshot(
     string GroupId,

@@ -9,14 +9,14 @@ internal sealed class GroupTable
 {
     private readonly Dictionary<string, Group> _groups = new(StringComparer.Ordinal);
 
-    /// <summary>What transactions that are still open have committed for the groups.</summary>
+    /// <summary>The offsets that were committed in transactions that are still open.</summary>
     public TransactionalOffsets InTransactions { get; } = new();
 
     public IReadOnlyCollection<Group> All => _groups.Values;
 
     public bool TryGet(string groupId, [NotNullWhen(true)] out Group? group) => _groups.TryGetValue(groupId, out group);
 
-    /// <returns>False also where the group is of another kind.</returns>
+    /// <returns>False if the group does not exist or is of another kind.</returns>
     public bool TryGet<TGroup>(string groupId, [NotNullWhen(true)] out TGroup? group)
         where TGroup : Group
     {
@@ -24,7 +24,7 @@ internal sealed class GroupTable
         return group is not null;
     }
 
-    /// <summary>Says why there is no group of a kind with this id.</summary>
+    /// <summary>Returns the error message for a group that does not exist or is not of the expected kind.</summary>
     public string GetNotFoundMessage(string groupId, string kind) =>
         _groups.ContainsKey(groupId) ? $"Group {groupId} is not a {kind} group." : $"Group {groupId} not found.";
 
@@ -41,7 +41,7 @@ internal sealed class GroupTable
         _groups[group.Id] = group;
     }
 
-    /// <summary>The group that an offset is committed for. One that never had members counts as classic.</summary>
+    /// <summary>Returns the group to store an offset in. An unknown group is created as a classic group.</summary>
     public Group GetOrCreateForOffsets(string groupId)
     {
         if (!_groups.TryGetValue(groupId, out var group))

@@ -15,18 +15,18 @@ internal interface IGroupKind
     /// <returns>False if this kind does not handle the request.</returns>
     bool TryHandle(in CoordinatorRequest request, in Step step);
 
-    /// <param name="key">Without its leading int16.</param>
-    /// <param name="value">With its leading int16; null for a tombstone.</param>
+    /// <param name="key">The record key, without its int16 type prefix.</param>
+    /// <param name="value">The record value, including its int16 version prefix; null for a tombstone.</param>
     /// <returns>False if the record cannot be read.</returns>
     bool Replay(short keyType, ReadOnlyMemory<byte> key, byte[]? value);
 
-    /// <summary>All records are replayed: sets the timers of the kind's groups.</summary>
+    /// <summary>Called after all records have been replayed. Starts the timers of this kind's groups.</summary>
     void Loaded(in Step step);
 
     /// <returns>False if the timer does not belong to this kind.</returns>
     bool TryFire(TimerName timer, in Step step);
 
-    /// <summary>The coordinator ends: serves the requests that are parked, if the kind parks any.</summary>
+    /// <summary>Called when the coordinator is unloaded. Responds to any requests that are still waiting.</summary>
     void Unload(in Step step)
     {
     }

@@ -5,7 +5,7 @@ namespace Milena.Coordinators.Groups;
 /// </summary>
 internal enum MemberState : sbyte
 {
-    /// <summary>The member has its share of the assignment that its epoch names.</summary>
+    /// <summary>The member owns everything that is assigned to it in its current epoch.</summary>
     Stable = 0,
 
     /// <summary>The member was asked to revoke partitions or tasks, and has not confirmed that yet.</summary>

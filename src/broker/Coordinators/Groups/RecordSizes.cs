@@ -6,8 +6,8 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups;
 
 /// <summary>
-/// Upper bounds of what records take in a batch: a step whose batch would be too large is refused before it changes the
-/// state.
+/// Upper bounds for the sizes of records in a batch. They allow the coordinator to reject a request whose batch would
+/// be too large before any state changes.
 /// </summary>
 internal static class RecordSizes
 {

@@ -5,12 +5,11 @@ using Milena.Replication;
 namespace Milena.Coordinators.Runtime;
 
 /// <summary>
-/// The requests that this broker makes to others for its coordinators and their clients. Connections are kept, and
-/// serve one request at a time.
+/// Sends requests to other brokers on behalf of this broker's coordinators and their clients. Connections are pooled,
+/// and each carries one request at a time.
 /// </summary>
 /// <remarks>
-/// Safe for several threads. A request that has to wait at the other broker does not hold up those behind it, unless
-/// there are very many.
+/// Thread-safe. A slow request delays other requests only when all connections to its broker are in use.
 /// </remarks>
 public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connector) : IAsyncDisposable
 {
@@ -37,9 +36,9 @@ public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connec
         exception is IOException or TimeoutException or InvalidDataException;
 
     /// <exception cref="IOException">The broker cannot be reached.</exception>
-    /// <exception cref="TimeoutException">It did not respond in time.</exception>
+    /// <exception cref="TimeoutException">The broker did not respond in time.</exception>
     /// <exception cref="InvalidDataException">
-    /// Its response cannot be read, or it does not know such requests.
+    /// The response cannot be parsed, or the broker does not support the request.
     /// </exception>
     public async Task<TResponse> RequestAsync<TResponse>(
         int broker, IRequestMessage<TResponse> request, TimeSpan timeout, CancellationToken cancellation)

@@ -13,6 +13,7 @@ namespace Milena.Coordinators.Runtime;
 /// appends its records.
 /// </summary>
 /// <remarks>
+/// A step is one call into the state machine, for a request, a timer or another change.
 /// Responses are sent when the records they depend on are committed. If an append fails, the actor drops the state
 /// machine, fails all waiting requests and replays the log into a new one. It does the same if a step throws, because
 /// the step may have left the state half changed.
@@ -25,7 +26,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         public void Undelivered() => ((CoordinatorReply)Request.ReplyTo).Fail(ErrorCode.NotCoordinator);
     }
 
-    /// <summary>Something that happens to the state and asks for no response, such as the deletion of topics.</summary>
+    /// <summary>A state change that needs no response, such as the deletion of topics.</summary>
     public sealed record Apply(Action<ICoordinator, DateTimeOffset, CoordinatorEffects> Change)
         : INoSerializationVerificationNeeded;
 
@@ -40,14 +41,17 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private sealed record CallEnded(object Call, Exception? Failure, int Generation)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>The requests that were in the mailbox with the first gathered commit have been handled.</summary>
+    /// <summary>
+    /// The actor sends this message to itself when it opens a shared batch, and appends the batch on receipt. Offset
+    /// commits that were already in the mailbox are handled in between, and so join the batch.
+    /// </summary>
     private sealed record GatheringEnded : INoSerializationVerificationNeeded;
 
     private sealed record Appended(long FirstStep, long LastStep, AppendOutcome Outcome, int Generation)
         : INoSerializationVerificationNeeded;
 
     /// <summary>The configuration that all coordinators of one kind share.</summary>
-    /// <param name="Create">A new, empty state machine.</param>
+    /// <param name="Create">Creates an empty state machine.</param>
     /// <param name="Codec">The compression of the batches that the coordinator writes.</param>
     /// <param name="Contact">The broker's contact with the controller.</param>
     public sealed record Kind(
@@ -113,12 +117,12 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     /// </summary>
     private int _generation = Interlocked.Increment(ref _lastGeneration);
 
-    /// <summary>The appends since the last load. The log must not get a step whose predecessor has failed.</summary>
+    /// <summary>Links the appends since the last load, so that no step is written after an earlier one failed.</summary>
     private AppendSeries _series = new();
 
     /// <summary>
-    /// Timers for the actor's own retries. They use real time, unlike the timers for records, whose clock a test may
-    /// move.
+    /// Timers for the actor's own retries. They use real time, unlike the state machine's timers, whose clock a test
+    /// may control.
     /// </summary>
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -145,7 +149,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private DateTimeOffset WallTime => _kind.Time.GetUtcNow();
 
     /// <param name="leaderEpoch">
-    /// The epoch in which this broker leads the partition. In a later epoch, the records behind the state may be gone.
+    /// The epoch in which this broker leads the partition. The state is valid only in this epoch, because the records
+    /// that it was built from may be truncated in a later one.
     /// </param>
     public static Props Props(Kind kind, Replica replica, int leaderEpoch, CoordinatorDirectory directory) =>
         Akka.Actor.Props.Create(() => new CoordinatorActor(kind, replica, leaderEpoch, directory));
@@ -163,8 +168,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     }
 
     /// <remarks>
-    /// Handles exceptions without Akka's restart, which would lose the deferred changes, and would repeat without a
-    /// pause a step that fails after each load.
+    /// Catches exceptions instead of letting Akka restart the actor. A restart would lose the deferred changes. It also
+    /// has no backoff, so a step that fails after every load would cause a tight loop.
     /// </remarks>
     protected override bool AroundReceive(Receive receive, object message)
     {
@@ -301,8 +306,9 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// Whether the transaction that was open at the entry has ended in this partition. A write now would become part of
-    /// the producer's next transaction, or wait for it.
+    /// Whether the producer's transaction has ended in this partition since the request was verified (see
+    /// <see cref="CoordinatorRequest.Entry"/>). A late write would join the producer's next transaction, or stay
+    /// pending until that transaction ends.
     /// </summary>
     private bool HasTransactionEnded(TransactionalProducer producer, long entry) =>
         _pending.HasMarkerOf(producer.Id) || _replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry != entry;
@@ -508,8 +514,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             "{0}: the coordinator has failed on {1}; it reads its log again",
             _replica.TopicPartition,
             trigger);
-        // Use an error that clients do not retry: each retry would take the coordinator away from all groups of the
-        // partition.
+        // Use an error that clients do not retry. Each retry would cause another reload, during which the coordinator
+        // is unavailable to all groups of the partition.
         (request?.ReplyTo as CoordinatorReply)?.Fail(ErrorCode.UnknownServerError);
         // Do not let the state machine respond to its parked requests: its state may be broken.
         _coordinator = null;
@@ -518,7 +524,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// Drops the state machine. It serves the requests that it has parked; those that wait for a commit get the error.
+    /// Drops the state machine, after letting it respond to the requests that it has parked. Requests that wait for a
+    /// commit fail with <paramref name="error"/>.
     /// </summary>
     private void UnloadStateMachine(State next, ErrorCode error)
     {

@@ -23,9 +23,9 @@ public sealed class CoordinatorDirectory
     /// </summary>
     public Task NextChange() => Changed.Next();
 
-    /// <summary>Asks the coordinator of a partition.</summary>
+    /// <summary>Sends a request to the local coordinator of a partition. The task never faults.</summary>
     /// <returns>
-    /// NOT_COORDINATOR where it does not run here; COORDINATOR_LOAD_IN_PROGRESS while it reads its log. Never faults.
+    /// NOT_COORDINATOR if the coordinator is not on this broker; COORDINATOR_LOAD_IN_PROGRESS while it replays its log.
     /// </returns>
     public Task<CoordinatorResult> RequestAsync(
         TopicPartition partition, IRequestMessage request, short apiVersion, string clientId, string clientHost) =>
@@ -55,10 +55,10 @@ public sealed class CoordinatorDirectory
         _coordinators.TryRemove(new KeyValuePair<TopicPartition, IActorRef>(partition, actor));
 }
 
-/// <summary>What came of a request: a response, or why the coordinator cannot give one.</summary>
+/// <summary>The result of a request: either a response, or the error that prevented one.</summary>
 public readonly record struct CoordinatorResult(ErrorCode Error, IResponseMessage? Response)
 {
-    public static CoordinatorResult Failed(ErrorCode error) => new(error, null);
+    public static CoordinatorResult Failed(ErrorCode error) => new(error, Response: null);
 }
 
 /// <summary>

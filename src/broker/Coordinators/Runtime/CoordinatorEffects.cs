@@ -4,8 +4,8 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Runtime;
 
 /// <summary>One record of a coordinator's internal topic, before it is encoded.</summary>
-/// <param name="Value">Null is a tombstone: the key's state ends.</param>
-/// <param name="ValueVersion">The int16 that stands before the value.</param>
+/// <param name="Value">Null for a tombstone, which deletes the key's state.</param>
+/// <param name="ValueVersion">The schema version, written as an int16 prefix of the value.</param>
 public readonly record struct CoordinatorRecord(IRecordKey Key, IMessage? Value, short ValueVersion = 0);
 
 /// <summary>A request as a coordinator sees it.</summary>
@@ -20,8 +20,8 @@ public readonly record struct CoordinatorRequest(
     public TransactionalProducer? Producer { get; init; }
 
     /// <summary>
-    /// What the partition's log reported for <see cref="Producer"/> before its transaction was verified as open. A
-    /// request that arrives after the end of that transaction is refused.
+    /// A verification token for the transaction of <see cref="Producer"/>, read from the partition's log before the
+    /// transaction was verified as open. The token changes when the transaction ends, so a late request is rejected.
     /// </summary>
     /// <remarks>Null if the producer epoch distinguishes one transaction from the next.</remarks>
     public long? Entry { get; init; }
@@ -45,7 +45,7 @@ public readonly record struct CoordinatorRequest(
 /// <summary>A producer id and the epoch that its transaction has.</summary>
 public readonly record struct TransactionalProducer(long Id, short Epoch);
 
-/// <summary>What one step of a coordinator asks its runtime to do.</summary>
+/// <summary>The side effects of one step (one call into a coordinator), which the runtime carries out.</summary>
 /// <remarks>
 /// The records of a step are appended as one atomic batch. The step's responses are sent when its records are
 /// committed, so that no client sees what a crash could undo. Responses of a step without records are sent when all
@@ -77,13 +77,14 @@ public sealed class CoordinatorEffects
     /// </summary>
     public EndTransactionMarker? Marker { get; set; }
 
+    /// <summary>Whether the step writes anything to the log.</summary>
     public bool Appends => Records.Count > 0 || Marker is not null;
 
     public void Append(in CoordinatorRecord record) => Records.Add(record);
 
     public void Reply(object replyTo, IResponseMessage response) => Replies.Add((replyTo, response));
 
-    /// <summary>Calls the coordinator's TimerFired once, that long from now.</summary>
+    /// <summary>Schedules one call of <see cref="ICoordinator.TimerFired"/> after the given delay.</summary>
     public void SetTimer(TimerName timer, TimeSpan due) => Timers.Add((timer, due));
 
     public void CancelTimer(TimerName timer) => Timers.Add((timer, null));
@@ -100,7 +101,7 @@ public sealed class CoordinatorEffects
     }
 }
 
-/// <summary>What a timer is for: a kind, the group or transactional id, and within it the member.</summary>
+/// <summary>Identifies a timer by its kind, its group id or transactional id, and optionally a member id.</summary>
 public readonly record struct TimerName(string Kind, string Owner, string Member = "");
 
 /// <summary>
@@ -110,15 +111,15 @@ public readonly record struct TimerName(string Kind, string Owner, string Member
 public interface ICoordinator
 {
     /// <summary>Applies one record of the log, at start or after a change of leader. No effects.</summary>
-    /// <param name="key">With its leading int16.</param>
+    /// <param name="key">The record key, including its int16 type prefix.</param>
     /// <param name="value">
-    /// With its leading int16; null for a tombstone. An array, because null converts to a
-    /// <see cref="ReadOnlyMemory{T}"/> that is merely empty.
+    /// The record value, including its int16 version prefix; null for a tombstone. The type is an array because a
+    /// <see cref="ReadOnlyMemory{T}"/> cannot distinguish null from empty.
     /// </param>
     void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime);
 
     /// <summary>
-    /// Applies one record that was written in a transaction: it counts when the transaction's marker commits it.
+    /// Applies a record that was written in a transaction. It takes effect when the commit marker is replayed.
     /// </summary>
     /// <inheritdoc cref="Replay" path="/param"/>
     void ReplayInTransaction(TransactionalProducer producer, byte[] key, byte[]? value, DateTimeOffset recordTime) =>
@@ -131,14 +132,15 @@ public interface ICoordinator
             "The partition holds the end of a transaction, which its coordinator never writes.");
 
     /// <summary>
-    /// Gives the time by which the next step measures sessions and timeouts. Its <c>now</c> is for stored timestamps.
+    /// Sets the monotonic time that the next step uses for sessions and timeouts. The step's <c>now</c> argument is the
+    /// wall-clock time, which is used for stored timestamps.
     /// </summary>
-    /// <remarks>A caller whose clock is never set need not call it: <c>now</c> then serves for both.</remarks>
+    /// <remarks>Optional if the caller's wall clock never jumps. <c>now</c> is then used for both purposes.</remarks>
     void SetMonotonicTime(DateTimeOffset time)
     {
     }
 
-    /// <summary>All records are replayed: sets the timers that the state needs.</summary>
+    /// <summary>Called after all records have been replayed. Starts the timers that the state needs.</summary>
     void Loaded(DateTimeOffset now, CoordinatorEffects effects);
 
     /// <summary>
@@ -148,10 +150,10 @@ public interface ICoordinator
 
     void TimerFired(TimerName timer, DateTimeOffset now, CoordinatorEffects effects);
 
-    /// <summary>One of <see cref="CoordinatorEffects.Calls"/> is done.</summary>
+    /// <summary>Called when one of <see cref="CoordinatorEffects.Calls"/> has completed.</summary>
     void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) =>
         throw new InvalidOperationException($"{GetType().Name} makes no calls.");
 
-    /// <summary>The instance is not used again: serves the requests that it has parked.</summary>
+    /// <summary>Called before the instance is discarded. Responds to the requests that are still waiting.</summary>
     void Unload(DateTimeOffset now, CoordinatorEffects effects);
 }

@@ -40,7 +40,7 @@ internal static class CoordinatorLoader
             }
             catch (ObjectDisposedException) when (replica.Log != log)
             {
-                // The replica has moved to another log directory meanwhile, where the same records are in another log.
+                // The replica moved to another log directory during the replay. Start over with its new log.
             }
         }
     }

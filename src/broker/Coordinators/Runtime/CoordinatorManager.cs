@@ -22,8 +22,8 @@ public sealed class CoordinatorManager : ReceiveActor
     private readonly Dictionary<TopicPartition, (IActorRef Actor, Replica Replica, int Epoch)> _running = [];
 
     /// <summary>
-    /// Replicas that are to get a coordinator when the former one of their partition has stopped: two must never write
-    /// at once.
+    /// Replicas whose coordinator starts once the previous coordinator of the partition has stopped. Two coordinators
+    /// must never write to the same partition at once.
     /// </summary>
     private readonly Dictionary<TopicPartition, Replica> _successors = [];
     private readonly Action<Replica> _onLeadershipChanged;
@@ -71,7 +71,7 @@ public sealed class CoordinatorManager : ReceiveActor
                 return;
             }
 
-            // Ignore a report about a replica that was replaced meanwhile: it does not apply to the successor.
+            // The notification is about an old replica that has been replaced, not about the running coordinator's.
             if (!leadership.IsLeader && !ReferenceEquals(running.Replica, replica))
             {
                 return;

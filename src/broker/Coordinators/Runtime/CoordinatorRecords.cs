@@ -14,7 +14,7 @@ namespace Milena.Coordinators.Runtime;
 /// </remarks>
 public static class CoordinatorRecords
 {
-    /// <summary>One batch with what a step appends: its records, or the marker that ends a transaction.</summary>
+    /// <summary>Builds the batch that a step appends: its records, or the marker that ends a transaction.</summary>
     public static byte[] ToBatch(CoordinatorEffects effects, long nowMs, CompressionCodec codec)
     {
         if (effects.Marker is { } marker && effects.Producer is { } producer)
@@ -25,8 +25,8 @@ public static class CoordinatorRecords
         return ToBatch(effects.Records, nowMs, codec, effects.Producer);
     }
 
-    /// <summary>One batch: replayed as a whole or not at all.</summary>
-    /// <param name="producer">In whose transaction they are; null outside of transactions.</param>
+    /// <summary>Builds a single batch, so that the records are replayed either all or not at all.</summary>
+    /// <param name="producer">The producer whose transaction contains the records; null if there is none.</param>
     public static byte[] ToBatch(
         IReadOnlyList<CoordinatorRecord> records,
         long nowMs,
@@ -51,7 +51,7 @@ public static class CoordinatorRecords
 
     internal static (byte[] Key, byte[]? Value) Encode(CoordinatorRecord record)
     {
-        var key = MessageBuffer.Encode(record.Key, 0, prefix: record.Key.KeyType);
+        var key = MessageBuffer.Encode(record.Key, version: 0, prefix: record.Key.KeyType);
         if (record.Value is null)
         {
             return (key, null);
@@ -62,9 +62,9 @@ public static class CoordinatorRecords
     }
 
     /// <summary>Replays a range of the log into a state machine.</summary>
-    /// <param name="from">The first offset wanted.</param>
-    /// <param name="toExclusive">A batch boundary.</param>
-    /// <returns>How many records there were.</returns>
+    /// <param name="from">The first offset to replay.</param>
+    /// <param name="toExclusive">The end of the range. Must be a batch boundary.</param>
+    /// <returns>The number of records replayed.</returns>
     public static long Replay(Log log, long from, long toExclusive, ICoordinator coordinator)
     {
         var recordCount = 0L;

@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace Milena.Coordinators.Runtime;
 
 /// <summary>
-/// The timers of one coordinator, by the clock that it reads: sessions and offsets expire when that clock says so, also
-/// where a test moves it.
+/// The timers of one coordinator. They use the coordinator's own <see cref="TimeProvider"/>, so sessions and offsets
+/// also expire when a test advances that clock.
 /// </summary>
 /// <remarks>
 /// Only the coordinator's actor uses this class. A timer that was cancelled or replaced is ignored, even if its message
@@ -14,10 +14,10 @@ internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator
 {
     /// <summary>A timer has fired. <see cref="TryComplete"/> decides whether it is still valid.</summary>
     /// <param name="At">The monotonic time at which it is due.</param>
-    /// <param name="Left">What is left of a time that was too long for one timer.</param>
+    /// <param name="Left">The remaining delay, if the total delay exceeded <see cref="MaxDelay"/>.</param>
     public sealed record Due(TimerName Name, DateTimeOffset At, TimeSpan Left) : INoSerializationVerificationNeeded;
 
-    /// <summary>The system's timers take no more than 49 days.</summary>
+    /// <summary>System timers support at most 49 days, so longer delays are split into parts of this length.</summary>
     private static readonly TimeSpan MaxDelay = TimeSpan.FromDays(30);
 
     private readonly Dictionary<TimerName, (Due Due, ITimer Timer)> _timers = [];
@@ -66,7 +66,7 @@ internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator
         }
     }
 
-    /// <returns>Whether the coordinator is to act on it.</returns>
+    /// <returns>True if the timer is still current and its whole delay has elapsed.</returns>
     public bool TryComplete(Due due)
     {
         if (!_timers.TryGetValue(due.Name, out var current) || !ReferenceEquals(current.Due, due))

@@ -3,17 +3,17 @@ using Milena.Storage;
 
 namespace Milena.Coordinators.Runtime;
 
-/// <summary>The records of consecutive steps outside of transactions, which share one batch and one append.</summary>
+/// <summary>Collects the records of consecutive non-transactional coordinator steps into a single batch.</summary>
 internal sealed class GatheredSteps(long firstStep, CompressionCodec codec, LogSettings settings) : IDisposable
 {
-    /// <summary>More than a record's lengths, attributes and deltas take.</summary>
+    /// <summary>An upper bound for the size of a record's length fields, attributes and deltas.</summary>
     private const int RecordOverheadBytes = 32;
 
     private readonly RecordBatchBuilder _builder = new() { Codec = codec };
 
     /// <summary>
-    /// Half of the log's limits leaves space for the header and for a codec's framing. Only the first step may exceed
-    /// it.
+    /// The space left in the batch. It starts at half of the log's size limit, which leaves room for the batch header
+    /// and the codec's framing. Only the first step may exceed this budget.
     /// </summary>
     private int _freeBytes = Math.Min(settings.SegmentBytes, settings.MaxMessageBytes) / 2;
 

@@ -1,7 +1,7 @@
 namespace Milena.Coordinators.Runtime;
 
 /// <summary>
-/// Does what coordinators ask for outside of their own partitions (<see cref="CoordinatorEffects.Calls"/>).
+/// Executes the calls that coordinators make outside of their own partitions (<see cref="CoordinatorEffects.Calls"/>).
 /// </summary>
 public interface ICoordinatorCalls
 {

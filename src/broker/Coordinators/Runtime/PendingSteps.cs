@@ -36,7 +36,8 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
     public bool HasPendingReplies => _pendingReplies.Count > 0;
 
     /// <summary>
-    /// Whether the oldest step waits for its own records. Otherwise nothing would ever release the steps.
+    /// Whether the oldest step is still uncommitted. This must hold whenever steps are queued, because only a commit
+    /// releases them.
     /// </summary>
     public bool WaitsForCommit => _steps.TryPeek(out var oldest) && !oldest.IsCommitted;
 

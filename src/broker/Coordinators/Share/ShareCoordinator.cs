@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Share;
 
-/// <summary>The progress of share groups: the states in one partition of <c>__share_group_state</c>.</summary>
+/// <summary>Stores the progress of share groups in one partition of <c>__share_group_state</c>.</summary>
 /// <remarks>
 /// Partition leaders read and write the states; group coordinators create and delete them. As with groups, the state
 /// changes when a request is handled, and the response waits until its record is committed.
@@ -85,7 +85,7 @@ public sealed class ShareCoordinator : ICoordinator
 
     public void Unload(DateTimeOffset now, CoordinatorEffects effects)
     {
-        // Every request is served in the step that handles it.
+        // Nothing to do: this coordinator never parks a request, it responds in the same step.
     }
 
     /// <summary>
@@ -194,7 +194,7 @@ public sealed class ShareCoordinator : ICoordinator
             // Ignore a late request: the group has made progress since. A reset would have a later epoch.
             return new() { Partition = id.Partition };
         }
-        else if (!budget.TryReserve(id, 0))
+        else if (!budget.TryReserve(id, batches: 0))
         {
             (error, message) = ShareResponses.TooMuch;
         }
@@ -266,7 +266,7 @@ public sealed class ShareCoordinator : ICoordinator
         if (error == ErrorCode.None && leaderEpoch > state!.LeaderEpoch)
         {
             // Record the new leader epoch: the former leader must not write after the new leader has read.
-            if (budget.TryReserve(id, 0))
+            if (budget.TryReserve(id, batches: 0))
             {
                 state = state.WithUpdate(leaderEpoch, state.StartOffset, state.CompleteCount, []);
                 _states[id] = state;
@@ -305,7 +305,7 @@ public sealed class ShareCoordinator : ICoordinator
         var (error, message) = ShareResponses.CheckPartition(id);
         if (error == ErrorCode.None && _states.ContainsKey(id))
         {
-            if (budget.TryReserve(id, 0))
+            if (budget.TryReserve(id, batches: 0))
             {
                 _states.Remove(id);
                 AppendRecord(ShareRecords.Tombstone(id), effects);
@@ -324,7 +324,7 @@ public sealed class ShareCoordinator : ICoordinator
         var budget = new BatchBudget(_settings.MaxBatchBytes);
         foreach (var id in _states.Keys.Where(id => _deletedTopics.Contains(id.TopicId)).ToList())
         {
-            if (!budget.TryReserve(id, 0))
+            if (!budget.TryReserve(id, batches: 0))
             {
                 effects.SetTimer(DeletionTimer, TimeSpan.Zero);
                 return;
@@ -343,7 +343,7 @@ public sealed class ShareCoordinator : ICoordinator
         effects.Append(record);
     }
 
-    /// <summary>What the batch of one step has space for, in bytes.</summary>
+    /// <summary>Tracks how many bytes are left in the record batch of one step.</summary>
     private sealed class BatchBudget(long remainingBytes)
     {
         public bool TryReserve(in SharePartitionId id, int batches)

@@ -6,7 +6,10 @@ using Milena.Replication;
 
 namespace Milena.Coordinators.Share;
 
-/// <summary>Shortens the logs of share coordinators. What cannot be deleted now is deleted the next time.</summary>
+/// <summary>
+/// Executes <see cref="PruneShareLog"/> calls, which delete old records from a share coordinator's log. Failures are
+/// ignored, because the next pruning deletes those records too.
+/// </summary>
 public sealed class ShareLogPruner(ReplicaHost replicas, MetadataStore metadata) : ICoordinatorCalls
 {
     public async Task RunAsync(object call, int leaderEpoch, CancellationToken dropped)
@@ -23,6 +26,7 @@ public sealed class ShareLogPruner(ReplicaHost replicas, MetadataStore metadata)
             return;
         }
 
+        // The first call of a pruning only asks for the log end offset. The second call deletes the records.
         if (prune.Before is not { } offset)
         {
             prune.LogEnd = replica.Log.LogEndOffset;

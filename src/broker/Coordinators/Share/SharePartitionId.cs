@@ -14,7 +14,7 @@ public readonly record struct SharePartitionId(string Group, Guid TopicId, int P
     /// <summary>The partition of the state topic that holds its state. The key is hashed like a group id.</summary>
     public int PartitionFor(int partitionCount) => GroupCoordinator.PartitionFor(CoordinatorKey, partitionCount);
 
-    /// <summary>Reads what <see cref="CoordinatorKey"/> writes. A group's name may contain colons.</summary>
+    /// <summary>Parses a <see cref="CoordinatorKey"/> from the right, because a group id may contain colons.</summary>
     public static bool TryParse(string key, out SharePartitionId id)
     {
         id = default;

@@ -3,7 +3,7 @@ using Milena.Coordinators.Runtime;
 namespace Milena.Coordinators.Share;
 
 /// <summary>
-/// Asks the runtime to help with shortening the log of the coordinator that has this share partition's state.
+/// A call that either reads the end offset of a share coordinator's log, or deletes old records from that log.
 /// </summary>
 /// <param name="Example">Any share partition whose state is in that log. It identifies the log.</param>
 public sealed record PruneShareLog(SharePartitionId Example)
@@ -11,12 +11,13 @@ public sealed record PruneShareLog(SharePartitionId Example)
     /// <summary>Null asks for the log end offset. An offset deletes all records below it.</summary>
     public long? Before { get; init; }
 
-    /// <summary>Set by the runtime: where the log ended.</summary>
+    /// <summary>The log end offset. The runtime sets it if <see cref="Before"/> is null.</summary>
     public long LogEnd { get; set; }
 }
 
 /// <summary>
-/// Keeps the log short. Updates add to snapshots, so compaction cannot remove them, and nothing else would.
+/// Periodically prunes the share state log. Compaction cannot do this, because update records are deltas on top of a
+/// snapshot and do not replace one another.
 /// </summary>
 /// <remarks>
 /// The coordinator notes its log end offset, writes a snapshot of every state, and then deletes the records before the
@@ -34,7 +35,7 @@ internal sealed class SharePruneScheduler(ShareSettings settings, Dictionary<Sha
     private long _recordCount;
     private PruneShareLog? _runningPrune;
 
-    /// <summary>A record was added to the log, or read from it.</summary>
+    /// <summary>Counts a record that was appended or replayed.</summary>
     public void CountRecord() => _recordCount++;
 
     public void Loaded(CoordinatorEffects effects) => effects.SetTimer(PruneTimer, settings.PruneInterval);
@@ -47,8 +48,8 @@ internal sealed class SharePruneScheduler(ShareSettings settings, Dictionary<Sha
             return;
         }
 
-        // Prune only if each rewritten snapshot replaces at least one more record. Otherwise an idle cluster would
-        // write forever.
+        // Pruning writes one snapshot per state, so require more than two records per state. Otherwise the snapshots
+        // alone would trigger the next pruning, and an idle cluster would write forever.
         if (_runningPrune is null && states.Count > 0 && _recordCount > MinRecords + (2L * states.Count))
         {
             effects.Calls.Add(new PruneShareLog(states.Keys.First()));

@@ -10,7 +10,7 @@ namespace Milena.Coordinators.Share;
 /// </summary>
 internal static class ShareRecords
 {
-    /// <summary>What a batch of states takes at most: two offsets, a state, a count and its tagged fields.</summary>
+    /// <summary>The maximum size of a state batch: two offsets, a state, a count and its tagged fields.</summary>
     private const int BytesPerBatch = 20;
 
     private const long MaxBytesPerChar = 3;
@@ -64,7 +64,7 @@ internal static class ShareRecords
     public static CoordinatorRecord Tombstone(in SharePartitionId id) =>
         new(new ShareSnapshotKey { GroupId = id.Group, TopicId = id.TopicId, Partition = id.Partition }, Value: null);
 
-    /// <summary>What a record takes at most.</summary>
+    /// <summary>Returns an upper bound for the size of a record with the given number of state batches.</summary>
     public static long MaxBytesOf(in SharePartitionId id, int batches) =>
         (MaxBytesPerChar * id.Group.Length) + RecordOverheadBytes + ((long)batches * BytesPerBatch);
 
@@ -79,9 +79,9 @@ internal static class ShareRecords
 
         switch (keyType)
         {
-            case ShareSnapshotKey.ApiKey when ShareSnapshotKey.TryRead(keyBody, 0, out var snapshot):
+            case ShareSnapshotKey.ApiKey when ShareSnapshotKey.TryRead(keyBody, version: 0, out var snapshot):
                 return TryReplaySnapshot(new(snapshot.GroupId, snapshot.TopicId, snapshot.Partition), value, states);
-            case ShareUpdateKey.ApiKey when ShareUpdateKey.TryRead(keyBody, 0, out var update):
+            case ShareUpdateKey.ApiKey when ShareUpdateKey.TryRead(keyBody, version: 0, out var update):
                 return TryReplayUpdate(new(update.GroupId, update.TopicId, update.Partition), value, states);
             default:
                 return false;

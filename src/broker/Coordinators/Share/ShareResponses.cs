@@ -83,7 +83,7 @@ internal sealed class ShareResponses(IReadOnlyDictionary<SharePartitionId, Share
     }
 
     /// <summary>
-    /// Reports a group's progress to administrators. A partition that the group has not started is no error.
+    /// Reports a group's progress to administrators. A partition without state gets default values, not an error.
     /// </summary>
     public ReadShareGroupStateSummaryResponse Summarize(ReadShareGroupStateSummaryRequest request) => new()
     {

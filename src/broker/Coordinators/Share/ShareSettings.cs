@@ -13,7 +13,7 @@ public sealed record ShareSettings
     /// </summary>
     public int MaxBatchBytes { get; init; } = 1_048_588;
 
-    /// <summary>How often the coordinator looks whether records at the start of its log are superfluous.</summary>
+    /// <summary>How often the coordinator checks for obsolete records at the start of its log.</summary>
     public TimeSpan PruneInterval { get; init; } = TimeSpan.FromMinutes(5);
 
     public static ShareSettings From(StaticSettings settings) => new()

@@ -4,7 +4,7 @@ namespace Milena.Coordinators.Share;
 /// <param name="SnapshotEpoch">Counts the snapshots.</param>
 /// <param name="StateEpoch">Grows when an administrator resets the state.</param>
 /// <param name="LeaderEpoch">The epoch of the partition leader that wrote last. Earlier leaders are fenced.</param>
-/// <param name="StartOffset">All records below it are complete; -1 if the group's first fetch decides.</param>
+/// <param name="StartOffset">All records below this offset are complete; -1 until the first fetch sets it.</param>
 /// <param name="CompleteCount">The number of complete records from the start offset on; -1 if unknown.</param>
 internal sealed record ShareState(
     int SnapshotEpoch,

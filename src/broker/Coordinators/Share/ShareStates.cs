@@ -7,7 +7,8 @@ namespace Milena.Coordinators.Share;
 
 /// <summary>Sends requests to the share coordinator of a share partition, on whichever broker it runs.</summary>
 /// <param name="brokerId">This broker's id. Local coordinators are called directly.</param>
-/// <param name="makeTopic">Makes the state topic at its first use.</param>
+/// <param name="others">Sends requests to other brokers.</param>
+/// <param name="makeTopic">Creates the share state topic on first use.</param>
 public sealed class ShareStates(
     int brokerId,
     MetadataStore metadata,
@@ -17,7 +18,7 @@ public sealed class ShareStates(
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Null while the state topic does not exist.</summary>
+    /// <summary>Returns the state topic's partition for a share partition; null if that topic is missing.</summary>
     public TopicPartition? PartitionOf(in SharePartitionId id)
     {
         if (metadata.Current.FindTopic(TopicNames.ShareGroupState) is not { } topic)
@@ -28,11 +29,11 @@ public sealed class ShareStates(
         return new TopicPartition(topic.Name, id.PartitionFor(topic.Partitions.Length));
     }
 
-    /// <summary>Asks the coordinator of one share partition.</summary>
-    /// <param name="request">About that share partition alone.</param>
+    /// <summary>Sends a request to the coordinator of a share partition.</summary>
+    /// <param name="request">Must refer to that share partition only.</param>
     /// <returns>
-    /// An error without a response if the coordinator could not be reached. It may be on another broker at the next
-    /// attempt.
+    /// An error without a response if the coordinator could not be reached. A retry may find the coordinator on another
+    /// broker.
     /// </returns>
     public async Task<CoordinatorResult> RequestAsync<TResponse>(
         SharePartitionId id, IRequestMessage<TResponse> request, CancellationToken cancellation)
@@ -53,7 +54,8 @@ public sealed class ShareStates(
         if (leader == brokerId)
         {
             var version = ApiCatalog.Find(ApiCatalog.KeyOf(request))!.MaxVersion;
-            return await coordinators.RequestAsync(partition, request, version, "", "").ConfigureAwait(false);
+            return await coordinators.RequestAsync(partition, request, version, clientId: "", clientHost: "")
+                .ConfigureAwait(false);
         }
 
         if (leader is null or < 0)

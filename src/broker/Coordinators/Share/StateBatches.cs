@@ -3,7 +3,7 @@ namespace Milena.Coordinators.Share;
 /// <summary>The delivery state of a range of records.</summary>
 /// <param name="Last">Inclusive.</param>
 /// <param name="State">One of <see cref="DeliveryStates"/>.</param>
-/// <param name="DeliveryCount">How often they were given to a consumer.</param>
+/// <param name="DeliveryCount">How many times the records were delivered to a consumer.</param>
 public readonly record struct StateBatch(long First, long Last, sbyte State, short DeliveryCount);
 
 /// <summary>The delivery states that are stored in the log, with Kafka's numbers.</summary>

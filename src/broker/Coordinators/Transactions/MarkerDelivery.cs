@@ -15,6 +15,8 @@ namespace Milena.Coordinators.Transactions;
 /// request.
 /// </remarks>
 /// <param name="brokerId">This broker's id. Local partitions are written directly.</param>
+/// <param name="own">Writes markers to the partitions that this broker leads.</param>
+/// <param name="others">Sends requests to other brokers.</param>
 /// <param name="time">The clock for the pauses between retries.</param>
 public sealed partial class MarkerDelivery(
     int brokerId, MetadataStore metadata, MarkerWriter own, BrokerRequests others, TimeProvider time, ILogger log)
@@ -32,10 +34,12 @@ public sealed partial class MarkerDelivery(
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
 
-    /// <summary>A change of leader causes retries for a moment, which are no reason for a warning.</summary>
+    /// <summary>Retries are logged as warnings only after this time, since leader changes cause brief retries.</summary>
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Shared by all transactions, because one partition can hold up thousands.</summary>
+    /// <summary>
+    /// The minimum time between warnings. It applies across transactions, because one partition can block thousands.
+    /// </summary>
     private static readonly TimeSpan WarningInterval = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
@@ -45,7 +49,7 @@ public sealed partial class MarkerDelivery(
     /// <summary>A partition that still needs its marker.</summary>
     private sealed record Undelivered(TopicPartition Partition, string Reason);
 
-    /// <summary>What one broker is to write for one transaction.</summary>
+    /// <summary>The markers of one transaction for the partitions that one broker leads.</summary>
     private sealed record MarkerBatch(
         WriteTxnMarkersRequest.WritableTxnMarker Marker,
         TaskCompletionSource<WriteTxnMarkersResponse.WritableTxnMarkerResult?> Result);
@@ -233,7 +237,7 @@ public sealed partial class MarkerDelivery(
         }
     }
 
-    /// <returns>Null where nothing is queued: the sender ends then.</returns>
+    /// <returns>Null if the queue is empty. The caller's request slot is then released, and it must stop.</returns>
     private List<MarkerBatch>? TakeQueuedBatches(Route route)
     {
         lock (_gate)
@@ -250,7 +254,10 @@ public sealed partial class MarkerDelivery(
         }
     }
 
-    /// <summary>A partition that knows a later producer epoch has no open transaction of this epoch.</summary>
+    /// <summary>
+    /// INVALID_PRODUCER_EPOCH makes a marker obsolete: the partition has seen a later epoch of the producer, so the
+    /// transaction is no longer open there.
+    /// </summary>
     private static bool IsDeliveredOrObsolete(ErrorCode error) =>
         error is ErrorCode.None or ErrorCode.InvalidProducerEpoch;
 

@@ -9,7 +9,7 @@ namespace Milena.Coordinators.Transactions;
 
 /// <summary>Writes the markers that end transactions into the partitions that this broker leads.</summary>
 /// <remarks>
-/// Those of the offsets topic are written by the groups' coordinators, whose state follows from them.
+/// Markers for the offsets topic go through the group coordinator, because they also change that coordinator's state.
 /// </remarks>
 public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coordinators)
 {
@@ -77,6 +77,8 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
             marker, replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds(), producer.Id, producer.Epoch);
         var completion = new AppendCompletion();
         var outcome = completion.Task;
+        // If the end of a transaction bumps the epoch (KIP-890), the marker may only end a transaction of an earlier
+        // epoch.
         var entry = version >= TransactionRecords.BumpingVersion ? Log.EarlierEpoch : Log.AnyTransaction;
         var append = new ReplicaActor.Append(
             batch, AcksAll, completion, TimeoutMs, Origin: AppendOrigin.Coordinator, Entry: entry);

@@ -5,8 +5,8 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Transactions;
 
 /// <summary>
-/// InitProducerId, versions 0 to 5: a producer takes over a transactional id, and every earlier one is fenced by the
-/// new epoch.
+/// Handles InitProducerId, versions 0 to 5. A producer takes over a transactional id, and the new epoch fences all
+/// earlier producers of that id.
 /// </summary>
 internal sealed class ProducerInitiation(TransactionSettings settings, Dictionary<string, Transaction> transactions)
 {
@@ -44,7 +44,8 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         {
             if (isRecovering)
             {
-                // Do not fence: when the request is handled again, it must still count as that of the latest producer.
+                // Do not fence the producer: when this request is handled again after the abort, the producer must
+                // still be accepted as the latest one.
                 TransactionCompleter.AbortForSameProducer(transaction, step);
             }
             else
@@ -59,11 +60,12 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
             && transaction.Epoch <= Transaction.LastEpochForClients
             && !IsLatestProducer(transaction, request))
         {
-            // The response to the same request was lost.
+            // This is a retry of a request whose response was lost, so return the same id and epoch again.
             return new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch };
         }
 
-        // A producer that recovers keeps its id, because its repeated request is recognised by that.
+        // A producer id that mirroring has retired is replaced. A recovering producer keeps its id, though, because
+        // the coordinator recognizes a retry of the request by that id.
         var isRetired = !isRecovering
             && spareProducerId is { } spare
             && MirrorIdentities.IsRetired(transaction.ProducerId, spare);
@@ -82,7 +84,8 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         transaction.PreviousProducerId = isRecovering ? transaction.ProducerId : Transaction.NoProducerId;
         transaction.ProducerId = spareProducerId.Value;
 
-        // Applications that look for leftover transactions take epoch 0 for a transactional id that was never used.
+        // The replacement of a retired id starts at epoch 1. Applications that probe for leftover transactions
+        // interpret epoch 0 as "this transactional id was never used".
         transaction.Epoch = isRetired ? (short)1 : (short)0;
         return ResetTransactionAndRespond(transaction, request, step);
     }
@@ -91,8 +94,8 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         transaction.ProducerId == request.ProducerId && transaction.Epoch == request.ProducerEpoch;
 
     /// <summary>
-    /// The last epoch and its producer id identify a request that took effect, but whose response was lost. If another
-    /// producer has taken over since, there is no last epoch.
+    /// Whether the request repeats one that took effect but whose response was lost. Such a request carries the
+    /// previous epoch and its producer id. If another producer has taken over since, there is no previous epoch.
     /// </summary>
     private static bool IsRetry(Transaction transaction, InitProducerIdRequest request)
     {

@@ -4,8 +4,8 @@ using Milena.Model;
 namespace Milena.Coordinators.Transactions;
 
 /// <summary>
-/// One transactional id: its producer and its latest transaction. Holds the rules that need no clock and send no
-/// response.
+/// The state of one transactional id: its producer and its latest transaction. Logic that needs a clock or sends
+/// responses belongs to the request handlers.
 /// </summary>
 /// <remarks>
 /// Invariants: a transaction has partitions only while it is open or its markers are being written; the epoch never
@@ -16,7 +16,7 @@ internal sealed class Transaction(string id)
     public const long NoProducerId = -1;
     public const short NoEpoch = -1;
 
-    /// <summary>Clients get no epoch above this one; the one above it is left for the end of a transaction.</summary>
+    /// <summary>The highest epoch given to a client. The next epoch is reserved for ending a transaction.</summary>
     public const short LastEpochForClients = short.MaxValue - 1;
 
     public string Id { get; } = id;
@@ -27,7 +27,7 @@ internal sealed class Transaction(string id)
 
     /// <summary>
     /// The producer id of <see cref="LastEpoch"/>, to recognise a request that is repeated because its response was
-    /// lost. None for a producer that has just taken over.
+    /// lost. <see cref="NoProducerId"/> if a new producer has just taken over the transactional id.
     /// </summary>
     public long PreviousProducerId { get; set; } = NoProducerId;
 
@@ -37,12 +37,13 @@ internal sealed class Transaction(string id)
     public long NextProducerId { get; set; } = NoProducerId;
 
     /// <summary>
-    /// The epoch before this one, if the same client was given both: it may ask for this one again (KIP-360).
+    /// The previous epoch, if the same client held it; otherwise <see cref="NoEpoch"/>. A client that missed a response
+    /// may retry with the previous epoch to obtain the current one (KIP-360).
     /// </summary>
     /// <remarks>
-    /// Records have no field for it. It is derived from the other fields, so that the next coordinator knows it too.
-    /// When the end of a transaction raises the epoch, the same client gets the new one. A fence raises the epoch
-    /// twice, so no client had the epoch before it.
+    /// The log records have no field for this value. It is derived from stored fields, so that it survives a change of
+    /// coordinator. When the end of a transaction raises the epoch, the same client gets the new epoch. Fencing raises
+    /// the epoch by two, so no client ever held the epoch in between.
     /// </remarks>
     public short LastEpoch
     {
@@ -73,11 +74,11 @@ internal sealed class Transaction(string id)
     /// <summary>The partitions that the transaction has written to, or is about to write to.</summary>
     public HashSet<TopicPartition> Partitions { get; } = [];
 
-    /// <summary>What the names in <see cref="Partitions"/> may take in a record.</summary>
+    /// <summary>An upper bound for the size of <see cref="Partitions"/> in a log record.</summary>
     public long PartitionBytes { get; set; }
 
     /// <summary>
-    /// When the transaction began, UTC milliseconds since 1970; -1 where there was none since the producer came.
+    /// When the transaction began, in Unix milliseconds; -1 if the producer has not started a transaction yet.
     /// </summary>
     public long StartMs { get; set; } = -1;
 

@@ -93,7 +93,7 @@ internal sealed class TransactionAdmin(Dictionary<string, Transaction> transacti
             ],
         };
 
-    /// <summary>An expression that takes linear time, whatever a client sends; the whole id must match.</summary>
+    /// <summary>Compiles a pattern that must match the whole id. Matching takes linear time for any pattern.</summary>
     private static bool TryReadPattern(string? text, out Regex? pattern)
     {
         pattern = null;

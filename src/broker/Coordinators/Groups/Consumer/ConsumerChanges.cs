@@ -7,7 +7,7 @@ namespace Milena.Coordinators.Groups.Consumer;
 /// </summary>
 internal static class ConsumerChanges
 {
-    /// <summary>Adds or changes a member; what stays as it was is not written again.</summary>
+    /// <summary>Adds or updates a member. Only the records whose content has changed are appended.</summary>
     public static void WriteMember(this ConsumerGroup group, ConsumerMember member, in Step step)
     {
         var isKnown = group.TryGetMember(member.Id, out var former);
@@ -33,7 +33,7 @@ internal static class ConsumerChanges
         group.DeletePatternIfUnused(member.Pattern, step);
     }
 
-    /// <summary>Forgets a regular expression unless a member still has it.</summary>
+    /// <summary>Deletes a resolved regular expression unless a member still subscribes to it.</summary>
     public static void DeletePatternIfUnused(this ConsumerGroup group, string? pattern, in Step step)
     {
         if (pattern is not null
@@ -41,7 +41,7 @@ internal static class ConsumerChanges
             && group.Members.All(member => member.Pattern != pattern))
         {
             group.SetPattern(pattern, null);
-            step.Effects.Append(ConsumerRecords.OfPattern(group.Id, pattern, null));
+            step.Effects.Append(ConsumerRecords.OfPattern(group.Id, pattern, resolved: null));
         }
     }
 

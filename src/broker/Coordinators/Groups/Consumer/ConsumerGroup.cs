@@ -100,7 +100,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
         return _staticMembers.TryGetValue(instanceId, out var memberId) && TryGetMember(memberId, out member);
     }
 
-    /// <summary>The topics of a member's regular expression have changed.</summary>
+    /// <summary>Stores the topics that a regular expression matches. Null removes the expression.</summary>
     public void SetPattern(string pattern, ResolvedPattern? resolved)
     {
         Patterns.Set(pattern, resolved);

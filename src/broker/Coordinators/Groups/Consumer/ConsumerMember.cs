@@ -43,7 +43,7 @@ internal sealed record ConsumerMember(
     /// <summary>The partitions that must not be given to other members.</summary>
     public PartitionSet Held => Share.Union(Revoking);
 
-    /// <summary>The member with the epoch and the partitions of another one.</summary>
+    /// <summary>Returns a copy with the epochs, state and partitions of <paramref name="other"/>.</summary>
     public ConsumerMember WithAssignmentOf(ConsumerMember other) => this with
     {
         Epoch = other.Epoch,

@@ -81,16 +81,16 @@ internal static class ConsumerRecords
         return new CoordinatorRecord(key, value);
     }
 
-    /// <summary>The tombstones of one member, in the order that Kafka's replay asks for.</summary>
+    /// <summary>Appends the tombstones of a member, in the order that Kafka requires on replay.</summary>
     public static void DeleteMember(string groupId, string memberId, CoordinatorEffects effects)
     {
         effects.Append(
             new(new ConsumerGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId }, Value: null));
-        effects.Append(OfTarget(groupId, memberId, null));
+        effects.Append(OfTarget(groupId, memberId, target: null));
         effects.Append(new(new ConsumerGroupMemberMetadataKey { GroupId = groupId, MemberId = memberId }, Value: null));
     }
 
-    /// <summary>The tombstones of a group with all that is in it.</summary>
+    /// <summary>Appends the tombstones of a group, its members and its regular expressions.</summary>
     public static void Delete(ConsumerGroup group, CoordinatorEffects effects)
     {
         foreach (var member in group.Members)
@@ -100,7 +100,7 @@ internal static class ConsumerRecords
 
         foreach (var pattern in group.Patterns.All.Keys)
         {
-            effects.Append(OfPattern(group.Id, pattern, null));
+            effects.Append(OfPattern(group.Id, pattern, resolved: null));
         }
 
         effects.Append(new(new ConsumerGroupTargetAssignmentMetadataKey { GroupId = group.Id }, Value: null));

@@ -108,7 +108,7 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
     {
         if (recorded is null)
         {
-            // The tombstone of the member itself follows.
+            // Clear only the assignment. A later tombstone removes the member itself.
             if (group.TryGetMember(key.MemberId, out var known))
             {
                 group.Set(known.WithAssignmentOf(ConsumerMember.CreatePlaceholder(key.MemberId)));

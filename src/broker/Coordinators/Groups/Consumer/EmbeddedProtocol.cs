@@ -24,9 +24,9 @@ internal static class EmbeddedProtocol
 
     /// <summary>Reads an assignment. It has no bytes at all if the group never completed a rebalance.</summary>
     public static bool TryReadAssignment(
-        ReadOnlyMemory<byte> bytes, MetadataImage cluster, [NotNullWhen(true)] out PartitionSet? share)
+        ReadOnlyMemory<byte> bytes, MetadataImage cluster, [NotNullWhen(true)] out PartitionSet? partitions)
     {
-        share = PartitionSet.Empty;
+        partitions = PartitionSet.Empty;
         if (bytes.Length == 0)
         {
             return true;
@@ -38,7 +38,7 @@ internal static class EmbeddedProtocol
             return false;
         }
 
-        share = ResolveTopicIds(
+        partitions = ResolveTopicIds(
             assignment.AssignedPartitions, topic => topic.Topic, topic => topic.Partitions, cluster);
         return true;
     }
@@ -52,12 +52,12 @@ internal static class EmbeddedProtocol
     }
 
     /// <param name="subscription">The member's subscription. The assignment is written in the same version.</param>
-    public static byte[] WriteAssignment(PartitionSet share, ReadOnlyMemory<byte> subscription, MetadataImage cluster)
+    public static byte[] WriteAssignment(PartitionSet partitions, ReadOnlyMemory<byte> subscription, MetadataImage cluster)
     {
         TryReadVersion(subscription, out var version);
         var assignment = new ConsumerProtocolAssignment
         {
-            AssignedPartitions = [.. share.ByTopic.Where(topic => cluster.FindTopic(topic.Topic) is not null)
+            AssignedPartitions = [.. partitions.ByTopic.Where(topic => cluster.FindTopic(topic.Topic) is not null)
                 .Select(topic => new ConsumerProtocolAssignment.TopicPartition
                 {
                     Topic = cluster.FindTopic(topic.Topic)!.Name,

@@ -119,6 +119,7 @@ internal sealed class GroupHeartbeatHandler(
                 return rejection;
             }
 
+            // An upgraded classic group already has members, which need sessions in the new group.
             foreach (var classic in group.Members)
             {
                 membership.RenewSession(group, classic, step);
@@ -150,6 +151,8 @@ internal sealed class GroupHeartbeatHandler(
             member = membership.ReconcileMember(group, member.Id, owned, step);
         }
 
+        // If the member gains partitions within the same epoch, the epoch of its next heartbeat cannot show whether
+        // it received this response. Track the assignment as unconfirmed, so that it is sent again.
         if (member.Epoch == former.Epoch && !member.Share.IsSubsetOf(former.Share))
         {
             group.Unconfirmed.Add(member.Id, step.Now);
@@ -190,8 +193,8 @@ internal sealed class GroupHeartbeatHandler(
             return error;
         }
 
-        var claimsMore = owned is not null && !owned.IsSubsetOf(member.Held);
-        return group.CheckEpoch(member, request.MemberEpoch, claimsMore);
+        var claimsUnassignedPartitions = owned is not null && !owned.IsSubsetOf(member.Held);
+        return group.CheckEpoch(member, request.MemberEpoch, claimsUnassignedPartitions);
     }
 
     /// <summary>Updates a member's metadata. A field that the heartbeat omits keeps its value.</summary>
@@ -237,7 +240,7 @@ internal sealed class GroupHeartbeatHandler(
     private static GroupError CreateGroupNotFoundError(string groupId) =>
         new(ErrorCode.GroupIdNotFound, $"Consumer group {groupId} not found.");
 
-    /// <param name="member">Set where there is no rejection.</param>
+    /// <param name="member">The member that sent the request. Valid only if no error is returned.</param>
     private static GroupError? FindMember(
         ConsumerGroup group, ConsumerGroupHeartbeatRequest request, out ConsumerMember member)
     {

@@ -77,7 +77,8 @@ internal static class HeartbeatChecks
 
     private static string? CheckJoinFields(ConsumerGroupHeartbeatRequest request)
     {
-        if (request.RebalanceTimeoutMs == -1)
+        const int omittedTimeoutMs = -1;
+        if (request.RebalanceTimeoutMs == omittedTimeoutMs)
         {
             return "A heartbeat that joins needs RebalanceTimeoutMs.";
         }

@@ -10,16 +10,16 @@ namespace Milena.Coordinators.Groups.Consumer;
 /// </summary>
 internal sealed class Membership(ConsumerGroupSettings settings, GroupTable groups, Migration migration)
 {
-    /// <summary>A member has been silent for too long.</summary>
+    /// <summary>The timer that fires when a member has sent no heartbeat within its session timeout.</summary>
     public const string SessionTimer = "consumer-session";
 
-    /// <summary>A member has not given up its partitions in time.</summary>
+    /// <summary>The timer that fires when a member has not revoked its partitions in time.</summary>
     public const string RevocationTimer = "consumer-revocation";
 
     private readonly Sessions _sessions = new(SessionTimer);
     private readonly Sessions _revocations = new(RevocationTimer);
 
-    /// <summary>Checks whether a member may join. A known member joins again.</summary>
+    /// <summary>Checks whether a member may join. An existing member may rejoin even if the group is full.</summary>
     /// <param name="speaksClassic">
     /// True for the classic protocol, in which a static member replaces its predecessor even if that has not left.
     /// </param>
@@ -120,7 +120,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
             step);
     }
 
-    /// <summary>Removes members. One new assignment follows, however many they are.</summary>
+    /// <summary>Removes members. The group epoch is raised once for all of them.</summary>
     public void Remove(ConsumerGroup group, IReadOnlyCollection<ConsumerMember> members, in Step step)
     {
         foreach (var member in members)
@@ -162,6 +162,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
         return true;
     }
 
+    /// <summary>Starts the session and revocation timers after the groups have been loaded from the log.</summary>
     public void Loaded(in Step step)
     {
         foreach (var group in groups.All.OfType<ConsumerGroup>())

@@ -15,7 +15,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
     /// Creates the group for the first member of the consumer protocol. Members of an existing classic group stay and
     /// keep their protocol.
     /// </summary>
-    /// <param name="group">Set where there is no rejection.</param>
+    /// <param name="group">The new consumer group. Valid only if no error is returned.</param>
     public GroupError? CreateOrUpgradeGroup(string groupId, in Step step, out ConsumerGroup group)
     {
         group = new ConsumerGroup(groupId) { Epoch = ConsumerGroup.FirstEpoch };
@@ -108,8 +108,8 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
                 return false;
             }
 
-            // A client's assignor may have given one partition to two members. The consumer protocol allows one: skip
-            // partitions that are taken.
+            // A client-side assignor may have given one partition to two members. The consumer protocol allows only
+            // one owner, so skip the partitions that another member already owns.
             share = share.Where(partition => group.IsFree(partition, member.Id));
             group.SetTarget(member.Id, share);
             group.Set(new ConsumerMember(

@@ -17,7 +17,7 @@ internal sealed class RangeAssignor : IPartitionAssignor
         var assignments = members.ToDictionary(
             member => member.Id, _ => new List<PartitionId>(), StringComparer.Ordinal);
 
-        // A static member keeps its place when it comes back under another id; static members come first.
+        // Static members come first, sorted by instance id, so they keep their ranges when their member ids change.
         var orderedMembers = members
             .OrderBy(member => member.InstanceId is null)
             .ThenBy(member => member.InstanceId ?? member.Id, StringComparer.Ordinal);

@@ -31,18 +31,18 @@ internal static class Reconciliation
         }
 
         var target = group.GetTarget(member.Id);
-        var kept = member.Share.Intersect(target);
-        var revoked = member.Share.Except(kept);
+        var retained = member.Share.Intersect(target);
+        var revoked = member.Share.Except(retained);
         if (revoked.Count > 0 && MayStillOwnAny(revoked, owned))
         {
-            return UpdateAssignment(member, epoch, MemberState.Revoking, kept, revoked);
+            return UpdateAssignment(member, epoch, MemberState.Revoking, retained, revoked);
         }
 
         // The member's own partitions count as free: they were in Revoking, and the member has just revoked them.
-        var free = target.Except(kept).Where(partition => group.IsFree(partition, member.Id));
-        var isComplete = kept.Count + free.Count == target.Count;
+        var free = target.Except(retained).Where(partition => group.IsFree(partition, member.Id));
+        var isComplete = retained.Count + free.Count == target.Count;
         var state = isComplete ? MemberState.Stable : MemberState.Waiting;
-        return UpdateAssignment(member, group.AssignmentEpoch, state, kept.Union(free), PartitionSet.Empty);
+        return UpdateAssignment(member, group.AssignmentEpoch, state, retained.Union(free), PartitionSet.Empty);
     }
 
     private static bool MayStillOwnAny(PartitionSet revoked, PartitionSet? owned) =>

@@ -30,8 +30,9 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
             || member.Pattern != former.Pattern
             || member.Assignor != former.Assignor;
         group.WriteMember(member, step);
-        // As in Kafka, a member gets the topics that it names first, and those of a new expression with its next
-        // heartbeat.
+
+        // As in Kafka, a member first receives the topics that it subscribes to by name. If it also has a new regular
+        // expression, that expression is resolved on its next heartbeat.
         var isDeferred = member.Topics.Count > 0 && member.Pattern != former?.Pattern;
         if (!isDeferred && member.Pattern is { } pattern)
         {
@@ -66,8 +67,8 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
     /// assigned together.
     /// </summary>
     /// <param name="isResubscribed">
-    /// Whether the member has just changed its topics. Then a lone member waits too: librdkafka can hang if it
-    /// unsubscribes while it revokes.
+    /// Whether the member has just changed its topics. If so, the assignment interval applies even to a group with a
+    /// single member, because librdkafka can hang if it unsubscribes during a revocation.
     /// </param>
     public GroupError? Assign(ConsumerGroup group, in Step step, bool isResubscribed = false)
     {

@@ -8,7 +8,7 @@ namespace Milena.Coordinators.Groups.Consumer;
 /// <summary>The topics that a regular expression matched.</summary>
 /// <param name="Topics">In ascending order.</param>
 /// <param name="MetadataOffset">The metadata offset at which the topics were matched.</param>
-/// <param name="AtMs">When that was, UTC milliseconds since 1970.</param>
+/// <param name="AtMs">The time of the match, in Unix milliseconds.</param>
 internal sealed record ResolvedPattern(IReadOnlyList<string> Topics, long MetadataOffset, long AtMs);
 
 /// <summary>The regular expressions of a group's members, with the topics that they match.</summary>
@@ -53,7 +53,7 @@ internal sealed class TopicPatterns
     /// <summary>
     /// Matches an expression against the cluster's topics, if they have changed since the last match.
     /// </summary>
-    /// <returns>Null if it matches what it did before.</returns>
+    /// <returns>Null if no new match is due, or if the matching topics are unchanged.</returns>
     public ResolvedPattern? Resolve(string pattern, Func<string, bool> maySee, in Step step)
     {
         var topics = step.Cluster.TopicsByName;
@@ -68,7 +68,8 @@ internal sealed class TopicPatterns
         }
 
         _lastMatches[pattern] = (topics, step.Now);
-        // A stored expression that this version refuses matches no topic, and must not stop its group.
+        // The log may hold an expression that this broker version rejects. It matches no topic, so that the group
+        // keeps working.
         var regex = CompilePattern(pattern, out _);
         var matching = topics.Keys.Where(name => regex?.IsMatch(name) == true && maySee(name))
             .Order(StringComparer.Ordinal)
@@ -94,7 +95,7 @@ internal sealed class TopicPatterns
         }
     }
 
-    /// <summary>The expression must match a whole name.</summary>
+    /// <summary>Compiles an expression so that it matches only whole topic names.</summary>
     /// <returns>Null if the expression is refused.</returns>
     private static RegularExpression? CompilePattern(string pattern, out string problem)
     {
@@ -106,7 +107,7 @@ internal sealed class TopicPatterns
 
         try
         {
-            var regex = new RegularExpression(pattern, RegexDialect.Re2, true, Timeout.InfiniteTimeSpan);
+            var regex = new RegularExpression(pattern, RegexDialect.Re2, isWhole: true, Timeout.InfiniteTimeSpan);
             problem = "it looks around, refers to a group, or repeats too much.";
             return regex.IsLinear ? regex : null;
         }

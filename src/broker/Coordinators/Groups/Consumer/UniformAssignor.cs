@@ -3,8 +3,8 @@ using Milena.Coordinators.Groups.Assigned;
 namespace Milena.Coordinators.Groups.Consumer;
 
 /// <summary>
-/// Gives all members the same number of partitions, as far as their subscriptions allow, and lets them keep what they
-/// have.
+/// Gives all members the same number of partitions, as far as their subscriptions allow. Members keep their current
+/// partitions where possible.
 /// </summary>
 internal sealed class UniformAssignor : IPartitionAssignor
 {
@@ -22,26 +22,26 @@ internal sealed class UniformAssignor : IPartitionAssignor
         var shares = members.OrderBy(member => member.Id, StringComparer.Ordinal)
             .Select(member => new Share(member))
             .ToList();
-        var subscribers = shares.SelectMany(
+        var subscribersByTopic = shares.SelectMany(
             share => share.Member.Topics.Select(topic => (topic.Id, topic.Partitions.Length, Share: share)))
             .GroupBy(entry => (entry.Id, entry.Length), entry => entry.Share)
             .OrderBy(topic => topic.Key.Id)
             .ToDictionary(topic => topic.Key, topic => topic.ToList());
-        var owners = KeepCurrentPartitions(shares, subscribers.Keys);
-        var hasEqualSubscriptions = subscribers.Values.All(topic => topic.Count == shares.Count);
+        var owners = KeepCurrentPartitions(shares, subscribersByTopic.Keys);
+        var hasEqualSubscriptions = subscribersByTopic.Values.All(topic => topic.Count == shares.Count);
         if (hasEqualSubscriptions)
         {
-            RevokeExcessPartitions(shares, subscribers.Keys.Sum(topic => topic.Length), owners);
+            RevokeExcessPartitions(shares, subscribersByTopic.Keys.Sum(topic => topic.Length), owners);
         }
 
-        foreach (var (topic, eligible) in subscribers)
+        foreach (var (topic, eligible) in subscribersByTopic)
         {
             AssignUnownedPartitions(topic.Id, topic.Length, eligible, owners);
         }
 
         if (!hasEqualSubscriptions)
         {
-            BalancePartitions(subscribers, owners);
+            BalancePartitions(subscribersByTopic, owners);
         }
 
         return shares.ToDictionary(
@@ -144,6 +144,7 @@ internal sealed class UniformAssignor : IPartitionAssignor
         }
     }
 
+    /// <summary>A member and the partitions assigned to it so far.</summary>
     private sealed class Share(Subscriber member)
     {
         public Subscriber Member { get; } = member;

@@ -5,14 +5,15 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>
-/// OffsetCommit, versions 2 to 10, TxnOffsetCommit as an OffsetCommit with a producer, and OffsetDelete.
+/// Handles OffsetCommit (versions 2 to 10) and OffsetDelete. A TxnOffsetCommit arrives here as an OffsetCommit whose
+/// envelope carries a producer.
 /// </summary>
 /// <remarks>
 /// Topics come with their names, and with their ids if the caller knows them. The caller checks that the topics exist.
 /// </remarks>
 internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
 {
-    /// <summary>From this version on clients know that a group may be unknown (KIP-848).</summary>
+    /// <summary>From this version on, clients understand GROUP_ID_NOT_FOUND (KIP-848).</summary>
     private const short FirstVersionWithGroupIdNotFound = 9;
 
     private const long NoRetentionTime = -1;
@@ -147,6 +148,7 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             return ErrorCode.OffsetMetadataTooLarge;
         }
 
+        // For a mirrored topic, preserve the offset that the mirror last read from the source cluster (-1 if none).
         var sourceOffset = -1L;
         var isMirrored = step.Cluster.Mirrors.Find(topic.TopicId) is not null;
         if (isMirrored

@@ -11,7 +11,8 @@ namespace Milena.Coordinators.Groups.Offsets;
 /// <remarks>
 /// The mirror decides which offset is valid. Each change is a compare-and-set: it is skipped unless the stored offset
 /// is the one that the mirror has read. So neither a slow mirror nor two concurrent mirrors overwrite a later offset.
-/// The share coordinators store the offsets of a share group; this coordinator stores only what was copied.
+/// The share coordinators store the offsets of a share group. This coordinator only records which of those offsets the
+/// mirror has copied.
 /// </remarks>
 internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable groups)
 {
@@ -132,7 +133,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
             return false;
         }
 
-        // A record outside of a transaction would discard the offset that an open one has committed here.
+        // A non-transactional record would discard the pending offset of an open transaction for this partition.
         if (groups.InTransactions.Has(groupRequest.GroupId, topic.Name, change.PartitionIndex))
         {
             return false;
@@ -183,7 +184,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
     {
         if (KeepsOffset(change))
         {
-            // Only records without an expiry of their own can hold the source's offset.
+            // Drop the expiry time, because the record version that stores it has no field for the source offset.
             return former!.Value with
             {
                 SourceOffset = change.SourceOffset,

@@ -9,7 +9,7 @@ namespace Milena.Coordinators.Groups.Offsets;
 public readonly record struct DeletedTopic(string Name, Guid TopicId = default);
 
 /// <summary>
-/// Removes the offsets of groups that have been empty for long (KIP-211), and the offsets of deleted topics.
+/// Removes offsets whose retention time has passed (KIP-211), and the offsets of deleted topics.
 /// </summary>
 internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
 {
@@ -78,7 +78,8 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
         topic.TopicId == Guid.Empty || committed.TopicId == Guid.Empty || committed.TopicId == topic.TopicId;
 
     /// <summary>
-    /// Offsets of open transactions: at their commit they would count for a new topic of the same name.
+    /// Deletes the pending offsets that open transactions have for deleted topics. Otherwise, when such a transaction
+    /// commits, its offsets would apply to a new topic of the same name.
     /// </summary>
     private void PurgeTransactionalOffsets(ref int budget, in Step step)
     {
@@ -100,8 +101,8 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
 
         foreach (var (partition, committed) in partitions.ToArray())
         {
-            // An offset that is still pending belongs to a new topic with this name, and a tombstone would discard it.
-            // OffsetFetch recognizes the old offset by its topic id.
+            // Any offset that is still pending belongs to a new topic with this name, and a tombstone would discard it
+            // too. The old offset can safely stay in that case, because OffsetFetch filters it out by its topic id.
             var mayStay = committed.TopicId != Guid.Empty && groups.InTransactions.Has(group.Id, topic.Name, partition);
             if (budget > 0 && MatchesTopicId(topic, committed) && !mayStay)
             {
@@ -159,8 +160,8 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
             return nowMs >= expiry;
         }
 
-        // Count from the later time: a topic without new records has an old last commit, which the group may still
-        // need.
+        // Retention starts when the group became empty or at the last commit, whichever is later. An idle topic has
+        // an old last commit, but the group may still need that offset.
         var retentionStartMs = Math.Max(group.EmptySinceMs ?? 0, committed.CommitTimestampMs);
         return nowMs - retentionStartMs >= settings.OffsetsRetention.TotalMilliseconds;
     }

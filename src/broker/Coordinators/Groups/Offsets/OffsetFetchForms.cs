@@ -3,14 +3,15 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>
-/// Before version 8, OffsetFetch covers one group and has only topic names. The coordinator is always asked in the
-/// later form for several groups, because that form has a field for topic ids.
+/// Converts between the two layouts of OffsetFetch. Before version 8, a request covers one group and has only topic
+/// names. The coordinator always receives the multi-group layout, because that layout has a field for topic ids.
 /// </summary>
 public static class OffsetFetchForms
 {
-    /// <summary>The first version of the later form (KIP-709).</summary>
+    /// <summary>The first version with the multi-group layout (KIP-709).</summary>
     public const short ManyGroupsVersion = 8;
 
+    /// <summary>Converts a single-group request to the multi-group layout.</summary>
     public static OffsetFetchRequest ToMany(OffsetFetchRequest one) => new()
     {
         Groups =
@@ -29,6 +30,7 @@ public static class OffsetFetchForms
         RequireStable = one.RequireStable,
     };
 
+    /// <summary>Converts one group of a multi-group response to a single-group response.</summary>
     public static OffsetFetchResponse ToOne(OffsetFetchResponse.OffsetFetchResponseGroup group) => new()
     {
         ErrorCode = group.ErrorCode,

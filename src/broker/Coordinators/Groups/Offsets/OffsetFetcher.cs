@@ -6,11 +6,11 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>
-/// OffsetFetch, in the form of versions 8 to 10; <see cref="OffsetFetchForms"/> brings the earlier ones into it.
+/// Handles OffsetFetch in the layout of versions 8 to 10. <see cref="OffsetFetchForms"/> converts earlier versions.
 /// </summary>
 /// <remarks>
-/// A response leaves only when all earlier records are committed. <c>RequireStable</c> asks for more: a partition for
-/// which an open transaction has committed an offset gets UNSTABLE_OFFSET_COMMIT, upon which clients ask again.
+/// A response is sent only after all earlier records are committed. If the request sets <c>RequireStable</c>, a
+/// partition with a pending offset in an open transaction gets UNSTABLE_OFFSET_COMMIT, and the client retries.
 /// </remarks>
 internal sealed class OffsetFetcher(GroupTable groups)
 {

@@ -8,16 +8,16 @@ namespace Milena.Coordinators.Groups.Offsets;
 /// </summary>
 internal static class OffsetRecords
 {
-    /// <summary>A committed offset.</summary>
+    /// <summary>The key type of a committed offset.</summary>
     public const short KeyType = OffsetCommitKey.ApiKey;
 
-    /// <summary>A committed offset as very old brokers wrote it; the layout is the same.</summary>
+    /// <summary>The key type that very old brokers wrote. The key layout is the same.</summary>
     public const short LegacyKeyType = LegacyOffsetCommitKey.ApiKey;
 
     /// <summary>The version that carries the topic id, which 4.3 brokers write.</summary>
     private const short ValueVersion = 4;
 
-    /// <summary>The only version that carries an expiry of its own.</summary>
+    /// <summary>The only value version that has an expiry timestamp.</summary>
     private const short ExpiringValueVersion = 1;
 
     public static CoordinatorRecord OfOffset(
@@ -40,7 +40,8 @@ internal static class OffsetRecords
         new(CreateOffsetKey(groupId, topic, partition), Value: null);
 
     /// <summary>
-    /// What a replay of the record gives: the version that carries an expiry drops the fields of later versions.
+    /// Returns the offset as a replay of its record would restore it. An offset with an expiry time is written in an
+    /// old record version, so it loses the fields that later versions added.
     /// </summary>
     public static CommittedOffset AsStored(in CommittedOffset committed)
     {
@@ -52,12 +53,13 @@ internal static class OffsetRecords
         return committed with { LeaderEpoch = -1, TopicId = Guid.Empty, SourceOffset = -1, IsCopied = false };
     }
 
-    /// <summary>An upper bound of what one committed offset takes in a batch.</summary>
+    /// <summary>Returns an upper bound for the size of one offset record in a batch.</summary>
     public static long MaxBytesOfOffset(string groupId, string topic, string metadata) =>
         RecordSizes.Fixed + RecordSizes.OfText(groupId) + RecordSizes.OfText(topic) + RecordSizes.OfText(metadata);
 
     /// <summary>
-    /// What <see cref="CommittedOffset.SourceOffset"/> and <see cref="CommittedOffset.IsCopied"/> add to that.
+    /// The maximum number of bytes that <see cref="CommittedOffset.SourceOffset"/> and
+    /// <see cref="CommittedOffset.IsCopied"/> add to an offset record.
     /// </summary>
     public const int MaxBytesOfSource = 16;
 

@@ -19,7 +19,7 @@ internal sealed class OffsetReplay(GroupTable groups)
         return true;
     }
 
-    /// <summary>An offset that was written in a transaction counts from now on.</summary>
+    /// <summary>Stores an offset in its group, where it takes effect.</summary>
     public void Commit(string groupId, string topic, int partition, CommittedOffset committed) =>
         groups.GetOrCreateForOffsets(groupId).Offsets.Set(topic, partition, committed);
 
@@ -43,7 +43,7 @@ internal sealed class OffsetReplay(GroupTable groups)
         return true;
     }
 
-    /// <param name="committed">Null where the offset was removed.</param>
+    /// <param name="committed">Null if the record is a tombstone.</param>
     private static bool TryReadOffset(
         ReadOnlyMemory<byte> keyBody,
         byte[]? value,
@@ -51,7 +51,7 @@ internal sealed class OffsetReplay(GroupTable groups)
         out CommittedOffset? committed)
     {
         committed = null;
-        if (!OffsetCommitKey.TryRead(keyBody, 0, out key))
+        if (!OffsetCommitKey.TryRead(keyBody, version: 0, out key))
         {
             return false;
         }

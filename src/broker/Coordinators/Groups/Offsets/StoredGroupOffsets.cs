@@ -4,22 +4,22 @@ namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>What a group committed for one partition.</summary>
 /// <param name="Offset">The next offset that the group will read.</param>
-/// <param name="LeaderEpoch">The epoch of the record before it, -1 where the client did not say.</param>
+/// <param name="LeaderEpoch">The leader epoch of the last consumed record; -1 if the client omitted it.</param>
 /// <param name="CommitTimestampMs">UTC milliseconds since 1970, as is <paramref name="ExpireTimestampMs"/>.</param>
 /// <param name="ExpireTimestampMs">
 /// Null if the broker's retention applies. Only versions 2 to 4 can ask for a retention time.
 /// </param>
-/// <param name="TopicId">All zero where it was not known.</param>
+/// <param name="TopicId"><see cref="Guid.Empty"/> if the topic id was unknown at the time of the commit.</param>
 internal readonly record struct CommittedOffset(
     long Offset, int LeaderEpoch, string Metadata, long CommitTimestampMs, long? ExpireTimestampMs, Guid TopicId)
 {
     /// <summary>
-    /// The group's offset on the source of the topic's mirror when it was last read; -1 for none. Commits of clients
-    /// keep it.
+    /// For a mirrored topic, the group's offset that the mirror last read from the source cluster; -1 if there is none.
+    /// A client's commit leaves this value unchanged.
     /// </summary>
     public long SourceOffset { get; init; } = -1;
 
-    /// <summary>Whether a mirror wrote the offset, and no client.</summary>
+    /// <summary>True if a mirror wrote the offset; false if a client committed it.</summary>
     public bool IsCopied { get; init; }
 }
 

@@ -4,16 +4,15 @@ using Milena.Model;
 namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>
-/// Offsets that were committed in transactions which are still open: they count when the transaction is committed
-/// (KIP-98, KIP-447).
+/// The pending offsets of open transactions. They take effect when their transaction commits (KIP-98, KIP-447).
 /// </summary>
 /// <remarks>
-/// Of two commits for a partition the later one counts, in the order of the log, whichever transaction ends first.
+/// If a partition has two offset commits, the later one in the log wins, regardless of which transaction ends first.
 /// </remarks>
 internal sealed class TransactionalOffsets
 {
     /// <summary>
-    /// How long the epoch of a producer without an open transaction is remembered, as by the log itself.
+    /// How long the epoch of a producer without an open transaction is kept: one day, as in the partition's log.
     /// </summary>
     private const long EpochLifetimeMs = 86_400_000;
 
@@ -34,12 +33,11 @@ internal sealed class TransactionalOffsets
     private readonly Dictionary<long, HashSet<(string Group, Key Key)>> _pendingKeysByProducer = [];
     private readonly Dictionary<long, Producer> _producers = [];
 
-    /// <summary>Whether a transaction is open that has committed offsets of the group.</summary>
+    /// <summary>Whether the group has a pending offset in any open transaction.</summary>
     public bool HasAny(string groupId) => _pendingByGroup.ContainsKey(groupId);
 
     /// <summary>
-    /// Whether a transaction is open that has committed an offset for the partition: which offset holds is not certain
-    /// yet.
+    /// Whether the partition has a pending offset in an open transaction, which makes its committed offset unstable.
     /// </summary>
     public bool Has(string groupId, string topic, int partition) =>
         _pendingByGroup.TryGetValue(groupId, out var keys) && keys.ContainsKey(new(topic, partition));
@@ -61,7 +59,7 @@ internal sealed class TransactionalOffsets
                     group.Value.Select(pair => (group.Key, pair.Key.Topic, pair.Key.Partition, pair.Value[^1].Offset))),
         ];
 
-    /// <summary>Whether a producer may write: the log would refuse what comes from an earlier epoch.</summary>
+    /// <summary>Rejects a producer with a stale epoch, because the log would reject its records.</summary>
     public ErrorCode CheckProducerEpoch(TransactionalProducer producer)
     {
         var isFenced = _producers.TryGetValue(producer.Id, out var known) && producer.Epoch < known.Epoch;
@@ -86,7 +84,8 @@ internal sealed class TransactionalOffsets
             && producer.Epoch == known.Epoch
             && _pendingKeysByProducer.ContainsKey(producer.Id))
         {
-            // The open transaction is already the next one, so this marker is a late duplicate.
+            // A marker's epoch is higher than that of the transaction it ends. An open transaction with the marker's
+            // epoch must have started afterwards, so this marker is a late duplicate.
             return ErrorCode.InvalidProducerEpoch;
         }
 
@@ -96,7 +95,7 @@ internal sealed class TransactionalOffsets
     public void Set(
         TransactionalProducer producer, string groupId, string topic, int partition, in CommittedOffset offset)
     {
-        UpdateProducer(producer, null, offset.CommitTimestampMs);
+        UpdateProducer(producer, coordinatorEpoch: null, offset.CommitTimestampMs);
         var key = new Key(topic, partition);
         if (!_pendingByGroup.TryGetValue(groupId, out var keys))
         {
@@ -134,7 +133,7 @@ internal sealed class TransactionalOffsets
         }
     }
 
-    /// <summary>A transaction has ended.</summary>
+    /// <summary>Applies or discards the pending offsets of a transaction that has ended.</summary>
     /// <param name="commit">Receives each offset that now takes effect; null if the transaction was aborted.</param>
     public void End(
         TransactionalProducer producer,
@@ -178,7 +177,7 @@ internal sealed class TransactionalOffsets
 
     private void UpdateProducer(TransactionalProducer producer, int? coordinatorEpoch, long nowMs)
     {
-        var known = _producers.GetValueOrDefault(producer.Id, new Producer(-1, -1, nowMs));
+        var known = _producers.GetValueOrDefault(producer.Id, new Producer(Epoch: -1, CoordinatorEpoch: -1, nowMs));
         _producers[producer.Id] = new Producer(producer.Epoch, coordinatorEpoch ?? known.CoordinatorEpoch, nowMs);
     }
 
@@ -191,7 +190,7 @@ internal sealed class TransactionalOffsets
     {
         for (; count > 0; count--)
         {
-            RemovePendingOffset(groupId, keys, key, pendingOffsets, 0);
+            RemovePendingOffset(groupId, keys, key, pendingOffsets, index: 0);
         }
     }
 

@@ -25,7 +25,7 @@ internal sealed record ShareMember(
 }
 
 /// <summary>
-/// A share group (KIP-932): several members may have one partition, and each record of it goes to one of them.
+/// A share group (KIP-932). Several members may consume the same partition, and each record goes to one member.
 /// </summary>
 /// <remarks>
 /// Members get a partition only after its state exists (<see cref="Initialized"/>), because the partition's leader
@@ -68,11 +68,11 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
     /// </summary>
     public PartitionSet Unchecked { get; set; } = PartitionSet.Empty;
 
-    /// <summary>Partitions whose state is being made.</summary>
+    /// <summary>Partitions whose share state is being created.</summary>
     public PartitionSet Initializing { get; set; } = PartitionSet.Empty;
 
     /// <summary>
-    /// Topics whose states are being deleted, because an administrator wants the group to start them again.
+    /// Topics whose share states are being deleted at an administrator's request, which resets the group's progress.
     /// </summary>
     public IReadOnlyList<Guid> Deleting { get; set; } = [];
 
@@ -102,7 +102,7 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
         Initializing = PartitionSet.Empty;
         step.Effects.Append(ShareGroupRecords.OfStates(this, step.Cluster));
         return new ShareStateCall(
-            Id, ShareStateAction.Delete, Epoch, [.. partitions.Select(partition => (partition, 0L))]);
+            Id, ShareStateAction.Delete, Epoch, [.. partitions.Select(partition => (partition, StartOffset: 0L))]);
     }
 
     public override void Remove(in Step step) => ShareGroupRecords.Delete(this, step.Effects);

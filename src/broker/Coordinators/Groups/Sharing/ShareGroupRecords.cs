@@ -88,16 +88,16 @@ internal static class ShareGroupRecords
             })];
     }
 
-    /// <summary>The tombstones of one member, in the order that Kafka's replay asks for.</summary>
+    /// <summary>Appends the tombstones of a member, in the order that Kafka requires on replay.</summary>
     public static void DeleteMember(string groupId, string memberId, CoordinatorEffects effects)
     {
         effects.Append(
             new(new ShareGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId }, Value: null));
-        effects.Append(OfTarget(groupId, memberId, null));
+        effects.Append(OfTarget(groupId, memberId, target: null));
         effects.Append(new(new ShareGroupMemberMetadataKey { GroupId = groupId, MemberId = memberId }, Value: null));
     }
 
-    /// <summary>The tombstones of a group with all that is in it.</summary>
+    /// <summary>Appends the tombstones of a group and all its members.</summary>
     public static void Delete(ShareGroup group, CoordinatorEffects effects)
     {
         foreach (var member in group.Members)

@@ -11,11 +11,14 @@ namespace Milena.Coordinators.Groups.Sharing;
 /// </summary>
 internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTable groups, ShareWork work)
 {
-    /// <summary>A member has been silent for too long.</summary>
+    /// <summary>The timer that fires when a member has sent no heartbeat within its session timeout.</summary>
     public const string SessionTimer = "share-session";
 
     private const int JoinEpoch = 0;
     private const int LeaveEpoch = -1;
+
+    /// <summary>The start offset that leaves the choice to the group's settings.</summary>
+    private const long UnsetStartOffset = -1;
 
     private static readonly SimpleAssignor Assignor = new();
 
@@ -158,8 +161,8 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         InitializeStates(group, step);
         if (member.Epoch == group.Epoch && !member.Share.Equals(GetInitializedTarget(group, member)))
         {
-            // Members confirm an assignment only by their epoch, so partitions whose states have just been created need
-            // a new one.
+            // A member confirms an assignment only by echoing its epoch. Handing out partitions whose states have just
+            // been created therefore requires a new epoch.
             BumpEpochIfChanged(group, isChanged: true, step);
         }
 
@@ -323,19 +326,18 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             var unverified = group.Unchecked.Intersect(group.Initialized)
                 .Where(partition => cluster.FindTopic(partition.Topic) is not null);
             group.Unchecked = PartitionSet.Empty;
+            var startOffsets = unverified.Select(partition => (partition, UnsetStartOffset));
             work.StartCall(
-                new ShareStateCall(
-                    group.Id, ShareStateAction.Restore, group.Epoch, [.. unverified.Select(id => (id, -1L))]),
-                step);
+                new ShareStateCall(group.Id, ShareStateAction.Restore, group.Epoch, [.. startOffsets]), step);
         }
     }
 
     /// <summary>
     /// A partition that is added to a topic that the group already consumes starts at offset 0, because producers may
-    /// write to it before a consumer reads. For other partitions (-1), the group's settings decide.
+    /// write to it before a consumer reads. For other partitions, the group's settings decide.
     /// </summary>
     private static long GetStartOffset(ShareGroup group, PartitionId partition) =>
-        group.Initialized.Any(id => id.Topic == partition.Topic) ? 0 : -1;
+        group.Initialized.Any(id => id.Topic == partition.Topic) ? 0 : UnsetStartOffset;
 
     private bool HasAssignmentIntervalElapsed(ShareGroup group, in Step step)
     {

@@ -8,7 +8,8 @@ using Milena.Wire;
 namespace Milena.Coordinators.Groups.Sharing;
 
 /// <summary>
-/// ShareGroupDescribe, and what administrators do to the offsets of share groups: keys 77 and 90 to 92.
+/// Handles ShareGroupDescribe (API key 77) and the requests that describe, alter and delete the offsets of share groups
+/// (API keys 90 to 92).
 /// </summary>
 internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
 {
@@ -61,12 +62,12 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
                 return;
             }
 
-            // As with Kafka, an administrator may say where a group is to begin before it has members.
+            // As in Kafka, an administrator may set a group's start offsets before the first member joins.
             groups.Set(new ShareGroup(request.GroupId, work));
         }
 
-        // A forced cutover lowers start offsets to the log end offsets. It then raises the leader epochs, so leaders
-        // load the new state.
+        // The forced cutover of a mirror lowers start offsets to the log end offsets. This is allowed even while the
+        // group has members, because the cutover then raises the leader epochs, so leaders load the new state.
         var isForcedCutover = offsets.Count > 0 && offsets.TrueForAll(
             offset => cluster.Mirrors.Find(offset.Partition.Topic) is { State: MirrorState.Sealing, IsForced: true });
         if (FindGroupForChange(request.GroupId, out var group, mayHaveMembers: isForcedCutover)
@@ -159,7 +160,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             }
             else
             {
-                // What failed is tried again with the next heartbeat of a member.
+                // Failed partitions are retried at the next heartbeat of a member.
                 var succeeded = call.Partitions
                     .Select(entry => entry.Partition)
                     .Where(partition => call.ErrorOf(partition) == ErrorCode.None);
@@ -173,7 +174,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         work.CompleteCall(call, step);
         if (group is null && call.Action != ShareStateAction.Delete)
         {
-            // The group was deleted meanwhile, and did not know of these states.
+            // The group was deleted during the call, so its deletion missed the states that the call created.
             work.StartCall(
                 new ShareStateCall(call.GroupId, ShareStateAction.Delete, call.StateEpoch, call.Partitions), step);
         }
@@ -188,12 +189,12 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             var partitions = group.Deleting.Select(cluster.FindTopic).OfType<TopicImage>()
                 .SelectMany(
                     topic => Enumerable.Range(0, topic.Partitions.Length)
-                        .Select(partition => (new PartitionId(topic.Id, partition), 0L)));
+                        .Select(partition => (new PartitionId(topic.Id, partition), StartOffset: 0L)));
             work.StartCall(new ShareStateCall(group.Id, ShareStateAction.Delete, group.Epoch, [.. partitions]), step);
         }
     }
 
-    /// <summary>The requested start offsets of the partitions that exist. Of duplicates, the first counts.</summary>
+    /// <summary>Returns the requested start offsets of existing partitions. The first duplicate wins.</summary>
     private static List<(PartitionId Partition, long StartOffset)> ResolveStartOffsets(
         AlterShareGroupOffsetsRequest request, MetadataImage cluster)
     {
@@ -242,7 +243,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         return response;
     }
 
-    /// <param name="group">Set where there is no rejection.</param>
+    /// <param name="group">The group to change. Valid only if no error is returned.</param>
     private (ErrorCode Error, string? Message) FindGroupForChange(
         string groupId, out ShareGroup group, bool mayHaveMembers = false)
     {

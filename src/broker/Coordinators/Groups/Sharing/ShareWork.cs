@@ -8,11 +8,11 @@ namespace Milena.Coordinators.Groups.Sharing;
 
 internal enum ShareStateAction
 {
-    /// <summary>Makes the state of a partition that the group is about to consume, unless there is one.</summary>
+    /// <summary>Creates the state of a partition that the group is about to consume, unless it exists.</summary>
     Begin,
 
     /// <summary>
-    /// Creates a state again that existed before and is missing. The group's settings decide its start offset.
+    /// Recreates a state that was lost. The group's settings decide its start offset.
     /// </summary>
     Restore,
 
@@ -61,6 +61,7 @@ internal sealed class ShareWork
         step.Effects.Calls.Add(call);
     }
 
+    /// <summary>Starts a call, and responds to the client when the call has finished.</summary>
     /// <param name="response">
     /// Builds the response. Its argument is null when the call has finished, or the error to report instead.
     /// </param>

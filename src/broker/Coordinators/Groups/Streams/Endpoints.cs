@@ -3,10 +3,11 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Streams;
 
-/// <summary>Which instance has the state of which partitions, for interactive queries.</summary>
+/// <summary>Maps each application instance to the partitions whose state it hosts, for interactive queries.</summary>
 /// <param name="Epoch">
-/// Members send it back, and get the list only if it differs. It is a hash of the list, 0 for an empty one: a counter
-/// would start again with the next coordinator, and could meet the number that a member has from the former.
+/// A hash of the list, or 0 for an empty list. Members echo the epoch, and receive the list only if the epoch has
+/// changed. A counter would not work: it would restart on a new coordinator, and could repeat a value that a member
+/// received from the previous coordinator.
 /// </param>
 internal sealed record Endpoints(int Epoch, List<StreamsGroupHeartbeatResponse.EndpointToPartitions> Partitions)
 {

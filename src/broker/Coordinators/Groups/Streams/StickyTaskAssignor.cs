@@ -5,8 +5,8 @@ namespace Milena.Coordinators.Groups.Streams;
 internal sealed record TaskRunner(string Id, string ProcessId, TaskSet Current);
 
 /// <summary>
-/// Divides tasks evenly, and leaves them where their state is. Without state of its own: the same input gives the same
-/// result.
+/// Distributes tasks evenly, and prefers to leave a task on the member that already has its local state. The assignor
+/// is deterministic: the same input gives the same result.
 /// </summary>
 /// <remarks>
 /// State belongs to a process, so tasks are first divided among processes, by their numbers of threads, and then among
@@ -21,7 +21,8 @@ internal static class StickyTaskAssignor
     public static Dictionary<string, TaskSet> Assign(
         IEnumerable<(TaskId Id, bool IsStateful)> tasks, IReadOnlyList<TaskRunner> members, int standbyReplicas)
     {
-        // Subtopologies alternate, so that a process that keeps only its first tasks keeps some of each.
+        // Sorting by partition first interleaves the subtopologies. A process that has to give up its later tasks then
+        // still keeps tasks of every subtopology.
         var byState = tasks.OrderBy(task => task.Id.Partition)
             .ThenBy(task => task.Id)
             .ToLookup(task => task.IsStateful, task => task.Id);
@@ -46,7 +47,7 @@ internal static class StickyTaskAssignor
             var threads = process.Members.ConvertAll(member => new Place([member]));
             AssignActiveTasks([.. stateful.Where(process.Active.Contains)], threads);
             AssignActiveTasks([.. stateless.Where(process.Active.Contains)], threads);
-            AssignStandbyTasks([.. process.Standby.Order()], 1, threads);
+            AssignStandbyTasks([.. process.Standby.Order()], copies: 1, threads);
             foreach (var thread in threads)
             {
                 targets[thread.Members[0].Id] = new TaskSet([.. thread.Active], [.. thread.Standby]);
@@ -57,7 +58,8 @@ internal static class StickyTaskAssignor
     }
 
     /// <summary>
-    /// Fills each place up to its exact share of these tasks and those placed before, rounded down or up.
+    /// Assigns active tasks to places (processes or threads). A place's quota is its weighted share of all active
+    /// tasks, including those assigned earlier, rounded down or up.
     /// </summary>
     private static void AssignActiveTasks(List<TaskId> tasks, List<Place> places)
     {
@@ -106,7 +108,8 @@ internal static class StickyTaskAssignor
     }
 
     /// <summary>
-    /// Copies stay where the task's state is, unless that place has more than its share of all tasks.
+    /// Assigns standby replicas. A replica stays on a place that already has the task's state, unless that place has
+    /// reached its quota of active and standby tasks.
     /// </summary>
     private static void AssignStandbyTasks(List<TaskId> tasks, int copies, List<Place> places)
     {
@@ -116,7 +119,7 @@ internal static class StickyTaskAssignor
         var unassigned = Enumerable.Repeat(tasks, copies).SelectMany(round => round).ToList();
         unassigned.RemoveAll(task => TryAssign(task, formerOwners[task].Where(IsBelowQuota)));
 
-        // The first of equally loaded places is taken, so those with the state come first.
+        // MinBy picks the first of equally loaded places, so list the places that have the task's state first.
         unassigned.ForEach(task => TryAssign(task, formerOwners[task].Concat(places)));
 
         bool IsBelowQuota(Place place) => (long)place.Count * totalWeight < totalTasks * place.Weight;
@@ -138,7 +141,7 @@ internal static class StickyTaskAssignor
         .SelectMany(place => place.Members.SelectMany(member => tasksOf(member.Current)).Select(task => (task, place)))
         .ToLookup(pair => pair.task, pair => pair.place);
 
-    /// <summary>A process, or one of its threads, with the tasks that it has got so far.</summary>
+    /// <summary>A process or a single thread, with the tasks assigned to it so far.</summary>
     private sealed class Place(List<TaskRunner> members)
     {
         public List<TaskRunner> Members { get; } = members;

@@ -4,8 +4,8 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Streams;
 
 /// <summary>
-/// The checks of a StreamsGroupHeartbeat that do not depend on its group. What Kafka 4.3 does not support is refused
-/// alike.
+/// The checks of a StreamsGroupHeartbeat that do not depend on its group. Features that Kafka 4.3 does not support are
+/// rejected here too.
 /// </summary>
 internal static class StreamsChecks
 {
@@ -91,7 +91,7 @@ internal static class StreamsChecks
         _ => null,
     };
 
-    /// <summary>All strings of the request that are stored, but for topic names, which have a stricter check.</summary>
+    /// <summary>Returns the request's strings that are stored. Topic names have their own, stricter check.</summary>
     private static IEnumerable<string?> GetStoredNames(StreamsGroupHeartbeatRequest request)
     {
         var subtopologies = request.Topology?.Subtopologies ?? [];

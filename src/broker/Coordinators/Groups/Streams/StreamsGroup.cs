@@ -21,7 +21,7 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     /// </summary>
     public const int FirstEpoch = 1;
 
-    /// <summary>The value of <see cref="ValidatedTopologyEpoch"/> while topics are missing or wrong.</summary>
+    /// <summary>The value of <see cref="ValidatedTopologyEpoch"/> while topics are missing or misconfigured.</summary>
     public const int NotValidated = -1;
 
     /// <summary>From this version on, a commit carries the member epoch.</summary>
@@ -73,7 +73,9 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     /// <summary>Null only if the log has no valid topology for the group.</summary>
     public Topology? Topology { get; set; }
 
-    /// <summary>The epoch of the topology whose topics were all there and right, as of the group's epoch.</summary>
+    /// <summary>
+    /// The epoch of the topology, if all its topics existed with the right partition counts in the current group epoch.
+    /// </summary>
     public int ValidatedTopologyEpoch { get; set; } = NotValidated;
 
     /// <summary>The number of standby copies, as of the group's epoch.</summary>
@@ -85,7 +87,7 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     public DateTimeOffset GathersUntil { get; set; }
 
     /// <summary>
-    /// The member that has asked all members to stop. Not recorded; it holds until the group is empty.
+    /// The member that has asked all members to stop. Kept only in memory, and cleared when the group becomes empty.
     /// </summary>
     public string? ShutdownRequestedBy { get; set; }
 

@@ -14,12 +14,12 @@ public sealed record StreamsGroupSettings : EpochGroupSettings
     /// <summary>
     /// <c>group.streams.initial.rebalance.delay.ms</c>: how long the first member of an empty group waits for others.
     /// </summary>
-    public BoundedSetting InitialDelay { get; init; } = new(3_000, 0, int.MaxValue);
+    public BoundedSetting InitialDelay { get; init; } = new(Default: 3_000, Min: 0, Max: int.MaxValue);
 
     /// <summary>
     /// <c>group.streams.num.standby.replicas</c>: how many copies of a task's state are kept beside the active one.
     /// </summary>
-    public BoundedSetting StandbyReplicas { get; init; } = new(0, 0, 2);
+    public BoundedSetting StandbyReplicas { get; init; } = new(Default: 0, Min: 0, Max: 2);
 
     /// <summary><c>group.streams.max.size</c>, in members.</summary>
     public int MaxSize { get; init; } = int.MaxValue;
@@ -43,10 +43,10 @@ public sealed record StreamsGroupSettings : EpochGroupSettings
             "group.streams.assignment.interval.ms",
             "group.streams.min.assignment.interval.ms",
             "group.streams.max.assignment.interval.ms"),
-        InitialDelay = new(settings.GetInt("group.streams.initial.rebalance.delay.ms"), 0, int.MaxValue),
+        InitialDelay = new(settings.GetInt("group.streams.initial.rebalance.delay.ms"), Min: 0, Max: int.MaxValue),
         StandbyReplicas = new(
             settings.GetInt("group.streams.num.standby.replicas"),
-            0,
+            Min: 0,
             settings.GetInt("group.streams.max.standby.replicas")),
         MaxSize = settings.GetInt("group.streams.max.size"),
     };

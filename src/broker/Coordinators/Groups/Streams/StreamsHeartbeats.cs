@@ -14,7 +14,8 @@ namespace Milena.Coordinators.Groups.Streams;
 /// </remarks>
 internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable groups, StreamsMembership membership)
 {
-    // One heartbeat can write a topology with its member, and an assignment. Each gets half of the batch.
+    // One heartbeat may append topology and member records as well as a target assignment. The assignment may use half
+    // of the batch; CheckRecordSizes limits the other records to the other half.
     private readonly TargetTaskAssignments _targets = new(settings.Streams, settings.MaxBatchBytes / 2);
 
     public void Handle(in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, in Step step)
@@ -94,7 +95,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             tags);
     }
 
-    /// <summary>Adds or changes a member; a profile that stays as it was is not written again.</summary>
+    /// <summary>Adds or updates a member. No record is appended if the member's profile is unchanged.</summary>
     /// <returns>Whether the group has changed.</returns>
     private static bool WriteMemberIfChanged(StreamsGroup group, StreamsMember member, in Step step)
     {
@@ -111,7 +112,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
     private static void AddStatus(StreamsGroupHeartbeatResponse response, StreamsStatus status, string detail) =>
         response.Status!.Add(new() { StatusCode = (sbyte)status, StatusDetail = ErrorText.Clip(detail) });
 
-    /// <summary>All checks come before the first change, so that a refused member leaves nothing behind.</summary>
+    /// <summary>Admits a member. All checks run first, so that a rejected join leaves the group unchanged.</summary>
     private GroupError? HandleJoin(
         in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, StreamsGroupHeartbeatResponse response,
         in Step step)
@@ -222,8 +223,8 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         }
 
         var updatedMember = member with { Profile = UpdateProfile(envelope, request, member.Profile) };
-        var claimsMore = owned is not null && !owned.IsSubsetOf(member.Tasks.Union(member.Revoking));
-        var error = group.CheckEpoch(member, request.MemberEpoch, claimsMore);
+        var claimsUnassignedTasks = owned is not null && !owned.IsSubsetOf(member.Tasks.Union(member.Revoking));
+        var error = group.CheckEpoch(member, request.MemberEpoch, claimsUnassignedTasks);
         if (error is null && updatedMember.Profile != member.Profile)
         {
             error = CheckRecordSizes(group, updatedMember, topology: null);
@@ -311,7 +312,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
                     + "instance.");
         }
 
-        // Java's client takes this status to mean that the group is not ready, so members that have work do not get it.
+        // The Java client reads AssignmentDelayed as "the group is not ready", so members with tasks must not get it.
         if (member.Tasks.Count == 0 && _targets.GetAssignmentDelay(group, step) > TimeSpan.Zero)
         {
             var cause = step.Now < group.GathersUntil ? "initial rebalance delay" : "assignment interval";
@@ -344,7 +345,8 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             && member.State == MemberState.Stable;
         var isSettled = isReconciled && _targets.GetRemainingInterval(group, step) == TimeSpan.Zero;
 
-        // Java's client gives up after two intervals without its source topics, so that time must not be shortened.
+        // The Java client fails if its source topics are still missing after two heartbeat intervals. The interval
+        // must therefore not be shortened while the topics are not ready.
         if (isSettled || plan.NotReadyReason is not null)
         {
             return interval;

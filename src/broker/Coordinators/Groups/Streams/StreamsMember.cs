@@ -6,7 +6,7 @@ namespace Milena.Coordinators.Groups.Streams;
 /// <summary>The address at which an instance serves queries of its state (<c>application.server</c>).</summary>
 internal readonly record struct UserEndpoint(string Host, ushort Port);
 
-/// <summary>What a member says about itself: the content of its metadata record.</summary>
+/// <summary>The metadata that a member reports about itself, as stored in its metadata record.</summary>
 /// <param name="RebalanceTimeoutMs">How long the member may take to give tasks up.</param>
 /// <param name="ProcessId">The instance that the member is a thread of. Its threads share one state directory.</param>
 /// <param name="Tags">Compared by reference: unchanged tags must stay the same array.</param>
@@ -21,7 +21,7 @@ internal sealed record MemberProfile(
     ImmutableArray<(string Key, string Value)> Tags);
 
 /// <summary>
-/// A stream thread in a streams group. A change makes a new instance, so that it can be compared with the former.
+/// A stream thread in a streams group. Immutable, so that an updated member can be compared with its previous version.
 /// </summary>
 internal sealed record StreamsMember(string Id, MemberProfile Profile) : IEpochMember
 {
@@ -42,7 +42,7 @@ internal sealed record StreamsMember(string Id, MemberProfile Profile) : IEpochM
     /// </summary>
     public ImmutableSortedDictionary<TaskId, int> Since { get; init; } = ImmutableSortedDictionary<TaskId, int>.Empty;
 
-    /// <summary>A member of which only the id is known so far. It counts as a process of its own.</summary>
+    /// <summary>Creates a member of which only the id is known. The member id also serves as its process id.</summary>
     public static StreamsMember CreatePlaceholder(string id)
     {
         var profile = new MemberProfile(

@@ -20,8 +20,8 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
         _sessions.Begin(group.Id, member.Id, settings.SessionTimeoutOf(group.Id, step.Cluster), step);
 
     /// <summary>
-    /// One step to the member's target assignment: it first revokes the tasks it loses, and then receives those that
-    /// are free.
+    /// Moves a member one step toward its target assignment. The member first revokes the tasks that it loses, and then
+    /// receives the target tasks that no other member still holds.
     /// </summary>
     /// <param name="owned">The tasks that the member reports; null if it omits them.</param>
     /// <returns>The member as it is after this step, which may be the same.</returns>
@@ -34,16 +34,16 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
         }
 
         var target = group.GetTarget(member.Id);
-        var lost = member.Tasks.Except(target);
-        var kept = member.Tasks.Except(lost);
+        var tasksToRevoke = member.Tasks.Except(target);
+        var retainedTasks = member.Tasks.Except(tasksToRevoke);
         StreamsMember updated;
-        if (MayStillOwnAny(lost, owned))
+        if (MayStillOwnAny(tasksToRevoke, owned))
         {
-            updated = member with { State = MemberState.Revoking, Tasks = kept, Revoking = lost };
+            updated = member with { State = MemberState.Revoking, Tasks = retainedTasks, Revoking = tasksToRevoke };
         }
         else
         {
-            updated = AssignFreeTasks(group, member, kept);
+            updated = AssignFreeTasks(group, member, retainedTasks);
         }
 
         if (updated == member)
@@ -59,7 +59,7 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
         return updated;
     }
 
-    /// <summary>Removes a member. The next heartbeat of another member assigns its tasks.</summary>
+    /// <summary>Removes a member. Its tasks are reassigned when another member sends its next heartbeat.</summary>
     public void Remove(StreamsGroup group, StreamsMember member, in Step step)
     {
         _sessions.End(group.Id, member.Id, step);
@@ -135,11 +135,11 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
         return epochs.ToImmutable();
     }
 
-    private static StreamsMember AssignFreeTasks(StreamsGroup group, StreamsMember member, TaskSet kept)
+    private static StreamsMember AssignFreeTasks(StreamsGroup group, StreamsMember member, TaskSet retainedTasks)
     {
         var target = group.GetTarget(member.Id);
-        var missing = target.Except(kept);
-        var tasks = kept.Union(new TaskSet(
+        var missing = target.Except(retainedTasks);
+        var tasks = retainedTasks.Union(new TaskSet(
             [.. missing.Active.Where(task => group.IsFree(task, asActive: true, member))],
             [.. missing.Standby.Where(task => group.IsFree(task, asActive: false, member))]));
         return member with

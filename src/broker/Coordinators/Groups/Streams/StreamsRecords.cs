@@ -12,7 +12,7 @@ internal static class StreamsRecords
     /// <summary>The name of the assignor's one setting in a group's record.</summary>
     public const string StandbyReplicasKey = "num.standby.replicas";
 
-    /// <summary>The records of streams groups count a member's states from 1.</summary>
+    /// <summary>Added to a <see cref="MemberState"/> when it is stored: streams records number states from 1.</summary>
     public const sbyte FirstState = 1;
 
     public static CoordinatorRecord OfEpoch(string groupId, StreamsGroup? group)
@@ -129,23 +129,23 @@ internal static class StreamsRecords
             new() { SubtopologyId = subtopology, Partitions = partitions };
     }
 
-    /// <summary>The tombstones of one member, in the order that Kafka's replay asks for.</summary>
+    /// <summary>Appends the tombstones of a member, in the order that Kafka requires on replay.</summary>
     public static void DeleteMember(string groupId, string memberId, CoordinatorEffects effects)
     {
-        effects.Append(OfCurrentAssignment(groupId, memberId, null));
-        effects.Append(OfTarget(groupId, memberId, null));
-        effects.Append(OfProfile(groupId, memberId, null));
+        effects.Append(OfCurrentAssignment(groupId, memberId, member: null));
+        effects.Append(OfTarget(groupId, memberId, target: null));
+        effects.Append(OfProfile(groupId, memberId, profile: null));
     }
 
-    /// <summary>The tombstones of an empty group.</summary>
+    /// <summary>Appends the tombstones of an empty group.</summary>
     public static void Delete(StreamsGroup group, CoordinatorEffects effects)
     {
-        effects.Append(OfAssignment(group.Id, null));
-        effects.Append(OfEpoch(group.Id, null));
-        effects.Append(OfTopology(group.Id, null));
+        effects.Append(OfAssignment(group.Id, group: null));
+        effects.Append(OfEpoch(group.Id, group: null));
+        effects.Append(OfTopology(group.Id, topology: null));
     }
 
-    /// <summary>An upper bound of what a record takes in a batch.</summary>
+    /// <summary>Returns an upper bound for the size of a record in a batch.</summary>
     public static long SizeOf(CoordinatorRecord record) =>
         RecordSizes.Fixed + Encode(record.Key).Length + (record.Value is null ? 0 : Encode(record.Value).Length);
 

@@ -44,8 +44,8 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
     }
 
     /// <summary>
-    /// A topology that this version refuses counts as none: the members then join again, and learn what is wrong with
-    /// it.
+    /// Restores a group's topology. A stored topology that fails this broker's validation is dropped. The members then
+    /// have to rejoin, and receive the validation error.
     /// </summary>
     private static void ApplyTopology(
         StreamsGroup group, StreamsGroupTopologyKey key, StreamsGroupTopologyValue? recorded)
@@ -97,7 +97,7 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
         group.TryGetMember(key.MemberId, out var member);
         if (recorded is null)
         {
-            // The tombstone of the member itself follows.
+            // Clear only the assignment. A later tombstone removes the member itself.
             if (member is not null)
             {
                 group.Set(new StreamsMember(key.MemberId, member.Profile));
@@ -145,9 +145,7 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
         group.ValidatedTopologyEpoch = recorded.ValidatedTopologyEpoch;
         var replicasText =
             recorded.LastAssignmentConfigs?.Find(config => config.Key == StreamsRecords.StandbyReplicasKey)?.Value;
-        group.StandbyReplicas = int.TryParse(
-            replicasText, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
-            ? count
-            : 0;
+        var isValid = int.TryParse(replicasText, NumberStyles.None, CultureInfo.InvariantCulture, out var count);
+        group.StandbyReplicas = isValid ? count : 0;
     }
 }

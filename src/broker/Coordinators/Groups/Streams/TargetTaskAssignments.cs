@@ -3,11 +3,12 @@ using Milena.Model;
 namespace Milena.Coordinators.Groups.Streams;
 
 /// <summary>Detects when a streams group needs a new target assignment, and computes it.</summary>
-/// <param name="maxBytes">The most that the records of one assignment may take in a batch.</param>
+/// <param name="maxBytes">The maximum total size of the records of one assignment.</param>
 internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int maxBytes)
 {
     /// <summary>
-    /// How much larger than its target record a member's record of the same tasks can be, with their epochs.
+    /// A member's current-assignment record also stores an epoch for each task, so it can be this many times as large
+    /// as the target record for the same tasks.
     /// </summary>
     private const int CurrentAssignmentSizeFactor = 2;
 
@@ -32,8 +33,8 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
     }
 
     /// <summary>
-    /// How long the assignment that the group needs must still wait, so that members that join together are assigned
-    /// together.
+    /// Returns the time until a pending assignment is due. The delay lets members that join at about the same time
+    /// share one assignment.
     /// </summary>
     public TimeSpan GetAssignmentDelay(StreamsGroup group, in Step step)
     {
@@ -59,7 +60,8 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
     }
 
     /// <summary>
-    /// Computes the assignment for the group epoch, if it is due. While topics are missing or wrong, it has no tasks.
+    /// Computes the target assignment for the group epoch, if one is due. The assignment is empty while topics are
+    /// missing or have wrong partition counts.
     /// </summary>
     public GroupError? Assign(StreamsGroup group, TopicPlan plan, in Step step)
     {
@@ -68,8 +70,8 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
             return null;
         }
 
-        // Many subtopologies may read one wide topic. Dividing their tasks at each heartbeat would hold up all groups
-        // of this coordinator.
+        // Many subtopologies that read a topic with many partitions can give a huge number of tasks. Fail early:
+        // running the assignor on them at every heartbeat would stall all groups of this coordinator.
         var count = plan.TaskCount;
         if (count > maxBytes / sizeof(int))
         {

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Milena.Coordinators.Groups.Streams;
 
-/// <summary>A task reads the partition of this number in each source topic of its subtopology.</summary>
+/// <summary>Identifies a task, which reads the same partition of each source topic of its subtopology.</summary>
 internal readonly record struct TaskId(string Subtopology, int Partition) : IComparable<TaskId>
 {
     public int CompareTo(TaskId other)
@@ -14,7 +14,7 @@ internal readonly record struct TaskId(string Subtopology, int Partition) : ICom
     public override string ToString() => $"{Subtopology}_{Partition}";
 }
 
-/// <summary>The tasks that a member runs, and those whose state it only copies. Immutable.</summary>
+/// <summary>A member's active tasks, which it runs, and its standby tasks, whose state it only replicates.</summary>
 internal sealed record TaskSet(ImmutableSortedSet<TaskId> Active, ImmutableSortedSet<TaskId> Standby)
 {
     public static readonly TaskSet Empty = new([], []);

@@ -16,12 +16,12 @@ public enum StreamsStatus : sbyte
 }
 
 /// <summary>
-/// A topology checked against the cluster's topics: the sizes of its internal topics and its tasks, or why it cannot
-/// run.
+/// The result of checking a topology against the cluster's topics. It holds either the tasks and the partition counts
+/// of the internal topics, or the reason why the topology cannot run.
 /// </summary>
 internal sealed class TopicPlan
 {
-    /// <summary>How many names a status lists.</summary>
+    /// <summary>The maximum number of topic names in a status message.</summary>
     private const int MaxNamesInStatus = 3;
 
     private const short DefaultReplicationFactor = -1;
@@ -35,14 +35,14 @@ internal sealed class TopicPlan
     {
         _topology = topology;
         _cluster = cluster;
-        var absent = topology.Parts
+        var missingSourceTopics = topology.Parts
             .SelectMany(subtopology => subtopology.SourceTopics)
             .Where(topic => cluster.FindTopic(topic) is null)
             .ToList();
-        if (absent.Count > 0)
+        if (missingSourceTopics.Count > 0)
         {
             NotReadyReason = (StreamsStatus.MissingSourceTopics,
-                $"The topology reads topics that do not exist: {FormatTopicNames(absent)}. Create them.");
+                $"The topology reads topics that do not exist: {FormatTopicNames(missingSourceTopics)}. Create them.");
             return;
         }
 
@@ -71,13 +71,13 @@ internal sealed class TopicPlan
     /// <summary>Why no tasks can be assigned; null if all topics are as the topology needs them.</summary>
     public (StreamsStatus Status, string Detail)? NotReadyReason { get; }
 
-    /// <summary>The internal topics to create; none while there is another obstacle.</summary>
+    /// <summary>The internal topics to create. Empty while the topology is not ready for any other reason.</summary>
     public IEnumerable<CreateTopicsRequest.CreatableTopic> TopicsToCreate =>
         NotReadyReason?.Status == StreamsStatus.MissingInternalTopics
             ? MissingInternalTopics.Select(ToCreatableTopic)
             : [];
 
-    /// <summary>All tasks, and whether each has state. None while there is an obstacle.</summary>
+    /// <summary>All tasks, and whether each is stateful. Empty while <see cref="NotReadyReason"/> is set.</summary>
     public IEnumerable<(TaskId Id, bool IsStateful)> Tasks =>
         NotReadyReason is null ? _topology.Parts.SelectMany(GetTasks) : [];
 
@@ -128,10 +128,10 @@ internal sealed class TopicPlan
     }
 
     /// <summary>
-    /// Gives topics that are joined the same number of partitions. Source topics and repartition topics with a count of
-    /// their own decide; without them the largest count is taken.
+    /// Gives all topics of a copartition group the same partition count. That count is fixed by the source topics and
+    /// by repartition topics with an explicit count. If the group has neither, its largest derived count is used.
     /// </summary>
-    /// <returns>Null unless deciding topics differ.</returns>
+    /// <returns>An error message if the fixed counts of a group differ; otherwise null.</returns>
     private string? EnforceCopartitioning()
     {
         foreach (var subtopology in _topology.Parts)
@@ -199,7 +199,7 @@ internal sealed class TopicPlan
         }
     }
 
-    /// <returns>Null unless an internal topic exists with another number of partitions.</returns>
+    /// <returns>An error message if an internal topic exists with a wrong partition count; otherwise null.</returns>
     private string? CheckExistingInternalTopics()
     {
         foreach (var name in InternalTopics.Select(topic => topic.Name))

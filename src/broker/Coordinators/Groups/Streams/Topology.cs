@@ -6,11 +6,11 @@ using TopicInfo = Milena.Protocol.StreamsGroupTopologyValue.TopicInfo;
 namespace Milena.Coordinators.Groups.Streams;
 
 /// <summary>
-/// The topics that an application reads and keeps its state in, by subtopology. It is not changed after it is made.
+/// The input and changelog topics of a streams application, by subtopology. Immutable.
 /// </summary>
 internal sealed class Topology
 {
-    /// <summary>The time to size repartition topics can grow with the square of this number.</summary>
+    /// <summary>Limited because <see cref="SizeRepartitionTopics"/> can take quadratic time.</summary>
     public const int MaxSubtopologies = 2_000;
 
     private readonly Dictionary<string, Subtopology> _byId = new(StringComparer.Ordinal);
@@ -42,7 +42,8 @@ internal sealed class Topology
                 .Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name))).Distinct(StringComparer.Ordinal);
 
     /// <summary>
-    /// Copies the topology of a heartbeat. Subtopologies, internal topics' settings and changelogs get a fixed order.
+    /// Copies the topology of a heartbeat. Subtopologies, changelogs and topic configs are sorted, so that the order in
+    /// which a client lists them does not affect comparisons.
     /// </summary>
     public static Topology From(StreamsGroupHeartbeatRequest.TopologyStruct sent)
     {
@@ -67,8 +68,8 @@ internal sealed class Topology
     public bool IsSameAs(Topology other) =>
         StreamsRecords.Encode(Record).AsSpan().SequenceEqual(StreamsRecords.Encode(other.Record));
 
-    /// <summary>Says why no cluster could run the topology.</summary>
-    /// <returns>Null if it is valid.</returns>
+    /// <summary>Runs the checks that do not depend on the cluster's topics.</summary>
+    /// <returns>An error message, or null if the topology is valid.</returns>
     public string? FindProblem()
     {
         if (Parts.Count > MaxSubtopologies)
@@ -89,6 +90,7 @@ internal sealed class Topology
             }
         }
 
+        // Any positive source count will do: this only checks that a count can be derived for each repartition topic.
         var sizes = SizeRepartitionTopics(_ => 1);
         foreach (var topic in Parts.SelectMany(subtopology => subtopology.RepartitionSourceTopics))
         {
@@ -102,8 +104,8 @@ internal sealed class Topology
     }
 
     /// <summary>
-    /// The partition counts of the repartition topics, before copartitioning. A topic without a count of its own gets
-    /// the largest among the inputs of its writers.
+    /// Computes the partition counts of the repartition topics, before copartitioning. A topic without an explicit
+    /// count gets the largest count among the input topics of the subtopologies that write to it.
     /// </summary>
     /// <param name="partitionsOf">The partition count of a source topic.</param>
     public Dictionary<string, int> SizeRepartitionTopics(Func<string, int> partitionsOf)
@@ -121,7 +123,8 @@ internal sealed class Topology
             .Where(writers => !sizes.ContainsKey(writers.Key))
             .ToList();
 
-        // A pass sizes the topics of which a writer has an input of known size, and so may make the next pass possible.
+        // A topic can be sized once one of its writers has an input of known size. The topic may itself be the input
+        // of another writer, so repeat until a pass makes no progress.
         int sizedCount;
         do
         {
