@@ -7,8 +7,9 @@ namespace Milena.Coordinators.Transactions;
 /// Ends transactions: on EndTxn (versions 0 to 5), when another producer takes over, or when they time out.
 /// </summary>
 /// <remarks>
-/// The first of two records decides whether a transaction is committed or aborted. Then the markers are written to its
-/// partitions, and the second record follows. A new coordinator finds the first record and continues from there.
+/// A transaction ends in three steps. A PrepareCommit or PrepareAbort record fixes the outcome, the markers are written
+/// to the partitions, and a CompleteCommit or CompleteAbort record follows. After a failover, the new coordinator
+/// resumes from the prepare record.
 /// </remarks>
 internal sealed class TransactionCompleter
 {
@@ -29,6 +30,8 @@ internal sealed class TransactionCompleter
             return CreateErrorResponse(ErrorCode.InvalidProducerIdMapping);
         }
 
+        // Since KIP-890, the end of a transaction bumps the producer epoch. A retry is recognized by its older epoch
+        // only if both the request and the stored transaction use that protocol.
         var bumpsEpoch = apiVersion >= BumpingRequest;
         var bothBumpEpochs = bumpsEpoch && transaction.BumpsEpochs;
         var isRetry = bothBumpEpochs && IsRetryAfterCompletion(transaction, request);
@@ -93,7 +96,7 @@ internal sealed class TransactionCompleter
         return CreateResponse(transaction);
     }
 
-    /// <summary>Aborts an open transaction so that its producer can do no more.</summary>
+    /// <summary>Aborts an open transaction, and bumps the epoch so that its producer can no longer write.</summary>
     public static void Fence(Transaction transaction, in TransactionStep step)
     {
         transaction.PreviousProducerId = Transaction.NoProducerId;
@@ -109,7 +112,7 @@ internal sealed class TransactionCompleter
         transaction.PreviousProducerId = transaction.ProducerId;
         if (!transaction.BumpsEpochs)
         {
-            // In protocol version 2, the abort itself raises the epoch.
+            // Older protocols need an explicit bump. In version 2, PrepareCommitOrAbort bumps the epoch itself.
             BumpEpoch(transaction);
         }
 

@@ -5,8 +5,8 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Transactions;
 
 /// <summary>
-/// The transactional ids of one partition of <c>__transaction_state</c>: their producers, and the transactions that
-/// these have open.
+/// Coordinates the transactional ids of one partition of <c>__transaction_state</c>, with their producers and open
+/// transactions.
 /// </summary>
 /// <remarks>
 /// As with groups, the state changes when a request is handled, and responses and calls wait until its record is
@@ -23,8 +23,8 @@ public sealed class TransactionCoordinator : ICoordinator
     private const int MaxParkedRequests = 16;
 
     /// <summary>
-    /// From this version on, brokers send AddPartitionsToTxn. For clients of transaction protocol version 2 they also
-    /// add the partitions.
+    /// From this version on, AddPartitionsToTxn comes from brokers instead of clients. A broker uses it to verify
+    /// partitions or, for a client of transaction protocol version 2, to add them.
     /// </summary>
     private const short FirstBrokerAddPartitionsVersion = 4;
 
@@ -74,7 +74,7 @@ public sealed class TransactionCoordinator : ICoordinator
         foreach (var transaction in _transactions.Values.Where(
             transaction => transaction.Status == TransactionStatus.Ongoing))
         {
-            // The start may come from a clock that was ahead.
+            // Clamp at zero: the previous coordinator recorded the start time, and its clock may have been ahead.
             var ageMs = Math.Max(0, step.WallTimeMs - transaction.StartMs);
             transaction.Deadline = step.Now.AddMilliseconds(Math.Max(0, transaction.TimeoutMs - ageMs));
         }

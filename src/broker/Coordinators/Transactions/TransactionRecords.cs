@@ -10,7 +10,7 @@ namespace Milena.Coordinators.Transactions;
 /// </summary>
 internal static class TransactionRecords
 {
-    /// <summary>The version of the protocol from which on each transaction has an epoch of its own.</summary>
+    /// <summary>The first transaction protocol version that bumps the epoch after every transaction.</summary>
     public const short BumpingVersion = 2;
 
     private const short ValueVersion = 1;
@@ -35,11 +35,11 @@ internal static class TransactionRecords
 
     public static CoordinatorRecord Tombstone(string transactionalId) => new(CreateKey(transactionalId), Value: null);
 
-    /// <summary>What a record without partitions takes at most.</summary>
+    /// <summary>Returns an upper bound for the size of a record without its partitions.</summary>
     public static long MaxBytesOf(string transactionalId) =>
         (MaxBytesPerChar * transactionalId.Length) + RecordOverheadBytes;
 
-    /// <summary>What a partition takes in a record at most.</summary>
+    /// <summary>Returns an upper bound for the bytes that one partition adds to a record.</summary>
     public static long BytesOf(in TopicPartition partition) =>
         (MaxBytesPerChar * partition.Topic.Length) + PartitionOverheadBytes;
 
@@ -49,7 +49,7 @@ internal static class TransactionRecords
         id = "";
         transaction = null;
         if (!RecordPrefix.TrySplit(key, out var keyType, out var keyBody) || keyType != TransactionLogKey.ApiKey
-            || !TransactionLogKey.TryRead(keyBody, 0, out var logKey))
+            || !TransactionLogKey.TryRead(keyBody, version: 0, out var logKey))
         {
             return false;
         }

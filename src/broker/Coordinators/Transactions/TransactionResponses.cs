@@ -3,10 +3,10 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>Responses to AddPartitionsToTxn, also those that a broker gives in a coordinator's place.</summary>
+/// <summary>Builds AddPartitionsToTxn results, for coordinators and for brokers that respond on their behalf.</summary>
 public static class TransactionResponses
 {
-    /// <summary>The response for one transaction.</summary>
+    /// <summary>Builds the result for one transaction, with an error code for each requested partition.</summary>
     public static AddPartitionsToTxnResponse.AddPartitionsToTxnResult Of(
         AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, Func<TopicPartition, ErrorCode> errorOf)
     {

@@ -20,13 +20,13 @@ internal readonly record struct TransactionStep(DateTimeOffset Now, DateTimeOffs
 /// <summary>The kinds of timers that the transaction coordinator sets.</summary>
 internal static class TransactionTimers
 {
-    /// <summary>Look for transactions that are open for too long; owned by no id.</summary>
+    /// <summary>The coordinator-wide timer that aborts transactions which have timed out.</summary>
     public static readonly TimerName Timeouts = new("transaction-timeouts", "");
 
-    /// <summary>Look for ids that have expired; owned by no id.</summary>
+    /// <summary>The coordinator-wide timer that removes expired transactional ids.</summary>
     public static readonly TimerName Expiry = new("transaction-expiry", "");
 
-    /// <summary>A request has waited long enough for the end of its id's last transaction.</summary>
+    /// <summary>The timer that limits how long requests wait for the previous transaction of their id to end.</summary>
     public const string Waiting = "transaction-waiting";
 
     public static TimerName WaitingOf(string transactionalId) => new(Waiting, transactionalId);

@@ -14,7 +14,7 @@ public sealed class NodeLogsSetup(ILoggerFactory logs) : Setup
     public ILoggerFactory Logs { get; } = logs;
 }
 
-/// <summary>Writes what actors log to the node's own log, on standard error with everything else.</summary>
+/// <summary>Forwards Akka's log events to the node's log, which goes to standard error.</summary>
 /// <remarks>
 /// Akka's remoting reports an absent node several times a second. The node logs an absent broker itself, so those
 /// messages go to the debug level. This actor has an ordinary mailbox, because Akka's logger mailbox prints its
@@ -39,7 +39,7 @@ public sealed class AkkaLogger : ReceiveActor
     private static bool IsRemotingType(Type type) =>
         type.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true;
 
-    /// <summary>The actor's namespace, with the host's part replaced by the category that log settings use.</summary>
+    /// <summary>Returns the actor's namespace, with <c>Milena.Host</c> replaced by the node's log category.</summary>
     private static string GetLogCategory(Type actor) =>
         actor.Namespace!.Replace(typeof(AkkaLogger).Namespace!, NodeLog.Category, StringComparison.Ordinal);
 

@@ -23,7 +23,7 @@ internal static class AkkaSettings
         "akka.remote.dot-netty.tcp.connection-timeout",
     ];
 
-    /// <summary>Akka's timeouts for one response of another node.</summary>
+    /// <summary>Akka's timeouts that limit the wait for a single response from another node.</summary>
     private static readonly string[] ResponseTimeouts =
         ["akka.cluster.sharding.waiting-for-state-timeout", "akka.cluster.sharding.updating-state-timeout"];
 
@@ -47,7 +47,7 @@ internal static class AkkaSettings
             .WithFallback(Akka.DistributedData.DistributedData.DefaultConfig());
     }
 
-    /// <summary>For the local actors of a node without the broker role.</summary>
+    /// <summary>The configuration of a node without the broker role, which has only local actors.</summary>
     public static Config WithoutCluster(NodeConfiguration configuration) => configuration.Akka
         .WithFallback(ConfigurationFactory.ParseString("akka.actor.provider = local"))
         .WithFallback(LoadBuiltInConfig());

@@ -5,8 +5,8 @@ using Milena.Threading;
 namespace Milena.Host;
 
 /// <summary>
-/// Runs an actor on the event loop that has sent it a message, which wakes no thread. For other senders it uses the
-/// thread pool.
+/// Runs an actor on the event loop that sent it a message, so that no other thread has to be woken. If the sender is
+/// not on an event loop, the actor runs on the thread pool.
 /// </summary>
 public sealed class EventLoopExecutor(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
@@ -32,7 +32,7 @@ public sealed class EventLoopExecutor(Config config, IDispatcherPrerequisites pr
 
         public override void Shutdown()
         {
-            // The loops and the pool belong to the process.
+            // Nothing to stop: the event loops and the thread pool are shared by the whole process.
         }
     }
 }

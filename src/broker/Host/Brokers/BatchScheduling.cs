@@ -4,17 +4,19 @@ using System.Runtime.InteropServices;
 namespace Milena.Host;
 
 /// <summary>
-/// Linux's scheduling policy for work that does not interrupt other work (<c>SCHED_BATCH</c>, sched(7)).
+/// Switches the process to Linux's <c>SCHED_BATCH</c> policy, under which a waking thread does not preempt a running
+/// one. See sched(7).
 /// </summary>
 /// <remarks>
 /// A node of a cluster passes each request from thread to thread. Under the default policy, nearly every thread that
-/// wakes preempts a thread that would soon have finished. A sole node does without it: it would wait behind the clients
-/// on its machine. This project's README gives the costs.
+/// wakes preempts a thread that would soon have finished. A standalone node keeps the default policy, because its
+/// threads would otherwise wait behind clients on the same machine. This project's README gives the costs.
 /// </remarks>
 internal static partial class BatchScheduling
 {
     private const int DefaultPolicy = 0;
     private const int BatchPolicy = 3;
+    private const int CallingThread = 0;
     private const string ThreadsDirectory = "/proc/self/task";
 
     /// <summary>
@@ -24,7 +26,7 @@ internal static partial class BatchScheduling
     /// <remarks>Errors are ignored: the node also works under the default policy.</remarks>
     public static void Begin()
     {
-        if (!OperatingSystem.IsLinux() || GetPolicy(0) != DefaultPolicy)
+        if (!OperatingSystem.IsLinux() || GetPolicy(CallingThread) != DefaultPolicy)
         {
             return;
         }

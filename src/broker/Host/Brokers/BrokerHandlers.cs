@@ -20,12 +20,12 @@ using Milena.Security.Auditing;
 
 namespace Milena.Host;
 
-/// <summary>All APIs that a node serves to clients: what has no handler here is not advertised.</summary>
+/// <summary>Creates the handlers of all Kafka APIs. Only APIs with a handler here are advertised to clients.</summary>
 internal static class BrokerHandlers
 {
     /// <param name="requests">Sends the handlers' requests to other brokers. The caller disposes it.</param>
     /// <param name="schemas">Null for a broker without a schema registry.</param>
-    /// <param name="audit">Null where nothing is audited.</param>
+    /// <param name="audit">Null if auditing is off.</param>
     public static RequestDispatcher All(
         BrokerContext context,
         CoordinatorDirectory coordinators,

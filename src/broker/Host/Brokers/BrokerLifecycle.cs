@@ -11,11 +11,12 @@ using Milena.Storage;
 namespace Milena.Host;
 
 /// <summary>
-/// This node's life as a broker: registers it, asks to be unfenced when it has caught up and whenever it is fenced
-/// again, reports failed and cordoned log directories and changed listeners, and runs the controlled shutdown.
+/// Manages this broker's registration with the controller. It registers the broker, requests unfencing after catch-up
+/// and after any later fencing, reports failed and cordoned log directories and changed listeners, and runs the
+/// controlled shutdown.
 /// </summary>
 /// <remarks>
-/// A running broker is fenced when it was cut off from the others or too slow for them. It keeps asking until it is
+/// The controller fences a running broker that is unreachable or too slow. The broker then sends heartbeats until it is
 /// unfenced.
 /// </remarks>
 public sealed partial class BrokerLifecycle : IAsyncDisposable
@@ -94,7 +95,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// <summary>The epoch of this incarnation, -1 before it is registered.</summary>
     public long Epoch => Interlocked.Read(ref _epoch);
 
-    /// <summary>Registers, however long it takes until there is a controller.</summary>
+    /// <summary>Registers the broker. Retries without a time limit until a controller responds.</summary>
     /// <exception cref="StartupException">The controller refuses this broker for a permanent reason.</exception>
     public async Task RegisterAsync(BrokerRegistrationRequest request, CancellationToken cancel)
     {
@@ -143,7 +144,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// Asks the controller to move this broker's leaderships, so that clients need not wait until its absence is
     /// noticed. Gives up after the timeout.
     /// </summary>
-    /// <returns>True if the controller has confirmed it.</returns>
+    /// <returns>True if the controller has confirmed that the broker may shut down.</returns>
     public Task<bool> LeaveAsync(TimeSpan timeout) =>
         SendHeartbeatsUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, Never);
 
@@ -169,7 +170,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes part again after <see cref="LeaveAsync"/>, without a restart.</summary>
+    /// <summary>Returns the broker to service after <see cref="LeaveAsync"/>, without a restart.</summary>
     public Task<bool> ReturnAsync(TimeSpan timeout) =>
         SendHeartbeatsUntilAsync(wantShutDown: false, response => !response.IsFenced, timeout, Never);
 
@@ -320,7 +321,8 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
 
     /// <summary>
     /// Notes when each directory failed. Partitions in a failed directory get no new leader until the controller knows
-    /// of the failure. If it cannot be reported in time, this broker ends, which the other nodes notice by themselves.
+    /// of the failure. If the failure cannot be reported in time, this broker shuts down, because the other nodes can
+    /// detect a shutdown without being told.
     /// </summary>
     /// <param name="unreported">The failed directories that the controller still lists as online.</param>
     /// <returns>How long the next request to the controller may take.</returns>

@@ -25,10 +25,10 @@ using Milena.Wire;
 
 namespace Milena.Host;
 
-/// <summary>The broker of a node: what modules may use of it, and the services that it consists of.</summary>
+/// <summary>The broker of a node. It exposes its metadata and replicas to modules, and creates its services.</summary>
 /// <remarks>
-/// It is made in two steps. Modules need its metadata and replicas, and its request handlers need parts of modules, so
-/// <see cref="CreateServices"/> comes after them.
+/// Construction has two steps, because modules need the broker's metadata and replicas, while the request handlers need
+/// parts of the modules. The constructor runs before the modules are created, and <see cref="CreateServices"/> after.
 /// </remarks>
 public sealed class LocalBroker : IClusterAccess
 {
@@ -119,7 +119,7 @@ public sealed class LocalBroker : IClusterAccess
 
     public bool ReportsForCluster => Quorum.Role == QuorumRole.Leader;
 
-    /// <summary>The listeners' names and the ports that they really have.</summary>
+    /// <summary>The listeners and the ports that they are actually bound to.</summary>
     public IReadOnlyList<(Listener Listener, int Port)> Bound => _ports?.Listeners?.Bound ?? [];
 
     /// <summary>When the listeners' certificates expire. The inter-node listener is named <c>cluster</c>.</summary>
@@ -161,14 +161,15 @@ public sealed class LocalBroker : IClusterAccess
 
     public bool MayHaveTopic(string name) => Metadata.Current.FindTopic(name) is not null;
 
-    /// <summary>Reaches this broker without a socket, and the others over TCP.</summary>
+    /// <summary>Creates a client transport that reaches this broker in process, and other brokers over TCP.</summary>
     public (ITransport Transport, string Address) Reach(Requester requester)
     {
         var isService = requester.Principal.Type == Principal.ServiceType;
         // A service needs no host in its login: it connects from this node, whose address other brokers see.
         var login = isService ? requester.Principal.ToString() : requester.ToString();
 
-        // The client must stay on this node if other brokers would give it this node's rights.
+        // If this node cannot log in on behalf of the user, other brokers would authorize the user's requests as the
+        // node's own. The client is then restricted to this broker.
         string? localOnlyReason = null;
         if (Authorizer != AllowAllAuthorizer.Instance && !isService && _security is not { SpeaksForOthers: true })
         {
@@ -187,10 +188,10 @@ public sealed class LocalBroker : IClusterAccess
     internal (ITransport Transport, string Address) ReachAsNode() =>
         (new InProcessTransport(InProcess, _security), InProcessAddress);
 
-    /// <summary>Ends the connections of clients, and takes no more.</summary>
+    /// <summary>Closes all client connections and stops accepting new ones.</summary>
     internal Task CloseAsync() => _ports?.StopAsync() ?? Task.CompletedTask;
 
-    /// <returns>In the order of their start.</returns>
+    /// <returns>The services, in start order.</returns>
     internal List<INodeService> CreateServices(NodeContext node)
     {
         var configuration = node.Configuration;
@@ -299,11 +300,11 @@ public sealed class LocalBroker : IClusterAccess
         });
     }
 
-    /// <summary>A method of its own, so that a node without an audit does not load the client.</summary>
+    /// <summary>A separate method, so that the client assembly is loaded only if auditing is on.</summary>
     private AuditService CreateAudit(AuditTrail audit, NodeContext node, KafkaPortsService ports) =>
         new(audit, ClusterId, () => node.CreateClient(AuditTrail.Writer.Name), ports.HangUpAsync, node.Time, node.Log);
 
-    /// <summary>A topic that demands schemas takes no record that the node cannot check.</summary>
+    /// <summary>Used without the schema module. Rejects all records for topics that require a schema.</summary>
     private sealed class NoRecordSchemas : IRecordSchemas
     {
         private const string Missing = "This node was built without the module for schemas.";

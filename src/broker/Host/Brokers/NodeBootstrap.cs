@@ -12,14 +12,14 @@ using Milena.Storage;
 namespace Milena.Host;
 
 /// <summary>
-/// What a node needs before it can have services: its ports to other nodes, the cluster that it finds through them, and
-/// its directories.
+/// The resources that a node needs before its services can start: the inter-node ports, the identity of its cluster,
+/// and its data directories.
 /// </summary>
 /// <remarks>
 /// The node's services release these resources. <see cref="DisposeAsync"/> is for a node that fails before it has
 /// services.
 /// </remarks>
-/// <param name="WasEmpty">Its directories held no data.</param>
+/// <param name="WasEmpty">True if the node's directories held no data at startup.</param>
 internal sealed record NodeBootstrap(
     NodeConfiguration Configuration,
     ActorSystem System,
@@ -43,7 +43,7 @@ internal sealed record NodeBootstrap(
     /// </param>
     /// <param name="stopping">Ends the wait for other nodes.</param>
     /// <exception cref="StartupException">
-    /// A port is taken, or a directory cannot be used: one line that says what to do.
+    /// A port is in use, or a directory cannot be used. The message tells the operator what to do.
     /// </exception>
     public static async Task<NodeBootstrap> RunAsync(
         NodeConfiguration configuration,
@@ -129,7 +129,7 @@ internal sealed record NodeBootstrap(
         await Task.WhenAny(system.Terminate(), Task.Delay(SystemTimeout));
     }
 
-    /// <param name="transport">Disposed where the system cannot be made.</param>
+    /// <param name="transport">Disposed if the actor system cannot be created.</param>
     private static async Task<ActorSystem> CreateSystemAsync(
         NodeConfiguration configuration, ClusterTls? tls, TcpQuorumTransport transport, ILoggerFactory logs)
     {

@@ -7,8 +7,8 @@ namespace Milena.Host;
 /// Wrappers around the connections to other nodes, for tests that cut nodes off. Akka's connections are controlled
 /// through its settings.
 /// </summary>
-/// <param name="Quorum">Around the metadata quorum's connections.</param>
-/// <param name="Leaders">Around the connections by which this node follows partitions.</param>
+/// <param name="Quorum">Wraps the transport of the metadata quorum.</param>
+/// <param name="Leaders">Wraps the connector that followers use to reach partition leaders.</param>
 internal sealed record NodeLinks(
     Func<IQuorumTransport, IQuorumTransport> Quorum, Func<ILeaderConnector, ILeaderConnector> Leaders)
 {

@@ -8,14 +8,14 @@ using Milena.Storage;
 namespace Milena.Host.Commands;
 
 /// <summary>
-/// Turns on the <see cref="DescriptorReserve"/> in the process of a node, and keeps the loading of code from using it
-/// up.
+/// Enables the <see cref="DescriptorReserve"/> of file descriptors in a node's process, and prevents assembly loads
+/// from exhausting that reserve.
 /// </summary>
 internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
 {
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>What a broker needs only for its first partition, or its first batch of a codec.</summary>
+    /// <summary>Assemblies that would otherwise load only with the first partition or compressed batch.</summary>
     private static readonly string[] LateAssemblies =
         [
             "Akka.Persistence",
@@ -64,7 +64,8 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
     }
 
     /// <summary>
-    /// No reserve helps when the whole system is out of descriptors, and the broker must outlast that too.
+    /// Loads these assemblies up front. The process's reserve does not help when the system-wide descriptor limit is
+    /// reached, and the broker must survive that case too.
     /// </summary>
     private static void PreloadLateAssemblies()
     {
@@ -73,13 +74,14 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
             Assembly.Load(name);
         }
 
-        // Gzip also has a native library.
+        // Compress one byte to load gzip's native library as well.
         using var compressed = new PooledBytes(capacity: 32);
         Compression.Compress(CompressionCodec.Gzip, level: 1, [0], compressed);
     }
 
     /// <summary>
-    /// .NET has no event before a load. So a thread that has loaded one assembly waits here until its next is safe.
+    /// Blocks a thread that has just loaded an assembly until the reserve is refilled, so that its next load has free
+    /// descriptors. The wait comes after the load because .NET raises no event before one.
     /// </summary>
     private void WaitForReserve(object? sender, AssemblyLoadEventArgs loaded)
     {

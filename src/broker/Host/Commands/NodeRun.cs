@@ -9,12 +9,13 @@ namespace Milena.Host.Commands;
 /// <summary>A node in this process, which runs until it is asked to stop.</summary>
 public static class NodeRun
 {
-    /// <param name="Health">Null where health is not served.</param>
+    /// <summary>A node that has started and is ready for clients.</summary>
+    /// <param name="Health">The address of the health endpoints; null if they are off.</param>
     /// <param name="IsFirst">False when the node has started again within its process.</param>
     public sealed record Served(MilenaNode Node, NodeConfiguration Configuration, Uri? Health, bool IsFirst);
 
     /// <param name="serve">
-    /// Called each time that the node can be used. What it returns is disposed before the node ends.
+    /// Called each time the node becomes ready. The returned object is disposed before the node is.
     /// </param>
     /// <param name="stopping">Stops the node, as SIGINT and SIGTERM do.</param>
     /// <returns>The program's exit code.</returns>

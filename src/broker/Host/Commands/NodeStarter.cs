@@ -4,7 +4,9 @@ using Milena.Platform;
 
 namespace Milena.Host.Commands;
 
-/// <summary>Starts the nodes of a process, one after the other, and waits while a shortage prevents that.</summary>
+/// <summary>
+/// Starts or restarts the node of this process, and retries while a resource such as disk space is exhausted.
+/// </summary>
 internal sealed partial class NodeStarter(NodeConfiguration configuration, ILoggerFactory logs)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(3);
@@ -37,8 +39,8 @@ internal sealed partial class NodeStarter(NodeConfiguration configuration, ILogg
     }
 
     /// <summary>
-    /// If descriptors or memory do not suffice for the first start, the limits of the process are too low, and waiting
-    /// is no use.
+    /// Whether a retry may help. A lack of descriptors or memory counts as transient only on a restart. On the first
+    /// start it means that the process limits are too low.
     /// </summary>
     private bool IsTransientShortage(Exception error) => Shortages.Classify(error) switch
     {

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.Host.Commands;
 
-/// <summary>A line that a user types and that the screen does not show, such as a password.</summary>
+/// <summary>Reads a line from the console without echoing it.</summary>
 public static class PasswordPrompt
 {
     public static string? Read()

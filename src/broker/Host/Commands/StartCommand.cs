@@ -9,7 +9,7 @@ public sealed partial class StartCommand(IReadOnlyList<NodeModule> modules) : IC
 {
     public const string Word = "start";
 
-    /// <summary>Stops the node, as the signals do that reach a console.</summary>
+    /// <summary>Stops the node when cancelled, like SIGINT or SIGTERM.</summary>
     public CancellationToken Stopping { get; init; }
 
     public string Name => Word;

@@ -3,13 +3,13 @@ using Milena.Host.Remote;
 
 namespace Milena.Host.Commands;
 
-/// <summary>What a node prints when clients can connect: its addresses, and a line to try.</summary>
+/// <summary>The text that a node prints when it is ready: its addresses and an example command.</summary>
 internal static class StartupBanner
 {
-    /// <param name="health">Null where health is not served.</param>
+    /// <param name="health">The address of the health endpoints; null if they are off.</param>
     public static string Format(MilenaNode node, Uri? health)
     {
-        var version = typeof(MilenaNode).Assembly.GetName().Version?.ToString(3);
+        var version = typeof(MilenaNode).Assembly.GetName().Version?.ToString(fieldCount: 3);
         var role = node.Context.Broker is null ? "services for cluster" : $"node {node.NodeId} of cluster";
         List<string> lines = [$"Milena {version}, {role} {node.ClusterId}"];
         foreach (var (name, value) in ListEntries(node, health))

@@ -3,22 +3,25 @@ using System.Runtime.InteropServices;
 namespace Milena.Host.Commands;
 
 /// <summary>
-/// Returns the garbage of a node's start to the system. An idle node allocates too little to cause a collection soon.
+/// Returns the memory used during startup to the operating system. An idle node allocates too little to trigger a
+/// garbage collection soon by itself.
 /// </summary>
 internal static class StartupMemory
 {
-    /// <summary>A node that has allocated more has data or traffic, and clients would notice the pause.</summary>
+    /// <summary>
+    /// Above this limit no collection is forced: such a node has data or traffic, and clients would notice the pause.
+    /// </summary>
     private const long MaxAllocatedBytes = 64 << 20;
 
     private const int FinalizerRuns = 3;
 
     /// <summary>
-    /// .NET frees its compiler's buffers if they are unused between two runs of the finalizer thread that are 2 s
-    /// apart.
+    /// Slightly over 2 s. The runtime frees the JIT compiler's buffers if they stay unused between two runs of the
+    /// finalizer thread that are 2 s apart.
     /// </summary>
     private static readonly TimeSpan FinalizerPause = TimeSpan.FromMilliseconds(2100);
 
-    /// <summary>Call it only in a process that belongs to the node.</summary>
+    /// <summary>Affects the whole process, so it must not be called for a node embedded in an application.</summary>
     public static async Task ReleaseLaterAsync(CancellationToken stopping)
     {
         for (var run = 0; run < FinalizerRuns; run++)
@@ -36,7 +39,7 @@ internal static class StartupMemory
         TrimNativeHeap();
     }
 
-    /// <summary>Only glibc has this function.</summary>
+    /// <summary>Calls <c>malloc_trim</c> if it exists. Only glibc provides it.</summary>
     private static unsafe void TrimNativeHeap()
     {
         if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))

@@ -7,17 +7,19 @@ using Milena.Protocol;
 namespace Milena.Host.Commands;
 
 /// <summary>
-/// Runs code that the start needs later on a second core. A start is mostly loading and compiling, one step after the
-/// other.
+/// Speeds up startup, which mostly consists of sequential assembly loading and JIT compilation. This class runs code
+/// that later startup phases need ahead of time, on a second core.
 /// </summary>
-/// <remarks>No step has an effect. Each must use only what an idle node or its first topic loads anyway.</remarks>
+/// <remarks>
+/// The warm-up has no side effects. It must touch only code that an idle node or its first topic would load anyway.
+/// </remarks>
 internal static class StartupWarmup
 {
     public static void Begin()
     {
         if (Environment.ProcessorCount > 1)
         {
-            // A failure here occurs again in the start itself, which reports it.
+            // Failures are ignored: the real startup runs into the same error and reports it.
             _ = Task.Factory.StartNew(
                 Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
@@ -31,7 +33,7 @@ internal static class StartupWarmup
 
     private static void LoadAkkaDependencies()
     {
-        // The first duration compiles a large regular expression.
+        // Parsing the first HOCON duration compiles a large regular expression.
         _ = ConfigurationFactory.ParseString("duration = 1s").GetTimeSpan("duration");
         _ = ConfigurationFactory.Default();
         _ = SHA256.HashData([]);
@@ -43,6 +45,7 @@ internal static class StartupWarmup
 
     private static void ApplyMetadata()
     {
+        const sbyte topicResource = 2;
         var topic = Guid.NewGuid();
         IMessage[] records =
         [
@@ -63,7 +66,13 @@ internal static class StartupWarmup
                 Leader = 1,
                 Directories = [topic],
             },
-            new ConfigRecord { ResourceType = 2, ResourceName = "warmup", Name = "retention.ms", Value = "1" },
+            new ConfigRecord
+            {
+                ResourceType = topicResource,
+                ResourceName = "warmup",
+                Name = "retention.ms",
+                Value = "1",
+            },
         ];
         new MetadataStore().Apply(records, records.Length, epoch: 1, isSnapshot: false);
     }

@@ -8,7 +8,7 @@ namespace Milena.Host.Commands;
 public static class WindowsConsole
 {
     /// <summary>
-    /// Shows all letters on the screen, and gives files and pipes the same bytes as on other systems.
+    /// Switches console output to UTF-16. Redirected output uses UTF-8 and LF, as on other operating systems.
     /// </summary>
     public static void PrintUnicode()
     {

@@ -33,7 +33,7 @@ public sealed class WindowsService : ServiceBase
         CanShutdown = true;
     }
 
-    /// <param name="arguments">Those of <c>milena start</c>, which may begin with that word.</param>
+    /// <param name="arguments">The arguments of <c>milena start</c>, optionally preceded by <c>start</c>.</param>
     /// <returns>The program's exit code, once the service has stopped.</returns>
     public static int Run(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
     {
@@ -89,7 +89,7 @@ public sealed class WindowsService : ServiceBase
         }
     }
 
-    /// <summary>Acts on a node that ends by itself.</summary>
+    /// <summary>Ends the service when the node exits without a stop request.</summary>
     private async Task HandleNodeExitAsync()
     {
         var code = await _node;
@@ -107,7 +107,7 @@ public sealed class WindowsService : ServiceBase
         Stop();
     }
 
-    /// <summary>Makes an event of each line.</summary>
+    /// <summary>Writes each line as an entry of the Windows event log.</summary>
     private sealed class EventWriter(EventLog events) : TextWriter
     {
         /// <summary>The event log refuses longer texts.</summary>

@@ -10,7 +10,7 @@ internal static class AssignorSettings
     private const string Setting = "group.consumer.assignors";
     private const string Package = "org.apache.kafka.coordinator.group.assignor.";
 
-    /// <returns>A sentence if the setting names assignors that do not exist here.</returns>
+    /// <returns>A warning if the setting names unsupported assignors; otherwise an empty list.</returns>
     public static IReadOnlyList<string> Correct(Dictionary<string, string> kafka)
     {
         if (!kafka.TryGetValue(Setting, out var configured))

@@ -7,8 +7,8 @@ namespace Milena.Host.Configuration;
 /// <param name="Events">The events that are audited besides denials and failed logins.</param>
 public sealed record AuditSettings(string Topic, AuditedKinds Events)
 {
-    /// <returns>Null where nothing is audited.</returns>
-    /// <exception cref="StartupException">A value does not fit.</exception>
+    /// <returns>Null if auditing is off.</returns>
+    /// <exception cref="StartupException">A setting has an invalid value.</exception>
     internal static AuditSettings? Read(IReadOnlyDictionary<string, string> settings)
     {
         var events = AuditedKinds.None;

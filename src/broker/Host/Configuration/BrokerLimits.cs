@@ -3,7 +3,7 @@ using Milena.Model;
 namespace Milena.Host.Configuration;
 
 /// <summary>The broker's bounds on memory and batching for which Kafka has no setting.</summary>
-/// <param name="Gather">The least time between two responses to a follower that carry little; zero for none.</param>
+/// <param name="Gather">The minimum time between two small fetch responses to a follower; zero for no delay.</param>
 /// <param name="CachedBytes">As <see cref="Storage.LogEnvironment.CachedBytes"/>.</param>
 public sealed record BrokerLimits(
     long MaxInFlightBytes,
@@ -15,15 +15,16 @@ public sealed record BrokerLimits(
     private const long MiB = 1 << 20;
 
     /// <summary>
-    /// A request's array may be twice its size, and a full heap fails all other work of the node too.
+    /// At most an eighth of the heap. A request's buffer may be twice as large as the request, and running out of heap
+    /// would also break all other work on the node.
     /// </summary>
     private static long DefaultMaxInFlightBytes => Math.Min(512 * MiB, ServiceMemory.HeapBytes / 8);
 
-    /// <exception cref="StartupException">A value does not fit.</exception>
-    internal static BrokerLimits Read(IReadOnlyDictionary<string, string> own) => new(
-        own.Number(NodeKeys.MaxInFlightBytes, DefaultMaxInFlightBytes, min: MiB, max: long.MaxValue),
-        own.Number(NodeKeys.MaxInFlightBytesPerConnection, 64 * MiB, min: MiB, max: long.MaxValue),
-        (int)own.Number(NodeKeys.MaxInFlightRequests, 64, min: 1, max: 10_000),
-        TimeSpan.FromMilliseconds(own.Number(NodeKeys.GatherMs, 8, min: 0, max: 100)),
-        own.Number(NodeKeys.CachedBytes, 8 * MiB, min: -1, max: long.MaxValue));
+    /// <exception cref="StartupException">A setting has an invalid value.</exception>
+    internal static BrokerLimits Read(IReadOnlyDictionary<string, string> settings) => new(
+        settings.Number(NodeKeys.MaxInFlightBytes, DefaultMaxInFlightBytes, min: MiB, max: long.MaxValue),
+        settings.Number(NodeKeys.MaxInFlightBytesPerConnection, 64 * MiB, min: MiB, max: long.MaxValue),
+        (int)settings.Number(NodeKeys.MaxInFlightRequests, 64, min: 1, max: 10_000),
+        TimeSpan.FromMilliseconds(settings.Number(NodeKeys.GatherMs, 8, min: 0, max: 100)),
+        settings.Number(NodeKeys.CachedBytes, 8 * MiB, min: -1, max: long.MaxValue));
 }

@@ -3,9 +3,9 @@ using Milena.Host.Modules;
 namespace Milena.Host.Configuration;
 
 /// <summary>
-/// What the user typed after <c>milena</c>, as settings by HOCON path or Kafka key, in the order given.
+/// The parsed arguments of <c>milena start</c>. Options become settings, keyed by HOCON path or Kafka key, in order.
 /// </summary>
-/// <param name="Modules">Those of the node that the arguments are for.</param>
+/// <param name="Modules">The modules of the node to start.</param>
 public sealed record CommandLine(
     IReadOnlyList<NodeModule> Modules,
     string? ConfigFile,
@@ -80,7 +80,7 @@ public sealed record CommandLine(
 
         if (arguments.Any(argument => argument is "--help" or "-h" or "help"))
         {
-            return new CommandLine(modules, null, [], WantsHelp: true);
+            return new CommandLine(modules, ConfigFile: null, Settings: [], WantsHelp: true);
         }
 
         for (; position < arguments.Count; position++)

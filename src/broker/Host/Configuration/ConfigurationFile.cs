@@ -15,7 +15,7 @@ namespace Milena.Host.Configuration;
 /// <param name="Settings">By HOCON path or Kafka key, as on the command line.</param>
 /// <param name="OfAkka">The file's block <c>akka</c>.</param>
 /// <param name="Warnings">
-/// A sentence for each value that a later line replaces, and for each unknown key of a properties file. Kafka accepts
+/// A warning for each value that a later line replaces, and for each unknown key of a properties file. Kafka accepts
 /// unknown keys too, because its plug-ins have their own.
 /// </param>
 internal sealed partial record ConfigurationFile(
@@ -30,8 +30,8 @@ internal sealed partial record ConfigurationFile(
     /// <summary>A warning about the file's encoding; null for none.</summary>
     public string? Notice { get; private init; }
 
-    /// <param name="findVariable">The environment, for HOCON's substitutions.</param>
-    /// <exception cref="StartupException">The file cannot be read, or what it says is not understood.</exception>
+    /// <param name="findVariable">Looks up an environment variable for a HOCON substitution.</param>
+    /// <exception cref="StartupException">The file cannot be read or parsed.</exception>
     public static ConfigurationFile Read(string path, SettingNames names, Func<string, string?> findVariable)
     {
         var text = ReadText(path, out var notice);
@@ -47,9 +47,9 @@ internal sealed partial record ConfigurationFile(
     }
 
     /// <summary>
-    /// Unicode if the file is valid or has a byte order mark; else Latin-1, as Kafka reads its files.
+    /// Reads the file as Unicode if it is valid UTF-8 or has a byte order mark, and otherwise as Latin-1, like Kafka.
     /// </summary>
-    /// <remarks>No other code page is guessed, because the file has passwords.</remarks>
+    /// <remarks>No other code page is tried, because a wrong guess would corrupt the passwords in the file.</remarks>
     private static string ReadText(string path, out string? notice)
     {
         try
@@ -164,7 +164,7 @@ internal sealed partial record ConfigurationFile(
     {
         List<KeyValuePair<string, string>> settings = [];
 
-        // Kafka's block comes first, so that the others win where two names mean one setting.
+        // Read the kafka block first. If another block has the same setting under another name, that block wins.
         foreach (var name in names.Blocks.OrderBy(name => name != KafkaBlock))
         {
             if (file.Root.Fields.GetValueOrDefault(name) is Value.Object block)

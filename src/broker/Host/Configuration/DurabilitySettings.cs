@@ -6,7 +6,7 @@ using Milena.Storage;
 namespace Milena.Host.Configuration;
 
 /// <summary>
-/// The node's settings for what an acknowledgement promises, and for finding and repairing damaged records.
+/// The node's settings for the durability of acknowledged records, and for finding and repairing damaged records.
 /// </summary>
 public static class DurabilitySettings
 {
@@ -20,7 +20,7 @@ public static class DurabilitySettings
     public const string ScrubIntervalMs = "milena.scrub.interval-ms";
 
     /// <summary>
-    /// The partitions, as <c>topic-0</c>, that go on without damaged records which no replica can give.
+    /// The partitions, written as <c>topic-0</c>, that may drop damaged records of which no replica has an intact copy.
     /// </summary>
     public const string AcceptLoss = "milena.repair.accept-loss";
 
@@ -29,24 +29,25 @@ public static class DurabilitySettings
     internal static IReadOnlyList<string> Keys { get; } =
         [DurableAcks, ScrubBytesPerSecond, ScrubIntervalMs, AcceptLoss];
 
-    internal static RepairSettings ReadRepair(Dictionary<string, string> own)
+    internal static RepairSettings ReadRepair(Dictionary<string, string> settings)
     {
         var defaults = ScrubSettings.Default;
-        var bytesPerSecond = own.Number(ScrubBytesPerSecond, defaults.BytesPerSecond, 0, long.MaxValue);
-        var intervalMs = own.Number(ScrubIntervalMs, (long)defaults.Interval.TotalMilliseconds, 1, int.MaxValue);
+        var bytesPerSecond = settings.Number(ScrubBytesPerSecond, defaults.BytesPerSecond, min: 0, max: long.MaxValue);
+        var intervalMs = settings.Number(
+            ScrubIntervalMs, (long)defaults.Interval.TotalMilliseconds, min: 1, max: int.MaxValue);
         var scrub = new ScrubSettings(bytesPerSecond, TimeSpan.FromMilliseconds(intervalMs));
-        var lossAcceptedFor = SettingDefinition.SplitList(own.GetValueOrDefault(AcceptLoss) ?? "")
+        var lossAcceptedFor = SettingDefinition.SplitList(settings.GetValueOrDefault(AcceptLoss) ?? "")
             .Select(ParsePartition);
         return new RepairSettings(scrub, lossAcceptedFor.ToHashSet());
     }
 
     /// <summary>
-    /// Turns <see cref="DurableAcks"/> into the broker's default of <c>flush.messages</c>. All state of the platform
-    /// lies in topics, so that default covers it too, and Kafka's tools show where a topic's value comes from.
+    /// Implements <see cref="DurableAcks"/> by setting the broker default of <c>flush.messages</c> to 1. This also
+    /// covers the platform's internal state, which is stored in topics, and lets Kafka's tools show the value's source.
     /// </summary>
-    internal static void ApplyDurableAcks(Dictionary<string, string> own, Dictionary<string, string> kafka)
+    internal static void ApplyDurableAcks(Dictionary<string, string> nodeSettings, Dictionary<string, string> kafka)
     {
-        if (!own.Flag(DurableAcks, false))
+        if (!nodeSettings.Flag(DurableAcks, false))
         {
             return;
         }

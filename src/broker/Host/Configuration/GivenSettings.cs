@@ -15,10 +15,10 @@ public sealed class GivenSettings
     private readonly List<KeyValuePair<string, string>> _akka = [];
     private readonly Dictionary<string, ServiceAddress> _addresses = [];
 
-    /// <summary>The variable that has set a key of a section.</summary>
+    /// <summary>For each section key that came from the environment, the variable's name and value.</summary>
     private readonly Dictionary<(string Section, string Key), KeyValuePair<string, string>> _variables = [];
 
-    /// <summary>The variables that substitutions of the file name.</summary>
+    /// <summary>The environment variables that the configuration file refers to in substitutions.</summary>
     private readonly HashSet<string> _substituted = [];
 
     /// <exception cref="StartupException">The file cannot be used, or a key is unknown.</exception>
@@ -45,7 +45,7 @@ public sealed class GivenSettings
     /// <summary>The settings of the host and its modules, by their full names.</summary>
     public Dictionary<string, string> Own { get; } = [];
 
-    /// <summary>A sentence for each setting that has no effect. The node logs them.</summary>
+    /// <summary>A warning for each setting that has no effect. The node logs them.</summary>
     public List<string> Warnings { get; }
 
     /// <summary>The value of <c>--data</c>: directories, with commas in between.</summary>
@@ -70,7 +70,7 @@ public sealed class GivenSettings
     public IReadOnlyDictionary<string, string> Section(SettingSection section) => _sections[section.Name];
 
     /// <summary>Adds the warnings about a section's keys.</summary>
-    /// <param name="check">Takes a key as <c>--set</c> has it, and returns null if it has an effect.</param>
+    /// <param name="check">Takes a full key, as for <c>--set</c>. Returns a warning, or null for a valid key.</param>
     public void CheckKeys(SettingSection section, Func<string, string?> check)
     {
         foreach (var key in Section(section).Keys.Order(StringComparer.Ordinal))
@@ -92,7 +92,7 @@ public sealed class GivenSettings
     /// <returns>Null if the port is switched off.</returns>
     public ServiceAddress? AddressOf(ServicePort port) => _addresses.GetValueOrDefault(port.Key);
 
-    /// <exception cref="StartupException">A value is no address.</exception>
+    /// <exception cref="StartupException">A value is not a valid address.</exception>
     internal void ChooseAddresses(IEnumerable<ServicePort> ports)
     {
         foreach (var port in ports)
@@ -102,7 +102,8 @@ public sealed class GivenSettings
                 continue;
             }
 
-            // A node without a broker exists only for its services, so it must fail even if a default port is taken.
+            // A service is normally skipped if its default port is in use. A node without a broker exists only for its
+            // services, so treat the address as explicit, which makes a port conflict fail the startup.
             if (!HasBroker && port.IsHttp)
             {
                 address = address with { IsDefault = false };
@@ -150,9 +151,9 @@ public sealed class GivenSettings
     {
         foreach (var (key, value) in settings)
         {
-            if (_names.FindOwnKey(key) is { } own)
+            if (_names.FindOwnKey(key) is { } nodeKey)
             {
-                AddNodeSetting(own, value);
+                AddNodeSetting(nodeKey, value);
             }
             else if (key.StartsWith("akka.", StringComparison.Ordinal))
             {
@@ -180,9 +181,9 @@ public sealed class GivenSettings
             {
                 Kafka[key] = value;
             }
-            else if (_names.FindOwnKeyForVariable(variable) is { } own)
+            else if (_names.FindOwnKeyForVariable(variable) is { } nodeKey)
             {
-                AddNodeSetting(own, value);
+                AddNodeSetting(nodeKey, value);
             }
             else if (_names.Sections.FirstOrDefault(
                 section =>
@@ -202,7 +203,7 @@ public sealed class GivenSettings
     }
 
     /// <summary>
-    /// Whether a substitution reads a variable, or a reference to a provider such as <c>${env:NAME}</c>.
+    /// Whether a variable is used by a HOCON substitution, or by a config provider reference like <c>${env:NAME}</c>.
     /// </summary>
     private bool IsVariableReferenced(string variable) => _substituted.Contains(variable)
         || Kafka.Values.Concat(Own.Values).Any(value => value.Contains($":{variable}}}", StringComparison.Ordinal));

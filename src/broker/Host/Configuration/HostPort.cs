@@ -9,8 +9,8 @@ namespace Milena.Host.Configuration;
 public sealed record HostPort(string Host, int Port)
 {
     /// <summary>
-    /// True if no setting names the host. It is no part of equality: a setting that repeats a default address changes
-    /// nothing.
+    /// True if the host is a default and was not configured. Equality ignores this flag, so that explicitly configuring
+    /// the default address does not count as a change.
     /// </summary>
     internal bool IsDefaultHost { get; init; }
 
@@ -35,9 +35,9 @@ public sealed record HostPort(string Host, int Port)
     }
 
     /// <summary>
-    /// The address to bind. An empty host is every address of the machine, in IPv6 too where it has that; 0.0.0.0 is
-    /// every IPv4 address. The default host and localhost are both loopback addresses; 127.0.0.1 in a setting is that
-    /// address alone, as in Kafka.
+    /// Returns the endpoint to bind. An empty host binds all addresses, including IPv6 if available, while 0.0.0.0 binds
+    /// only IPv4. The default host and localhost bind both the IPv4 and the IPv6 loopback. An explicitly configured
+    /// 127.0.0.1 binds only that address, as in Kafka.
     /// </summary>
     /// <exception cref="StartupException">The name has no address.</exception>
     public IPEndPoint ToEndPoint()

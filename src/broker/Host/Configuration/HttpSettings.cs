@@ -3,19 +3,19 @@ using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>What all HTTP services of a node share.</summary>
+/// <summary>The settings shared by all HTTP services of a node.</summary>
 /// <param name="Authentication">
-/// How clients may log in: <c>basic</c>, <c>bearer</c> or both. Empty where they need not.
+/// The accepted schemes: <c>basic</c>, <c>bearer</c> or both. Empty if no authentication is required.
 /// </param>
 public sealed record HttpSettings(IReadOnlyList<string> Authentication, bool HasTls)
 {
     /// <inheritdoc cref="Http.HttpSecurity.AllowedHosts"/>
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];
 
-    /// <exception cref="StartupException">A value does not fit.</exception>
+    /// <exception cref="StartupException">A setting has an invalid value.</exception>
     public static HttpSettings Read(IReadOnlyDictionary<string, string> own)
     {
-        // Confluent's services write the schemes in upper case, and have NONE.
+        // For compatibility with Confluent's configuration, accept upper-case schemes and the value NONE.
         var schemes = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.HttpAuthentication, ""))
             .Select(scheme => scheme.ToLowerInvariant()).Distinct().ToList();
         if (schemes is ["none"])

@@ -5,12 +5,12 @@ using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>Tells the operator which settings a node was given and does not act on.</summary>
+/// <summary>Logs warnings about configured settings that have no effect.</summary>
 internal static partial class IdleSettings
 {
     private const string JoinExplanation = "nodes meet at the addresses in --join";
 
-    /// <summary>Settings of Kafka whose purpose is served by something else here.</summary>
+    /// <summary>Kafka settings that another mechanism replaces in Milena, each with an explanation.</summary>
     private static readonly FrozenDictionary<string, string> ReplacedSettings = new Dictionary<string, string>
     {
         ["process.roles"] = "every node is a broker, and votes on the metadata where the cluster needs it to",
@@ -42,19 +42,19 @@ internal static partial class IdleSettings
             IsNoUnicode(logger, notice);
         }
 
-        foreach (var sentence in configuration.Warnings)
+        foreach (var warning in configuration.Warnings)
         {
-            IsUnknown(logger, sentence);
+            IsUnknown(logger, warning);
         }
 
-        foreach (var sentence in configuration.Corrections.Concat(configuration.Timeouts.Corrections))
+        foreach (var correction in configuration.Corrections.Concat(configuration.Timeouts.Corrections))
         {
-            IsCorrected(logger, sentence);
+            IsCorrected(logger, correction);
         }
     }
 
     /// <summary>
-    /// Logs each setting without effect that is set for this broker, or for all brokers, at run time.
+    /// Watches the dynamic configuration of this broker and the cluster, and warns of new settings without effect.
     /// </summary>
     public static void Watch(MetadataStore metadata, int nodeId, ILogger logger)
     {

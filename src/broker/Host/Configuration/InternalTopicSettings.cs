@@ -5,36 +5,35 @@ using Milena.Model;
 namespace Milena.Host.Configuration;
 
 /// <summary>
-/// Replaces values that Kafka's table of settings allows, and with which a coordinator's topic cannot be made or
-/// written.
+/// Corrects values that pass Kafka's validation but would make it impossible to create or write a coordinator's topic.
 /// </summary>
 /// <remarks>
-/// They are not refused, because a node with such a value must still start if it uses no groups or already has its
-/// topics.
+/// Such values are corrected instead of rejected, because a node that uses no groups, or already has its internal
+/// topics, must still start.
 /// </remarks>
 internal static class InternalTopicSettings
 {
-    /// <summary>The least <c>segment.bytes</c> of any topic.</summary>
+    /// <summary>The smallest <c>segment.bytes</c> that a topic may have.</summary>
     private const int MinSegmentBytes = 1 << 20;
 
     private static readonly string[] Topics =
         ["offsets.topic", "transaction.state.log", "share.coordinator.state.topic"];
 
-    /// <param name="kafka">The settings that a node is given, each of them valid by itself.</param>
-    /// <returns>A sentence for each value that was replaced.</returns>
+    /// <param name="kafka">The broker settings, already validated individually. Modified in place.</param>
+    /// <returns>A warning for each value that was replaced.</returns>
     public static List<string> Correct(Dictionary<string, string> kafka)
     {
         var corrections = new List<string>();
-        foreach (var topic in Topics)
+        foreach (var prefix in Topics)
         {
             CorrectSetting(
-                $"{topic}.segment.bytes", bytes => Math.Max(bytes, MinSegmentBytes), "no topic has smaller segments");
+                $"{prefix}.segment.bytes", bytes => Math.Max(bytes, MinSegmentBytes), "no topic has smaller segments");
             CorrectSetting(
-                $"{topic}.num.partitions",
+                $"{prefix}.num.partitions",
                 count => Math.Min(count, PartitionAssignment.MaxNewPartitions),
                 "no new topic has more");
             CorrectSetting(
-                $"{topic}.compression.codec",
+                $"{prefix}.compression.codec",
                 codec => Enum.IsDefined((CompressionCodec)codec) ? codec : 0,
                 "there is no such codec");
         }

@@ -10,8 +10,8 @@ internal static class KafkaSettings
 {
     private const string TierEnable = "remote.log.storage.system.enable";
 
-    /// <returns>A sentence for each value that was replaced.</returns>
-    /// <exception cref="StartupException">A key is unknown, or a value does not fit.</exception>
+    /// <returns>A warning for each value that was replaced.</returns>
+    /// <exception cref="StartupException">A key is unknown, or a value is invalid.</exception>
     public static List<string> Check(GivenSettings given)
     {
         var kafka = given.Kafka;
@@ -61,7 +61,7 @@ internal static class KafkaSettings
             return NodeIdDecision.NoId;
         }
 
-        return (int)given.Own.Number(NodeKeys.NodeId, kafkaNodeId, 0, int.MaxValue);
+        return (int)given.Own.Number(NodeKeys.NodeId, kafkaNodeId, min: 0, max: int.MaxValue);
     }
 
     /// <returns>Null where there is no tiered storage.</returns>
@@ -100,7 +100,7 @@ internal static class KafkaSettings
         return addresses;
     }
 
-    /// <summary>The settings as the broker reports them.</summary>
+    /// <summary>Builds the broker's effective settings, adding the node id, log directories and audit topic.</summary>
     public static StaticSettings Complete(GivenSettings given, int nodeId, AuditSettings? audit)
     {
         var kafka = new Dictionary<string, string>(given.Kafka)
@@ -108,7 +108,7 @@ internal static class KafkaSettings
             ["node.id"] = nodeId.ToString(CultureInfo.InvariantCulture),
             ["log.dirs"] = given.DataDirectory,
         };
-        // Explanations of access depend on the audit topic.
+        // The audit topic is included because explanations of access decisions need to know its name.
         kafka.Remove(NodeKeys.AuditTopic);
         if (audit is not null)
         {

@@ -89,7 +89,8 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
     }
 
     /// <summary>
-    /// Replaces a wildcard with the machine's full name. Environment.MachineName ends at its first dot.
+    /// Replaces a wildcard host with the machine's DNS name. Environment.MachineName is not used, because it cuts the
+    /// name off at the first dot.
     /// </summary>
     private static HostPort GetDefaultAdvertisedAddress(HostPort bind) =>
         bind.IsWildcard ? bind with { Host = Dns.GetHostName() } : bind;

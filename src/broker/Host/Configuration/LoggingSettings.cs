@@ -14,17 +14,17 @@ internal sealed record LoggingSettings(
     private static readonly string[] LevelNames = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
 
     /// <exception cref="StartupException">The format is unknown, or a logger has no name or no level.</exception>
-    public static LoggingSettings Read(IReadOnlyDictionary<string, string> own, Action<string> warn)
+    public static LoggingSettings Read(IReadOnlyDictionary<string, string> settings, Action<string> warn)
     {
-        var level = ParseLevel(own.GetValueOrDefault(NodeKeys.LogLevel, ""), warn);
-        var format = own.GetValueOrDefault(NodeKeys.LogFormat) switch
+        var level = ParseLevel(settings.GetValueOrDefault(NodeKeys.LogLevel, ""), warn);
+        var format = settings.GetValueOrDefault(NodeKeys.LogFormat) switch
         {
             null or "text" => LogFormat.Text,
             "json" => LogFormat.Json,
             var other =>
                 throw new StartupException($"'{other}' is no value for {NodeKeys.LogFormat}: it takes text or json."),
         };
-        var loggers = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.Loggers, "")).Select(ParseLoggerLevel);
+        var loggers = SettingDefinition.SplitList(settings.GetValueOrDefault(NodeKeys.Loggers, "")).Select(ParseLoggerLevel);
         return new LoggingSettings(level, format, [.. loggers]);
     }
 
@@ -37,7 +37,8 @@ internal sealed record LoggingSettings(
     }
 
     /// <summary>
-    /// Takes Kafka's names and those of .NET. Another name is only a warning, because released versions start with it.
+    /// Parses a Kafka or .NET level name. An unknown name causes only a warning, because released versions accept such
+    /// a configuration.
     /// </summary>
     private static LogLevel ParseLevel(string name, Action<string> warn)
     {

@@ -3,16 +3,16 @@ using Milena.Security.Authentication;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>What <c>kafka-storage format</c> would decide.</summary>
-/// <param name="Id">For a cluster that this node starts; null for a random one.</param>
-/// <param name="Features">The feature levels of such a cluster; null for the highest.</param>
-/// <param name="User">Created in a cluster that has no users.</param>
+/// <summary>The initial values for a new cluster, which Kafka takes from <c>kafka-storage format</c>.</summary>
+/// <param name="Id">The cluster id, if this node creates the cluster; null for a random id.</param>
+/// <param name="Features">The initial feature levels; null for the highest supported levels.</param>
+/// <param name="User">The user to create if the cluster has no users.</param>
 public sealed record NewClusterSettings(string? Id, IReadOnlyDictionary<string, short>? Features, InitialUser? User)
 {
-    /// <exception cref="StartupException">A value does not fit.</exception>
-    internal static NewClusterSettings Read(IReadOnlyDictionary<string, string> own)
+    /// <exception cref="StartupException">A setting has an invalid value.</exception>
+    internal static NewClusterSettings Read(IReadOnlyDictionary<string, string> settings)
     {
-        string? FindSetting(string key) => own.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
+        string? FindSetting(string key) => settings.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
 
         var clusterId = FindSetting(NodeKeys.ClusterId) is { } id ? ValidateClusterId(id) : null;
         var features = ChooseFeatureLevels(FindSetting(NodeKeys.ReleaseVersion), FindSetting(NodeKeys.Features));
@@ -21,8 +21,8 @@ public sealed record NewClusterSettings(string? Id, IReadOnlyDictionary<string, 
     }
 
     /// <summary>
-    /// Takes more than Kafka's UUIDs, as Kafka does, but nothing that needs escaping in files and in the paths of the
-    /// REST proxy.
+    /// As in Kafka, the id need not be a UUID. It must not contain characters that need escaping in files or in the
+    /// URLs of the REST proxy.
     /// </summary>
     private static string ValidateClusterId(string id)
     {

@@ -18,7 +18,7 @@ internal sealed class ClusterCertificates : IDisposable
 
     private ClusterCertificates(X509Certificate2 authority) => _authority = authority;
 
-    /// <summary>What clients and nodes have to trust, in PEM.</summary>
+    /// <summary>The CA certificate that clients and nodes must trust, in PEM.</summary>
     public string AuthorityPem => _authority.ExportCertificatePem() + "\n";
 
     /// <summary>The authority's private key in PEM. It can issue certificates for new nodes.</summary>

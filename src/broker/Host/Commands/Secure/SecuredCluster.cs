@@ -92,8 +92,8 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
         """;
 
     /// <summary>
-    /// For librdkafka, on which Confluent's clients for .NET, Python and Go are built. Uses PLAIN, because its SCRAM is
-    /// refused before version 2.6.1.
+    /// Client settings for librdkafka, on which Confluent's clients for .NET, Python and Go are built. They use PLAIN,
+    /// because the broker rejects the SCRAM logins of librdkafka versions before 2.6.1.
     /// </summary>
     public string NativeProperties(string authority) => $"""
         bootstrap.servers={BootstrapServers}

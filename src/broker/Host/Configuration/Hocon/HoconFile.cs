@@ -8,7 +8,7 @@ internal sealed class HoconFile
     private readonly string _text;
     private readonly List<string> _warnings = [];
 
-    /// <param name="findVariable">The environment, for substitutions.</param>
+    /// <param name="findVariable">Looks up an environment variable for a substitution.</param>
     /// <exception cref="FormatException">The text is not valid. The message begins with line and column.</exception>
     public HoconFile(string text, Func<string, string?> findVariable)
     {
@@ -25,7 +25,7 @@ internal sealed class HoconFile
 
     public Value.Object Root { get; }
 
-    /// <summary>A sentence for each value that a later line replaces. It begins with the value's line.</summary>
+    /// <summary>A warning for each value that a later line replaces, starting with the value's line number.</summary>
     public IReadOnlyList<string> Warnings => _warnings;
 
     /// <summary>Writes a value in the plainest syntax, which Akka's parser reads correctly.</summary>
@@ -45,10 +45,9 @@ internal sealed class HoconFile
     }
 
     /// <summary>
-    /// The settings within a block. Keys are joined with dots, and the items of an array with commas. Null sets
-    /// nothing.
+    /// Flattens a block into settings. Keys are joined with dots, and array items with commas. Null values are skipped.
     /// </summary>
-    /// <exception cref="FormatException">An array has an item that is no text.</exception>
+    /// <exception cref="FormatException">An array contains a block, another array or null.</exception>
     public IEnumerable<KeyValuePair<string, string>> Flatten(Value.Object block)
     {
         var leaves = new OrderedDictionary<string, Value>();
@@ -65,7 +64,7 @@ internal sealed class HoconFile
                     continue;
                 }
 
-                // In HOCON, "a.b" and a.b are two keys. They are one setting.
+                // HOCON treats "a.b" (quoted) and a.b as different keys, but both flatten to the same setting.
                 if (leaves.TryGetValue(prefix + name, out var other))
                 {
                     WarnOfReplacedValue(other, value);
@@ -79,7 +78,7 @@ internal sealed class HoconFile
     private static string Quote(string text) =>
         $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
-    /// <summary>Trimmed, as Kafka trims its settings.</summary>
+    /// <summary>Formats a scalar or an array as a setting's value. Whitespace is trimmed, as in Kafka.</summary>
     private string FormatSettingValue(Value value)
     {
         var items = value is Value.Array array ? array.Items : [value];

@@ -12,7 +12,7 @@ internal sealed class HoconParser
     private readonly HoconScanner _scanner;
     private int _depth;
 
-    /// <summary>The keys around the scanner's position. Null within an array, where fields have no path.</summary>
+    /// <summary>The key path of the value being parsed. Null within an array, where fields have no path.</summary>
     private string[]? _path = [];
 
     private HoconParser(string text) => _scanner = new HoconScanner(text);
@@ -49,7 +49,7 @@ internal sealed class HoconParser
     }
 
     /// <summary>Reads fields or items, with commas or line ends in between.</summary>
-    /// <param name="brackets">The opening and the closing one; null for a file without braces around it.</param>
+    /// <param name="brackets">The pair <c>{}</c> or <c>[]</c>; null for a file without enclosing braces.</param>
     private void ReadElements(string? brackets, Action readElement)
     {
         var start = _scanner.Position;
@@ -167,7 +167,7 @@ internal sealed class HoconParser
     private string[] ReadPath()
     {
         var start = _scanner.Position;
-        // Null is a name that has not begun. An empty name needs quotes.
+        // A null entry is a path segment with no text yet. It differs from an empty segment, which is legal in quotes.
         List<string?> names = [null];
         var blanks = "";
         while (_scanner.TakeLiteral() is { } literal)

@@ -4,8 +4,8 @@ namespace Milena.Host.Configuration.Hocon;
 /// Applies the assignments of a file in their order: fills in substitutions, joins the parts of values, and merges
 /// objects.
 /// </summary>
-/// <param name="findVariable">The environment, for a substitution that the file does not define.</param>
-/// <param name="replaced">Receives each value that a later assignment discards, and that assignment's value.</param>
+/// <param name="findVariable">Looks up an environment variable if the file does not define a substitution.</param>
+/// <param name="replaced">Called with the old and the new value when an assignment replaces an earlier one.</param>
 internal sealed class HoconResolver(
     IReadOnlyList<Assignment> assignments, Func<string, string?> findVariable, Action<Value, Value> replaced)
 {
@@ -13,9 +13,9 @@ internal sealed class HoconResolver(
     private readonly HashSet<Assignment> _resolving = new(ReferenceEqualityComparer.Instance);
 
     /// <exception cref="HoconException">
-    /// A substitution has no value, or the parts of a value do not go together.
+    /// A substitution has no value, or a value mixes text, arrays and blocks.
     /// </exception>
-    public Value.Object Resolve() => ApplyAssignments(assignments, 0, reportsReplaced: true);
+    public Value.Object Resolve() => ApplyAssignments(assignments, position: 0, reportsReplaced: true);
 
     private Value.Object ApplyAssignments(IEnumerable<Assignment> fields, int position, bool reportsReplaced)
     {
@@ -48,7 +48,8 @@ internal sealed class HoconResolver(
     }
 
     /// <param name="overrides">
-    /// Whether the later value has a substitution, which is the usual way to replace a value of the same key.
+    /// Whether the later value contains a substitution. That is the usual way to override a value on purpose, so the
+    /// replacement is not reported.
     /// </param>
     private Value MergeValues(Value earlier, Value later, bool reportsReplaced, bool overrides = false)
     {
@@ -98,7 +99,7 @@ internal sealed class HoconResolver(
     {
         if (parts is [Part.Literal { Text: "null", IsQuoted: false }])
         {
-            return new Value.Scalar(position, null);
+            return new Value.Scalar(position, Text: null);
         }
 
         var pieces = parts.Select(part => (IsBlank: part is Part.Blanks, Value: ResolvePart(part, position))).ToList();

@@ -4,7 +4,7 @@ using System.Text;
 namespace Milena.Host.Configuration.Hocon;
 
 /// <summary>Reads the blanks, comments and strings of HOCON.</summary>
-/// <param name="text">Its lines end with a line feed alone.</param>
+/// <param name="text">The text to scan. Line endings must be normalized to LF.</param>
 internal sealed class HoconScanner(string text)
 {
     private const string TripleQuote = "\"\"\"";
@@ -14,14 +14,17 @@ internal sealed class HoconScanner(string text)
     private const string EscapeLetters = "\"\\/bfnrt";
     private const string EscapedCharacters = "\"\\/\b\f\n\r\t";
 
-    /// <summary>HOCON also reserves the plus. Released versions read it as text, and passwords have it.</summary>
+    /// <summary>
+    /// Characters that end an unquoted string. HOCON also reserves '+', but it is left out here: released versions
+    /// accept it as text, and it occurs in passwords.
+    /// </summary>
     private const string Reserved = "$\"{}[]:=,#`^?!@*&\\";
 
     public int Position { get; private set; }
 
     public bool IsAtEnd => Position == text.Length;
 
-    /// <summary>Zero at the end.</summary>
+    /// <summary>The character at the current position, or NUL at the end of the text.</summary>
     public char Next => IsAtEnd ? '\0' : text[Position];
 
     public bool IsAt(string start) => text.AsSpan(Position).StartsWith(start);
@@ -76,7 +79,7 @@ internal sealed class HoconScanner(string text)
         return word.Length > 0 ? new Part.Literal(word, IsQuoted: false) : null;
     }
 
-    /// <summary>Files that were joined have a byte order mark in the middle.</summary>
+    /// <summary>A byte order mark counts as whitespace, because concatenated files have one in the middle.</summary>
     private static bool IsBlank(char character) => char.IsWhiteSpace(character) || character == '\uFEFF';
 
     private bool IsAtWordCharacter()
@@ -106,7 +109,7 @@ internal sealed class HoconScanner(string text)
         }
 
         Position = end;
-        // Of more than three quotes, the last three end the string.
+        // In a run of more than three quotes, the last three end the string and the others belong to it.
         TakeWhile(() => Next == '"');
         return text[start..(Position - TripleQuote.Length)];
     }

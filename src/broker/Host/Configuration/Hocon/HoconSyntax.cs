@@ -12,19 +12,19 @@ internal abstract record Part
 {
     public sealed record Literal(string Text, bool IsQuoted) : Part;
 
-    /// <summary>Blanks between two parts. They count in a string, and not between arrays or objects.</summary>
+    /// <summary>Whitespace between two parts. It is kept in strings, and ignored between arrays or objects.</summary>
     public sealed record Blanks(string Text) : Part;
 
     public sealed record Substitution(int Position, string[] Path, bool IsOptional) : Part;
 
     public sealed record Array(IReadOnlyList<IReadOnlyList<Part>> Items) : Part;
 
-    /// <param name="Fields">Their paths begin at this object.</param>
+    /// <param name="Fields">The object's fields, with paths relative to the object.</param>
     public sealed record Object(IReadOnlyList<Assignment> Fields) : Part;
 }
 
 /// <summary>A value without substitutions.</summary>
-/// <param name="Position">The index in the text of the key that set it.</param>
+/// <param name="Position">The character index of the key that the value was assigned to.</param>
 internal abstract record Value(int Position)
 {
     /// <param name="Text">Null for <c>null</c>. Numbers and booleans stay as they are written.</param>
@@ -35,8 +35,8 @@ internal abstract record Value(int Position)
     public sealed record Object(int Position, OrderedDictionary<string, Value> Fields) : Value(Position);
 }
 
-/// <summary>A mistake in a file. The message quotes no value, because that may be a secret.</summary>
-/// <param name="position">Its index in the text.</param>
+/// <summary>An error in a HOCON file. The message never quotes a value, because values may be secrets.</summary>
+/// <param name="position">The character index of the error.</param>
 internal sealed class HoconException(int position, string message) : Exception(message)
 {
     public int Position { get; } = position;
