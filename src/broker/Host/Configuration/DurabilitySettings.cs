@@ -47,7 +47,7 @@ public static class DurabilitySettings
     /// </summary>
     internal static void ApplyDurableAcks(Dictionary<string, string> nodeSettings, Dictionary<string, string> kafka)
     {
-        if (!nodeSettings.Flag(DurableAcks, false))
+        if (!nodeSettings.Flag(DurableAcks, @default: false))
         {
             return;
         }

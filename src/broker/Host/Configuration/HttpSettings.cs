@@ -37,7 +37,7 @@ public sealed record HttpSettings(IReadOnlyList<string> Authentication, bool Has
                 + "such as milena.example.com or *.example.com, or * for all.");
         }
 
-        return new HttpSettings(schemes, own.Flag(NodeKeys.HttpTls, false)) { AllowedHosts = hosts };
+        return new HttpSettings(schemes, own.Flag(NodeKeys.HttpTls, @default: false)) { AllowedHosts = hosts };
     }
 
     private static bool IsHostPattern(string pattern)

@@ -11,7 +11,7 @@ using Milena.Settings;
 namespace Milena.Host.Configuration;
 
 /// <summary>
-/// Everything a node is started with: file, environment and command line laid over the defaults, checked once.
+/// The validated configuration of a node: the defaults, overridden by the file, the environment and the command line.
 /// </summary>
 public sealed record NodeConfiguration
 {
@@ -38,18 +38,18 @@ public sealed record NodeConfiguration
 
         MetricsListen = ServiceAddress.Parse(
             settings.GetValueOrDefault(NodeKeys.MetricsListen), NodeKeys.MetricsListen);
-        ClusterTls = settings.Flag(NodeKeys.ClusterTls, false);
-        AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, true);
+        ClusterTls = settings.Flag(NodeKeys.ClusterTls, @default: false);
+        AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, @default: true);
         Tier = KafkaSettings.ReadTier(given);
         Audit = AuditSettings.Read(settings);
         Kafka = KafkaSettings.Complete(given, NodeId, Audit);
         Akka = given.Akka;
         given.Warnings.AddRange(AkkaKeys.Check(Akka));
         Limits = BrokerLimits.Read(settings);
-        UsesPortableSockets = settings.Flag(NodeKeys.PortableSockets, false);
+        UsesPortableSockets = settings.Flag(NodeKeys.PortableSockets, @default: false);
         if (settings.ContainsKey(NodeKeys.ServiceMemory))
         {
-            ServiceMemoryBytes = settings.Number(NodeKeys.ServiceMemory, 0, 1 << 20, long.MaxValue);
+            ServiceMemoryBytes = settings.Number(NodeKeys.ServiceMemory, @default: 0, min: 1 << 20, max: long.MaxValue);
         }
 
         Repair = DurabilitySettings.ReadRepair(settings);
@@ -97,10 +97,10 @@ public sealed record NodeConfiguration
 
     public HostPort ClusterListen { get; }
 
-    /// <summary>Null for the port above that of <see cref="ClusterListen"/>.</summary>
+    /// <summary>The metadata quorum's address; null to use the port of <see cref="ClusterListen"/> plus one.</summary>
     public HostPort? QuorumListen { get; }
 
-    /// <summary>Null for none.</summary>
+    /// <summary>The address of the metrics and health endpoints; null if they are off.</summary>
     public HostPort? MetricsListen { get; }
 
     /// <summary>The seed nodes to join, by their <see cref="ClusterListen"/>; empty for a standalone node.</summary>
@@ -112,12 +112,12 @@ public sealed record NodeConfiguration
     /// <summary>Whether nodes talk to each other over TLS.</summary>
     public bool ClusterTls { get; }
 
-    /// <summary>Whether a listener that other machines reach may let in clients that do not log in.</summary>
+    /// <summary>Whether a listener that other machines can reach may accept unauthenticated clients.</summary>
     public bool AllowOpenListeners { get; }
 
     public StaticSettings Kafka { get; private init; }
 
-    /// <summary>What the configuration says about Akka itself; laid over the node's own.</summary>
+    /// <summary>The user's Akka settings, which override the node's built-in Akka configuration.</summary>
     public Config Akka { get; }
 
     public BrokerLimits Limits { get; }
@@ -138,7 +138,7 @@ public sealed record NodeConfiguration
     /// <summary>Null where there is no tiered storage.</summary>
     public TierChoice? Tier { get; }
 
-    /// <summary>What is sent to a collector of OpenTelemetry.</summary>
+    /// <summary>Which signals are exported to an OpenTelemetry collector.</summary>
     public TelemetryVariables Telemetry { get; private init; } = TelemetryVariables.None;
 
     /// <summary>Whether anything reads the node's metrics.</summary>
@@ -153,7 +153,7 @@ public sealed record NodeConfiguration
 
     internal FailureTimeouts Timeouts => new(Kafka);
 
-    /// <summary>A sentence for each setting that has another value than the node was given.</summary>
+    /// <summary>A warning for each setting whose configured value was replaced by a usable one.</summary>
     internal IReadOnlyList<string> Corrections { get; }
 
     /// <summary>A warning for each file of settings or secrets that is not in Unicode.</summary>
@@ -163,8 +163,8 @@ public sealed record NodeConfiguration
     internal IEnumerable<(ServicePort Port, HostPort Address)> OpenPorts => Modules.SelectMany(module => module.Ports)
         .Where(port => Addresses.ContainsKey(port.Key)).Select(port => (port, Addresses[port.Key].Address));
 
-    /// <summary>What the user has typed, laid over the variables of this process.</summary>
-    /// <exception cref="StartupException">A key is unknown, or a value does not fit; the message names it.</exception>
+    /// <summary>Loads the configuration from the command line, its configuration file and the environment.</summary>
+    /// <exception cref="StartupException">A key is unknown, or a value is invalid.</exception>
     public static NodeConfiguration Load(CommandLine commandLine)
     {
         var environment = Environment.GetEnvironmentVariables()
@@ -195,7 +195,7 @@ public sealed record NodeConfiguration
     /// <returns>Null if the port is switched off.</returns>
     public ServiceAddress? AddressOf(ServicePort port) => Addresses.GetValueOrDefault(port.Key);
 
-    /// <returns>What a module has read; null if the node lacks that module.</returns>
+    /// <returns>A module's settings; null if the node does not have that module.</returns>
     public T? FindSettings<T>()
         where T : class => _moduleSettings.OfType<T>().FirstOrDefault();
 
@@ -204,7 +204,7 @@ public sealed record NodeConfiguration
         where T : class =>
             FindSettings<T>() ?? throw new InvalidOperationException($"No module of this node reads {typeof(T).Name}.");
 
-    /// <summary>The configuration of a node that has learned its id.</summary>
+    /// <summary>Returns the configuration with the node id that was determined during startup.</summary>
     internal NodeConfiguration WithNodeId(int id)
     {
         if (id == NodeId)

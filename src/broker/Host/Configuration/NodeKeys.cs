@@ -3,7 +3,8 @@ using Milena.Host.Modules;
 namespace Milena.Host.Configuration;
 
 /// <summary>
-/// The host's own settings. Everything that Kafka has a name for stands under <c>kafka</c> with that name.
+/// The keys of Milena-specific settings. Settings that also exist in Kafka keep Kafka's names, in the <c>kafka</c>
+/// block.
 /// </summary>
 public static class NodeKeys
 {
@@ -26,7 +27,7 @@ public static class NodeKeys
 
     public const string BootstrapServers = "milena.client.bootstrap.servers";
 
-    /// <summary>A file with such settings, without the prefix.</summary>
+    /// <summary>A file with <see cref="Client"/> settings, written without their prefix.</summary>
     public const string ClientConfig = "milena.client-config";
 
     /// <summary>The first user of a cluster that has no users, as with <c>kafka-storage format</c>.</summary>
@@ -45,7 +46,7 @@ public static class NodeKeys
     public const string CachedBytes = "milena.replication.cached-bytes";
     public const string ServiceMemory = Model.ServiceMemory.Setting;
 
-    /// <summary>Can also be set while the node runs, so that it counts among the broker's settings.</summary>
+    /// <summary>Can be changed at run time, and is therefore stored with the Kafka broker settings.</summary>
     public const string DiskReserve = Model.DiskReserve.Setting;
 
     /// <summary>Where closed segments of topics with <c>remote.storage.enable</c> are copied to.</summary>
@@ -83,7 +84,8 @@ public static class NodeKeys
 }
 
 /// <summary>
-/// The configuration cannot be used. The message is one line that says what to do; no stack trace helps the user.
+/// Thrown when the configuration cannot be used. The one-line message tells the user what to do, and is shown without
+/// a stack trace.
 /// </summary>
 public sealed class StartupException : Exception
 {

@@ -11,8 +11,8 @@ internal static class NodeRoles
     public static IReadOnlyList<string> Of(IEnumerable<NodeModule> modules) =>
         [Broker, .. modules.SelectMany(module => module.Ports).Select(port => port.Role).Distinct()];
 
-    /// <param name="text">Names with commas in between; null for all.</param>
-    /// <exception cref="StartupException">A name is unknown, or there is none.</exception>
+    /// <param name="text">Comma-separated role names; null for all roles.</param>
+    /// <exception cref="StartupException">A role is unknown, or the list is empty.</exception>
     public static IReadOnlySet<string> Parse(string? text, IEnumerable<NodeModule> modules)
     {
         var known = Of(modules);

@@ -21,24 +21,24 @@ internal sealed class ProvidedSettings
     /// </exception>
     public static ProvidedSettings Substitute(
         Dictionary<string, string> kafka,
-        Dictionary<string, string> own,
+        Dictionary<string, string> nodeSettings,
         IEnumerable<KeyValuePair<string, string>> environment)
     {
         var provided = new ProvidedSettings();
         if (kafka.ContainsKey(SecretProviders.Setting))
         {
-            provided.ResolveReferences(kafka, own, environment);
+            provided.ResolveReferences(kafka, nodeSettings, environment);
         }
 
         return provided;
     }
 
-    /// <summary>The message without the provided values.</summary>
+    /// <summary>Redacts the values that providers have supplied from a message.</summary>
     public string Hide(string message) => _redactor.HideKnown(message);
 
     private void ResolveReferences(
         Dictionary<string, string> kafka,
-        Dictionary<string, string> own,
+        Dictionary<string, string> nodeSettings,
         IEnumerable<KeyValuePair<string, string>> environment)
     {
         var currentKey = SecretProviders.Setting;
@@ -48,7 +48,7 @@ internal sealed class ProvidedSettings
             {
                 Variable = name => environment.FirstOrDefault(pair => pair.Key == name).Value,
             };
-            foreach (var settings in new[] { kafka, own })
+            foreach (var settings in new[] { kafka, nodeSettings })
             {
                 foreach (var key in settings.Keys.ToList())
                 {

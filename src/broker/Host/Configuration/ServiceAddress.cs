@@ -6,13 +6,13 @@ namespace Milena.Host.Configuration;
 /// </param>
 public sealed record ServiceAddress(HostPort Address, bool IsDefault)
 {
-    /// <summary>The value that switches an API off; an empty one does so too.</summary>
+    /// <summary>The value that disables an API. An empty value has the same effect.</summary>
     public const string None = "none";
 
-    /// <param name="text">Null where nothing is set.</param>
+    /// <param name="text">The configured value; null if the setting is absent.</param>
     /// <param name="default">The address to use if nothing is set.</param>
-    /// <returns>Null where the API is switched off.</returns>
-    /// <exception cref="StartupException">The text is no address.</exception>
+    /// <returns>Null if the API is disabled.</returns>
+    /// <exception cref="StartupException">The text is not a valid address.</exception>
     public static ServiceAddress? Parse(string? text, string setting, HostPort @default)
     {
         if (text is null)
@@ -24,8 +24,8 @@ public sealed record ServiceAddress(HostPort Address, bool IsDefault)
         return address is null ? null : new ServiceAddress(address, IsDefault: false);
     }
 
-    /// <returns>Null where the API is switched off.</returns>
-    /// <exception cref="StartupException">The text is no address.</exception>
+    /// <returns>Null if the API is disabled.</returns>
+    /// <exception cref="StartupException">The text is not a valid address.</exception>
     public static HostPort? Parse(string? text, string setting)
     {
         if (string.IsNullOrWhiteSpace(text) || text.Trim().Equals(None, StringComparison.OrdinalIgnoreCase))

@@ -59,7 +59,7 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
         throw new StartupException(DescribeUnknown(key));
     }
 
-    /// <summary><c>MILENA_REGISTRY_LISTEN</c> is <c>milena.registry.listen</c>.</summary>
+    /// <summary>Maps a variable like <c>MILENA_REGISTRY_LISTEN</c> to its key, <c>milena.registry.listen</c>.</summary>
     /// <returns>The name in <see cref="GivenSettings.Own"/>; null if the variable names no such setting.</returns>
     public string? FindOwnKeyForVariable(string variable)
     {
@@ -82,7 +82,7 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
         return aliasedKey.StartsWith("kafka.", StringComparison.Ordinal) ? aliasedKey : null;
     }
 
-    /// <summary>As in Kafka's image, <c>KAFKA_LOG_RETENTION_MS</c> is <c>log.retention.ms</c>.</summary>
+    /// <summary>Maps <c>KAFKA_LOG_RETENTION_MS</c> to <c>log.retention.ms</c>, as Kafka's Docker image does.</summary>
     public static string? ToKafkaSettingName(string variable) =>
         variable.StartsWith("KAFKA_", StringComparison.Ordinal) ? ToSettingName(variable["KAFKA_".Length..]) : null;
 

@@ -6,8 +6,7 @@ using Milena.Settings;
 namespace Milena.Host.Configuration;
 
 /// <summary>
-/// Reads the values of settings. A value that does not fit throws a <see cref="StartupException"/> that names its
-/// setting.
+/// Parses the values of settings. An invalid value causes a <see cref="StartupException"/> that names the setting.
 /// </summary>
 public static partial class SettingValues
 {
@@ -59,7 +58,7 @@ public static partial class SettingValues
         return users;
     }
 
-    /// <summary>The full paths that a list with commas names.</summary>
+    /// <summary>Converts a comma-separated list of paths to full paths.</summary>
     public static IReadOnlyList<string> Paths(string list) =>
         [.. SettingDefinition.SplitList(list).Select(Path.GetFullPath)];
 

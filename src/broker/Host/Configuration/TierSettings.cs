@@ -3,11 +3,12 @@ using Milena.Tier;
 
 namespace Milena.Host.Configuration;
 
+/// <summary>The configured store for tiered storage, and a function that opens it.</summary>
 /// <param name="Place">The store's location without credentials. The same store always gives the same string.</param>
 public sealed record TierChoice(string Place, Func<ITierStore> Open);
 
-/// <summary>Which store the tiered storage has: a folder, or a bucket.</summary>
-/// <remarks>The settings of a bucket have the names of its connector's, with the prefix <c>milena.tier.</c></remarks>
+/// <summary>Reads the settings that select the store for tiered storage: a folder or a bucket.</summary>
+/// <remarks>Bucket settings are named like those of the matching connector, after <c>milena.tier.</c></remarks>
 internal static class TierSettings
 {
     private const string StoreUrl = "milena.tier.store.url";
@@ -29,13 +30,13 @@ internal static class TierSettings
 
     private static AzureSettingNames AzureNames => new(NodeKeys.TierUrl, Account, AccountKey, SasToken);
 
-    /// <returns>Null where no store is named.</returns>
+    /// <returns>Null if no store is configured.</returns>
     /// <exception cref="StartupException">
     /// The settings name no usable store. The message contains no credentials.
     /// </exception>
-    public static TierChoice? Read(IReadOnlyDictionary<string, string> own)
+    public static TierChoice? Read(IReadOnlyDictionary<string, string> nodeSettings)
     {
-        if (FindSetting(own, NodeKeys.TierUrl) is not { } url)
+        if (FindSetting(nodeSettings, NodeKeys.TierUrl) is not { } url)
         {
             return null;
         }
@@ -48,28 +49,28 @@ internal static class TierSettings
             return new TierChoice(new Uri(folder).AbsoluteUri, () => new FolderTierStore(folder));
         }
 
-        return ReadBucket(url, own);
+        return ReadBucket(url, nodeSettings);
     }
 
-    private static TierChoice ReadBucket(string url, IReadOnlyDictionary<string, string> own)
+    private static TierChoice ReadBucket(string url, IReadOnlyDictionary<string, string> nodeSettings)
     {
         if (BucketAddress.Parse(url) is not { } address)
         {
             throw CreateInvalidUrlError(url);
         }
 
-        var server = ValidateStoreUrl(FindSetting(own, StoreUrl));
+        var server = ValidateStoreUrl(FindSetting(nodeSettings, StoreUrl));
         var openBucket = address.Scheme switch
         {
-            BucketAddress.Azure => ReadAzure(address, server, own),
-            BucketAddress.Gcs => ReadGcs(address, server, own),
-            _ => ReadS3(address, server, own),
+            BucketAddress.Azure => ReadAzure(address, server, nodeSettings),
+            BucketAddress.Gcs => ReadGcs(address, server, nodeSettings),
+            _ => ReadS3(address, server, nodeSettings),
         };
         var location = server?.TrimEnd('/');
         if (location is null && address.Scheme == BucketAddress.Azure)
         {
             // The name of a container is unique only within its account.
-            location = FindSetting(own, Account);
+            location = FindSetting(nodeSettings, Account);
         }
 
         var place = location is null ? $"{address}" : $"{address} at {location}";
@@ -95,17 +96,17 @@ internal static class TierSettings
         return new StartupException($"{NodeKeys.TierUrl} takes no credentials: {hint}.");
     }
 
-    private static Func<Bucket> ReadS3(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
+    private static Func<Bucket> ReadS3(BucketAddress address, string? server, IReadOnlyDictionary<string, string> nodeSettings)
     {
         var settings = new S3Settings
         {
             Bucket = address.Bucket,
             Prefix = address.Prefix,
             Url = server,
-            Region = FindSetting(own, Region) ?? FindVariable("AWS_REGION") ?? FindVariable("AWS_DEFAULT_REGION"),
-            PathStyle = ReadPathStyle(own),
-            KeyId = FindSetting(own, KeyId),
-            Secret = FindSetting(own, Secret),
+            Region = FindSetting(nodeSettings, Region) ?? FindVariable("AWS_REGION") ?? FindVariable("AWS_DEFAULT_REGION"),
+            PathStyle = ReadPathStyle(nodeSettings),
+            KeyId = FindSetting(nodeSettings, KeyId),
+            Secret = FindSetting(nodeSettings, Secret),
         };
         var hasKeyId = settings.KeyId is not null;
         var hasSecret = settings.Secret is not null;
@@ -117,9 +118,9 @@ internal static class TierSettings
         return () => new S3Bucket(settings, new S3SettingNames(NodeKeys.TierUrl, StoreUrl, Region, S3CredentialsHint));
     }
 
-    private static bool ReadPathStyle(IReadOnlyDictionary<string, string> own)
+    private static bool ReadPathStyle(IReadOnlyDictionary<string, string> nodeSettings)
     {
-        if (FindSetting(own, PathStyle) is not { } text)
+        if (FindSetting(nodeSettings, PathStyle) is not { } text)
         {
             return true;
         }
@@ -133,16 +134,16 @@ internal static class TierSettings
     }
 
     private static Func<Bucket> ReadAzure(
-        BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
+        BucketAddress address, string? server, IReadOnlyDictionary<string, string> nodeSettings)
     {
         var settings = new AzureSettings
         {
             Bucket = address.Bucket,
             Prefix = address.Prefix,
             Url = server,
-            Account = FindSetting(own, Account),
-            Key = FindSetting(own, AccountKey),
-            SasToken = FindSetting(own, SasToken),
+            Account = FindSetting(nodeSettings, Account),
+            Key = FindSetting(nodeSettings, AccountKey),
+            SasToken = FindSetting(nodeSettings, SasToken),
         };
         if (settings.FindProblem(AzureNames) is { } problem)
         {
@@ -152,14 +153,14 @@ internal static class TierSettings
         return () => new AzureBucket(settings, AzureNames);
     }
 
-    private static Func<Bucket> ReadGcs(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
+    private static Func<Bucket> ReadGcs(BucketAddress address, string? server, IReadOnlyDictionary<string, string> nodeSettings)
     {
         var settings = new GcsSettings
         {
             Bucket = address.Bucket,
             Prefix = address.Prefix,
             Url = server,
-            KeyPath = FindSetting(own, KeyPath),
+            KeyPath = FindSetting(nodeSettings, KeyPath),
         };
         return () => new GcsBucket(settings, new GcsSettingNames(NodeKeys.TierUrl, GcsCredentialsHint));
     }
@@ -181,8 +182,8 @@ internal static class TierSettings
         return url;
     }
 
-    private static string? FindSetting(IReadOnlyDictionary<string, string> own, string key) =>
-        own.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
+    private static string? FindSetting(IReadOnlyDictionary<string, string> nodeSettings, string key) =>
+        nodeSettings.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
 
     private static string? FindVariable(string name) =>
         Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;

@@ -5,17 +5,17 @@ using Milena.Settings;
 namespace Milena.Host.Configuration;
 
 /// <summary>
-/// Tells a mistyped variable of a node from the variables that other programs have in the same environment.
+/// Distinguishes mistyped environment variables of a node from variables that belong to other programs.
 /// </summary>
 internal static partial class UnknownVariables
 {
-    /// <summary>Commands, builds and compose files read these.</summary>
+    /// <summary>Variables that CLI commands, builds and Docker Compose files read, but the node does not.</summary>
     private static readonly string[] VariablesOfOtherPrograms =
         ["MILENA_SERVER", "MILENA_SCHEMA_REGISTRY", "MILENA_REGISTRY_LOGIN", "MILENA_REGISTRY_TOKEN", "MILENA_IMAGE"];
 
     /// <summary>
-    /// Whether Kubernetes has set a variable for a service, whose name may be <c>milena</c>, <c>kafka</c> or
-    /// <c>connect</c>.
+    /// Whether a variable is a Kubernetes service link, such as <c>KAFKA_SERVICE_HOST</c>. Those variables look like
+    /// settings if the service is named <c>milena</c>, <c>kafka</c> or <c>connect</c>.
     /// </summary>
     public static bool IsServiceLink(string variable, string value)
     {
@@ -43,7 +43,8 @@ internal static partial class UnknownVariables
             return null;
         }
 
-        // Clients and Kafka's scripts have many variables with this prefix. Bitnami's image has CFG_ behind it.
+        // Clients and Kafka's scripts also use many KAFKA_ variables, so warn only of near misses. Bitnami's image
+        // uses the prefix KAFKA_CFG_, so remove that part before comparing.
         var name = key.StartsWith("cfg.", StringComparison.Ordinal) ? key["cfg.".Length..] : key;
         if (Spelling.FindMistyped(name, names.OfKafka) is not { } nearest)
         {
@@ -53,7 +54,7 @@ internal static partial class UnknownVariables
         return FormatWarning(variable, ToKafkaVariableName(nearest));
     }
 
-    /// <summary>Kafka's settings count too, because their prefix is easily mistaken.</summary>
+    /// <summary>Also considers Kafka's settings, because users easily write MILENA_ instead of KAFKA_.</summary>
     private static string? FindNearestVariable(string name, SettingNames names)
     {
         var variables = names.OfKafka.ToDictionary(key => key, ToKafkaVariableName);

@@ -4,8 +4,13 @@ using Milena.Storage;
 
 namespace Milena.Host;
 
-/// <summary>A file that holds a part of a log directory's reserve, so that no other program can take it.</summary>
-/// <remarks>Retention, deletions and a start all write a little before any space is freed.</remarks>
+/// <summary>
+/// A placeholder file that occupies part of a log directory's disk reserve, so that no other program can use the space.
+/// </summary>
+/// <remarks>
+/// The file is deleted when the disk is full, because retention, deletions and startup must all write a little before
+/// they can free any space.
+/// </remarks>
 internal sealed partial class Ballast(ILogger log)
 {
     private const string FileName = "ballast";
@@ -16,12 +21,13 @@ internal sealed partial class Ballast(ILogger log)
 
     private readonly ConcurrentDictionary<string, bool> _measuredDirectories = new();
 
-    /// <summary>Gives the space back when the disk is full, and takes it again when the disk has recovered.</summary>
+    /// <summary>Deletes the file when the disk is full, and recreates it once enough space is free.</summary>
     public void AdjustTo(string directory, long freeBytes, long reserveBytes)
     {
         var ballastBytes = Math.Min(MaxBytes, reserveBytes / 2);
         var freeBesideBallast = freeBytes - ballastBytes - MinFreeBytes;
-        // The start has released the file. A disk that is already within its reserve needs it back the most.
+        // Startup deletes the file, so the first measurement recreates it at a lower threshold. A disk that is already
+        // below its reserve is the most likely to need the ballast.
         var isFirstMeasurement = _measuredDirectories.TryAdd(directory, true);
         var requiredBytes = isFirstMeasurement ? ballastBytes : reserveBytes;
         if (freeBytes < MinFreeBytes)

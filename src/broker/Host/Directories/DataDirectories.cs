@@ -56,13 +56,13 @@ public sealed class DataDirectories : IDisposable
             }
             catch (LogIOException)
             {
-                // This directory is offline now, or its marker keeps an old epoch, which proves nothing. Continue with
-                // the others.
+                // Continue with the other directories. This one is either offline now, or its clean-shutdown marker
+                // keeps a stale epoch, which does not count as proof of a clean shutdown.
             }
         }
     }
 
-    /// <summary>Where the metadata log of a node with this configuration lies.</summary>
+    /// <summary>Returns the directory of the metadata log.</summary>
     public static string MetadataPathOf(NodeConfiguration configuration) =>
         NormalizePath(configuration.Kafka.Find("metadata.log.dir") ?? GetLogPaths(configuration)[0]);
 
@@ -80,7 +80,7 @@ public sealed class DataDirectories : IDisposable
             error);
     }
 
-    /// <summary>The cluster that the directories belong to already; null where all of them are new.</summary>
+    /// <summary>Returns the id of the cluster that the directories belong to; null if all of them are new.</summary>
     /// <exception cref="StartupException">
     /// The directories' files cannot be used; or a sole node would start a new metadata log beside its existing one,
     /// and treat all its topics as strays.
@@ -99,15 +99,16 @@ public sealed class DataDirectories : IDisposable
     }
 
     /// <summary>
-    /// A log directory whose disk fails is left out, as long as another one works and the metadata log is not in it.
+    /// Opens all directories. A log directory with a failed disk is skipped, unless it holds the metadata log or no
+    /// other directory works.
     /// </summary>
     /// <exception cref="StartupException">
-    /// One of them is another node's or in use, or none can be written: a line that says what to do.
+    /// A directory belongs to another node or is in use, or no directory is writable.
     /// </exception>
     public static DataDirectories Open(
         NodeConfiguration configuration, string clusterId, ILoggerFactory loggers, TimeProvider time)
     {
-        // Recovery may need the space. The first measurement of the disks takes it again.
+        // Delete the ballast files, because log recovery may need their space. The first disk check recreates them.
         var ballast = new Ballast(loggers.CreateLogger(NodeLog.Category));
         foreach (var path in AllPathsOf(configuration))
         {
@@ -152,7 +153,7 @@ public sealed class DataDirectories : IDisposable
     }
 
     /// <summary>
-    /// Closes the metadata log's directory where it is not one of <c>log.dirs</c>, which their own owner closes.
+    /// Closes the metadata directory if it is separate. A directory in <c>log.dirs</c> is closed with the other logs.
     /// </summary>
     public void CloseMetadata()
     {
@@ -167,8 +168,8 @@ public sealed class DataDirectories : IDisposable
         }
         catch (LogIOException e) when (e.IsShortage())
         {
-            // The directory is closed without its marker, which the metadata log does not need: every start checks that
-            // log.
+            // The clean-shutdown marker could not be written. That is harmless, because the metadata log is checked
+            // on every start anyway.
         }
     }
 
@@ -193,7 +194,7 @@ public sealed class DataDirectories : IDisposable
         return directory!;
     }
 
-    /// <returns>What is wrong with the disk of a directory that is left out; null where nothing is.</returns>
+    /// <returns>The disk error if the directory had to be skipped; null if it was opened.</returns>
     private static string? OpenLogDirectory(
         LogDirectories logs, string path, string clusterId, int nodeId, LogEnvironment environment)
     {
@@ -239,7 +240,8 @@ public sealed class DataDirectories : IDisposable
                     + $"or move its folder {MetadataFolder}.");
         }
 
-        // With a checkpoint the log was here and is lost. Opening it decides whether other voters can replace it.
+        // A quorum checkpoint shows that the path is right and the metadata log was lost. That case is handled when
+        // the log is opened, because other voters may be able to restore it.
         if (!new QuorumCheckpointFile(disk, metadataPath).Exists
             && paths.Find(path => HoldsPartitions(path, disk)) is { } partitionPath)
         {

@@ -6,8 +6,8 @@ using Milena.Storage;
 namespace Milena.Host;
 
 /// <summary>
-/// Loads a node's logs, and tells the operator of directories that the last run did not close: their logs are checked,
-/// which may take minutes.
+/// Loads a node's logs. Warns the operator of directories that were not shut down cleanly, because recovering their
+/// logs may take minutes.
 /// </summary>
 internal static partial class StartupLogLoader
 {
@@ -36,8 +36,8 @@ internal static partial class StartupLogLoader
     }
 
     /// <summary>
-    /// False for a directory that is new, or whose disk fails: loading its logs finds that out too, and takes it
-    /// offline.
+    /// Whether a directory contains partition logs. A disk error gives false: loading the logs runs into the same
+    /// error, and takes the directory offline.
     /// </summary>
     private static bool HoldsLogs(IDisk disk, string path)
     {

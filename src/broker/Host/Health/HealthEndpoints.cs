@@ -11,7 +11,7 @@ namespace Milena.Host.Health;
 /// </summary>
 /// <remarks>
 /// The endpoints outlive the node instances of the process, and report when a node is starting or restarting. Any
-/// client that reaches the port can drain the node, so they are off unless an address is given.
+/// client that reaches the port can drain the node, so the endpoints are off unless an address is configured.
 /// </remarks>
 public sealed class HealthEndpoints : IAsyncDisposable
 {
@@ -54,7 +54,7 @@ public sealed class HealthEndpoints : IAsyncDisposable
     {
         var security = new HttpSecurity { AllowedHosts = allowedHosts };
         var paths = new HealthPaths();
-        // Probes send and accept all kinds of media types, and look at the status alone.
+        // Allow any media type: probes send all kinds of headers, and evaluate only the status code.
         var api = new HttpApi("health endpoint", [], routes => routes.Map("{**path}", paths.RespondAsync))
         {
             IsOfBroker = true,

@@ -46,10 +46,10 @@ internal sealed class HealthPaths
         var request = context.Request;
         return (request.Path.Value?.TrimEnd('/'), request.Method) switch
         {
-            ("/health/live", "GET") => WriteProbeResultAsync(context, isUp: true, []),
+            ("/health/live", "GET") => WriteProbeResultAsync(context, isUp: true, reasons: []),
             ("/health/startup", "GET") when _node is null =>
                 WriteProbeResultAsync(context, isUp: false, StartingReasons),
-            ("/health/startup", "GET") => WriteProbeResultAsync(context, isUp: true, []),
+            ("/health/startup", "GET") => WriteProbeResultAsync(context, isUp: true, reasons: []),
             ("/health/ready", "GET") => WriteReadinessAsync(context),
             ("/health/safe-to-restart", "GET") => WriteRestartSafetyAsync(context),
             ("/metrics", "GET") => WriteMetricsAsync(context),
@@ -66,7 +66,8 @@ internal sealed class HealthPaths
     }
 
     /// <summary>
-    /// The cluster's alerts do not make a node unready: clients would be sent away from all nodes at once.
+    /// Cluster-wide alerts are reported only as warnings. If they failed the probe, all nodes would become unready at
+    /// the same time.
     /// </summary>
     private async Task WriteReadinessAsync(HttpContext context)
     {
@@ -84,7 +85,7 @@ internal sealed class HealthPaths
 
     private Task WriteRestartSafetyAsync(HttpContext context)
     {
-        var safety = _node?.SafeToRestart() ?? new RestartSafety([.. StartingReasons], 0);
+        var safety = _node?.SafeToRestart() ?? new RestartSafety([.. StartingReasons], Interrupted: 0);
         return WriteJsonAsync(context, ToStatusCode(safety.IsSafe), json =>
         {
             json.WriteBoolean("safe", safety.IsSafe);
@@ -146,7 +147,7 @@ internal sealed class HealthPaths
     private Task WriteDrainStateAsync(HttpContext context, int status) =>
         WriteJsonAsync(context, status, json => json.WriteBoolean("drained", _node?.Broker?.IsDrained == true));
 
-    /// <param name="warnings">Left out where there are none.</param>
+    /// <param name="warnings">Omitted from the response if null or empty.</param>
     private static Task WriteProbeResultAsync(
         HttpContext context,
         bool isUp,

@@ -7,7 +7,7 @@ using Milena.Metadata.Quorum;
 namespace Milena.Host.Health;
 
 /// <summary>The health of a node, for the tools that start it, stop it and route to it.</summary>
-/// <param name="Problems">What is wrong with its services, a sentence each; what clients notice comes first.</param>
+/// <param name="Problems">Returns a message for each service problem. Client-visible problems come first.</param>
 /// <param name="Broker">Null on a node without the broker role.</param>
 public sealed record NodeHealth(
     Func<IEnumerable<string>> Problems, IReadOnlyList<IHealthCheck> Checks, BrokerHealth? Broker)
@@ -15,8 +15,8 @@ public sealed record NodeHealth(
     /// <summary>The first reason why the node is not ready for clients; empty if it is ready.</summary>
     public ImmutableArray<string> NotReady() => [.. Problems().Take(1)];
 
-    /// <summary>A node without a broker has no replica and no vote that a cluster could miss.</summary>
-    public RestartSafety SafeToRestart() => Broker?.SafeToRestart() ?? new RestartSafety([], 0);
+    /// <summary>A node without a broker is always safe to restart: it has no replicas and is not a voter.</summary>
+    public RestartSafety SafeToRestart() => Broker?.SafeToRestart() ?? new RestartSafety(Reasons: [], Interrupted: 0);
 }
 
 /// <param name="MinInSync">Returns <c>min.insync.replicas</c> for a topic name.</param>

@@ -6,10 +6,10 @@ using Milena.Model;
 namespace Milena.Host.Health;
 
 /// <summary>Whether a node can be stopped with no effect on clients beyond a change of leaders.</summary>
-/// <param name="Reasons">Why not, a sentence each; empty when it may.</param>
+/// <param name="Reasons">The reasons why a restart is unsafe; empty if it is safe.</param>
 /// <param name="Interrupted">
-/// The number of partitions that stop whenever this node does, because all their replicas must be in sync. Waiting
-/// would not help them.
+/// The number of partitions that any restart of this node interrupts, because <c>min.insync.replicas</c> requires all
+/// their replicas. They do not make the restart unsafe, since waiting would not help.
 /// </param>
 public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupted)
 {

@@ -5,11 +5,11 @@ namespace Milena.Host.Ldap;
 
 /// <summary>An attribute whose values are, or contain, names of users or groups.</summary>
 /// <param name="Pattern">
-/// Takes the name out of a distinguished name, as its first group. Null if the whole value is the name.
+/// Extracts the name from a distinguished name, as its first capture group. Null if the whole value is the name.
 /// </param>
 internal sealed partial record LdapAttribute(string Type, Regex? Pattern)
 {
-    /// <summary>The names in these values. A value that does not match the pattern has none.</summary>
+    /// <summary>Extracts the names from attribute values, skipping values that do not match the pattern.</summary>
     public IEnumerable<string> ExtractNames(IEnumerable<string> values)
     {
         if (Pattern is null)
@@ -33,7 +33,8 @@ internal sealed partial record LdapAttribute(string Type, Regex? Pattern)
     }
 
     /// <summary>
-    /// A distinguished name escapes a comma as <c>\,</c> or <c>\2C</c> (RFC 4514). A login name does not.
+    /// Decodes the escapes of a distinguished name, such as <c>\,</c> and <c>\2C</c> (RFC 4514), so that the result can
+    /// be compared with a login name.
     /// </summary>
     private static string Unescape(string text) => Escape().Replace(text, DecodeEscape);
 

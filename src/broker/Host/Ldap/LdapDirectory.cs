@@ -11,10 +11,10 @@ namespace Milena.Host.Ldap;
 /// </summary>
 internal sealed partial class LdapDirectory : IPasswords
 {
-    /// <summary>Each login that is under way has a thread. Further ones wait.</summary>
+    /// <summary>Each running login blocks a thread, so logins beyond this limit wait.</summary>
     private const int MaxConcurrentLogins = 16;
 
-    /// <summary>For a name and for a password, in characters.</summary>
+    /// <summary>The maximum length of a user name or password, in characters.</summary>
     private const int MaxCredentialLength = 1024;
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
@@ -49,8 +49,8 @@ internal sealed partial class LdapDirectory : IPasswords
 
     public async ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
     {
-        // Directories accept an empty password for any name, as an anonymous login. The native library ends a text at
-        // its first NUL.
+        // Reject empty credentials, because LDAP treats an empty password as a successful anonymous login. Reject NUL
+        // characters too, because the native library would truncate the string there.
         if (!IsUsable(user) || !IsUsable(password))
         {
             return false;
@@ -87,8 +87,8 @@ internal sealed partial class LdapDirectory : IPasswords
     {
         var entries = session.Search(_settings.Users, user);
 
-        // A directory also finds ALICE as alice. That spelling would escape the ACLs that deny User:alice or her
-        // groups.
+        // LDAP ignores case, so require an exact match. Otherwise alice could log in as ALICE, and bypass the ACLs
+        // that deny User:alice or her groups.
         if (entries is not [var entry] || !entry.Names.Contains(user))
         {
             return false;

@@ -11,7 +11,7 @@ namespace Milena.Host.Ldap;
 internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider time, ILogger log)
     : IUserGroups, INodeService
 {
-    /// <summary>How long the node's start waits for the first reading.</summary>
+    /// <summary>How long startup waits for the first attempt to load the groups.</summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
@@ -19,9 +19,10 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
     private readonly TaskCompletionSource _firstAttempt = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private CancellationTokenSource? _stopping;
     private Task _refreshLoop = Task.CompletedTask;
-    private volatile Reading _lastReading = new(null, null);
+    private volatile Reading _lastReading = new(ByUser: null, FailingSince: null);
     private string? _lastLoggedState;
 
+    /// <summary>The cached groups of each user, and the state of their refresh.</summary>
     /// <param name="ByUser">Null while the groups are not known.</param>
     /// <param name="FailingSince">The timestamp of the first failure since the groups were read; null for none.</param>
     private sealed record Reading(Dictionary<string, string[]>? ByUser, long? FailingSince);
@@ -38,7 +39,7 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
         return groupsByUser.GetValueOrDefault(user) ?? [];
     }
 
-    /// <summary>The node starts without the directory too: its brokers and super users do not depend on it.</summary>
+    /// <summary>Succeeds even if LDAP is unavailable, because brokers and super users do not depend on it.</summary>
     public async Task StartAsync(CancellationToken stopping)
     {
         var source = new CancellationTokenSource();
@@ -71,15 +72,15 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
             var byUser = IndexGroupsByUser(entries);
             if (byUser.Count == 0)
             {
-                // A directory shows nothing to a node that has lost its right to read. Believing that would lift all
-                // rules that deny groups.
-                _lastReading = new Reading(null, null);
+                // Treat an empty result as a failure: LDAP also returns nothing if the node has lost its read
+                // permission. Accepting the result would disable every ACL that denies a group.
+                _lastReading = new Reading(ByUser: null, FailingSince: null);
                 RecordFailure($"the search finds {entries.Count} entries, and no member of a group in them");
                 return false;
             }
 
-            _lastReading = new Reading(byUser, null);
-            LogStateChange("", () => AreRead(log, byUser.Count));
+            _lastReading = new Reading(byUser, FailingSince: null);
+            LogStateChange(state: "", () => AreRead(log, byUser.Count));
             return true;
         }
         catch (IOException e)
@@ -139,7 +140,7 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
         LogStateChange(effect + reason, () => AreNotRead(log, reason, effect));
     }
 
-    /// <summary>Logs a state only when it begins.</summary>
+    /// <summary>Writes a log entry only if the state differs from the one that was logged last.</summary>
     private void LogStateChange(string state, Action write)
     {
         if (_lastLoggedState != state)

@@ -7,14 +7,14 @@ namespace Milena.Host.Ldap;
 
 /// <summary>Relays one connection of the LDAP library from a port of 127.0.0.1 to a server.</summary>
 /// <remarks>
-/// Outside of Windows the library cannot time out a login, and trusts what the machine's <c>ldap.conf</c> says.
-/// Because the node owns the socket, each wait has a timeout, and certificates are checked as everywhere else.
+/// Except on Windows, the library cannot time out a bind, and takes its TLS trust from the machine's <c>ldap.conf</c>.
+/// With the relay, the node owns the socket to the server, and applies its own timeouts and certificate validation.
 /// </remarks>
 internal static class LdapRelay
 {
     /// <param name="work">
-    /// Gets the port, and an action to call after each response, which starts the timeout again. Runs on a thread of
-    /// its own.
+    /// Runs on a dedicated thread. Receives the local port to connect to, and a callback that resets the read timeout
+    /// and must be called after each response.
     /// </param>
     /// <exception cref="IOException">
     /// The server cannot be reached, is not trusted, or does not respond in time.
@@ -30,8 +30,8 @@ internal static class LdapRelay
             socket.Client.TryDisableDelay();
             await socket.ConnectAsync(server.Host, server.Port, timeout.Token);
             await using var serverStream = await OpenStreamAsync(socket, server, timeout.Token);
-            using var listener = new TcpListener(IPAddress.Loopback, 0);
-            listener.Start(1);
+            using var listener = new TcpListener(IPAddress.Loopback, port: 0);
+            listener.Start(backlog: 1);
             var port = ((IPEndPoint)listener.LocalEndpoint).Port;
             timeout.CancelAfter(settings.ReadTimeout);
             var workTask = OwnThreads.Run(() => work(port, () => timeout.CancelAfter(settings.ReadTimeout)));

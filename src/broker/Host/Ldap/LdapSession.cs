@@ -4,7 +4,8 @@ using Milena.Host.Configuration;
 
 namespace Milena.Host.Ldap;
 
-/// <summary>An entry that a search has found, with the names in its two attributes.</summary>
+/// <summary>A user or group that a search has found.</summary>
+/// <param name="Links">The members of a group, or the groups of a user.</param>
 internal sealed record LdapEntry(string DistinguishedName, IReadOnlyList<string> Names, IReadOnlyList<string> Links);
 
 /// <summary>
@@ -33,6 +34,7 @@ internal sealed class LdapSession
     {
         try
         {
+            // Creating the object loads the library without connecting, so the port does not matter.
             CreateConnection(port: 1).Dispose();
         }
         catch (Exception e) when (e is DllNotFoundException or TypeInitializationException)
@@ -43,8 +45,8 @@ internal sealed class LdapSession
         }
     }
 
-    /// <summary>Does the work at the first server at which it succeeds.</summary>
-    /// <exception cref="IOException">It has failed at all servers. The message has the reason for each.</exception>
+    /// <summary>Runs an operation against each configured server in turn, until it succeeds.</summary>
+    /// <exception cref="IOException">All servers failed. The message lists the reason for each.</exception>
     public static async Task<T> RunAsync<T>(
         LdapSettings settings, Func<LdapSession, T> work, CancellationToken cancellation)
     {
@@ -68,7 +70,7 @@ internal sealed class LdapSession
         throw new IOException(string.Join("; ", failures));
     }
 
-    /// <summary>Logs in as an entry. Later searches have its rights.</summary>
+    /// <summary>Authenticates as a directory entry. Later searches run with that entry's permissions.</summary>
     /// <returns>False for a wrong password.</returns>
     public bool TryBind(string name, string password)
     {
@@ -164,7 +166,7 @@ internal sealed class LdapSession
 
     private static List<string> ReadNames(SearchResultEntry entry, LdapAttribute attribute)
     {
-        // Active Directory sends only the first 1,500 values, under such a name.
+        // Active Directory truncates an attribute after 1,500 values, and then adds ";range=" to its name.
         if (entry.Attributes.AttributeNames.Cast<string>()
             .Any(type => type.Contains(";range=", StringComparison.OrdinalIgnoreCase)))
         {

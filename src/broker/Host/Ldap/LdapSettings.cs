@@ -6,7 +6,7 @@ using Milena.Wire;
 namespace Milena.Host.Ldap;
 
 /// <summary>One server of a directory.</summary>
-/// <param name="Root">The entry that the address names, below which all searches begin; may be empty.</param>
+/// <param name="Root">The root DN from the server's URL, appended to every search base; may be empty.</param>
 /// <param name="Tls">Null for a connection in clear text.</param>
 internal sealed record LdapServer(string Host, int Port, string Root, CertificateStores? Tls)
 {
@@ -19,9 +19,9 @@ internal sealed record LdapServer(string Host, int Port, string Root, Certificat
 /// <param name="Links">The attribute with a group's members, or with a user's groups.</param>
 internal sealed record LdapSearch(string Base, int Scope, string Filter, LdapAttribute Name, LdapAttribute Links);
 
-/// <summary>How a node reaches its directory, and what it reads there, by Confluent's names.</summary>
-/// <param name="User">The distinguished name under which the node searches; empty for none.</param>
-/// <param name="Groups">Null where the groups stand in the entries of users.</param>
+/// <summary>The LDAP connection and search settings. Their names are the same as Confluent's.</summary>
+/// <param name="User">The distinguished name that the node binds as; empty for anonymous access.</param>
+/// <param name="Groups">The group search; null if memberships are read from the user entries.</param>
 internal sealed record LdapSettings(
     IReadOnlyList<LdapServer> Servers, string User, string Password, LdapSearch Users, LdapSearch? Groups)
 {
@@ -41,7 +41,7 @@ internal sealed record LdapSettings(
     /// <summary>False where the directory only verifies passwords.</summary>
     public bool ReadsGroups { get; init; }
 
-    /// <summary>0 for searches without pages.</summary>
+    /// <summary>The number of entries per search page; 0 disables paging.</summary>
     public int PageSize { get; init; }
 
     public TimeSpan ConnectTimeout { get; init; }
@@ -50,10 +50,10 @@ internal sealed record LdapSettings(
 
     public TimeSpan RefreshInterval { get; init; }
 
-    /// <summary>For how long the groups of the last reading count while further readings fail.</summary>
+    /// <summary>How long the cached groups stay valid while refreshes keep failing.</summary>
     public TimeSpan RetryTimeout { get; init; }
 
-    /// <returns>Null where no directory is named.</returns>
+    /// <returns>Null if no LDAP server is configured.</returns>
     /// <exception cref="StartupException">A setting cannot be used.</exception>
     public static LdapSettings? Read(StaticSettings settings, TimeProvider time)
     {
@@ -79,7 +79,7 @@ internal sealed record LdapSettings(
         };
     }
 
-    /// <summary>Without secrets.</summary>
+    /// <summary>Lists only the servers, so that the password is never printed.</summary>
     public override string ToString() => string.Join(", ", Servers);
 
     private static (string User, string Password) ReadCredentials(StaticSettings settings)
@@ -94,7 +94,7 @@ internal sealed record LdapSettings(
         var password = settings.Find("ldap.java.naming.security.credentials") ?? "";
         if (user.Length > 0 && password.Length == 0)
         {
-            // A directory would take the node for an anonymous client, and might show it fewer groups.
+            // The server would treat an empty password as an anonymous login, and might return fewer groups.
             throw new StartupException(
                 "ldap.java.naming.security.principal needs a password in ldap.java.naming.security.credentials.");
         }

@@ -18,8 +18,8 @@ using Milena.Storage;
 namespace Milena.Host;
 
 /// <summary>
-/// The Kafka listeners of a node and their limits, first by its configuration, and later by the cluster's settings for
-/// it.
+/// Manages a node's Kafka listeners and connection limits. They start from the static configuration, and then follow
+/// the broker's dynamic configuration.
 /// </summary>
 internal sealed class ClientListeners : IAsyncDisposable
 {
@@ -47,7 +47,7 @@ internal sealed class ClientListeners : IAsyncDisposable
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    /// <summary>Changed by one task at a time: the start, then <see cref="_reconcileLoop"/>, then the end.</summary>
+    /// <summary>Needs no lock: startup, <see cref="_reconcileLoop"/> and shutdown never overlap.</summary>
     private volatile ImmutableList<Running> _running = [];
     private Task _reconcileLoop = Task.CompletedTask;
     private Task? _closing;
@@ -84,10 +84,11 @@ internal sealed class ClientListeners : IAsyncDisposable
         };
     }
 
-    /// <param name="Port">The port that is really bound.</param>
+    /// <summary>A listener with its bound socket.</summary>
+    /// <param name="Port">The port that is actually bound.</param>
     private sealed record Running(Listener Listener, int Port, KafkaListener Socket)
     {
-        /// <summary>Whether the socket can stay for that listener: only the advertised address may differ.</summary>
+        /// <summary>Whether the socket can be reused for a listener: only the advertised address may differ.</summary>
         public bool CanServe(Listener wanted) => wanted with { Advertised = Listener.Advertised } == Listener;
 
         public BrokerEndPoint ToAdvertisedEndPoint() =>
@@ -98,7 +99,7 @@ internal sealed class ClientListeners : IAsyncDisposable
     public IReadOnlyList<(Listener Listener, int Port)> Bound =>
         [.. _running.Select(running => (running.Listener, running.Port))];
 
-    /// <summary>What the gateway for clients over Akka remoting shares with the listeners.</summary>
+    /// <summary>The services that the listeners share with the gateway for Akka remoting clients.</summary>
     public GatewayServices Gateway { get; }
 
     /// <summary>
@@ -149,8 +150,8 @@ internal sealed class ClientListeners : IAsyncDisposable
     /// <param name="advertise">Gets the addresses for clients whenever they may have changed.</param>
     public async Task OpenAsync(Action<IReadOnlyList<BrokerEndPoint>> advertise)
     {
-        // First the settings, because a listener that the operator has removed must not accept one client. The loop
-        // logs what fails here.
+        // Apply the dynamic settings before opening, so that a listener that the operator has removed never accepts a
+        // client. A failure can be ignored here, because the loop below retries and logs it.
         await ReconcileListenersAsync();
         _running.ForEach(running => running.Socket.Open());
         InProcess!.Open();
@@ -181,10 +182,11 @@ internal sealed class ClientListeners : IAsyncDisposable
     }
 
     /// <summary>
-    /// Why the listeners could not follow the settings of an image; null if they could. Changes nothing.
+    /// Checks whether the listener settings in an image could be applied, without applying them.
     /// </summary>
-    /// <param name="askedAt">The listener at which the client waits for its response.</param>
-    public string? Validate(MetadataImage image, string askedAt)
+    /// <param name="askedAt">The listener that received the request. The change must not close it.</param>
+    /// <returns>An error message, or null if the settings are valid.</returns>
+    public string? Validate(MetadataImage image, string requestListener)
     {
         try
         {
@@ -198,9 +200,9 @@ internal sealed class ClientListeners : IAsyncDisposable
             }
 
             var closing = running.FindAll(active => !desired.Any(active.CanServe));
-            if (closing.Exists(active => active.Listener.Name == askedAt))
+            if (closing.Exists(active => active.Listener.Name == requestListener))
             {
-                return $"The change would close the listener {askedAt} before it responds. Ask at another listener.";
+                return $"The change would close the listener {requestListener} before it responds. Ask at another listener.";
             }
 
             var security = CreateSecurity(NullLogger.Instance);
@@ -231,7 +233,7 @@ internal sealed class ClientListeners : IAsyncDisposable
         await HangUpAsync();
     }
 
-    /// <summary>Ends the connections over sockets, and takes no more of them.</summary>
+    /// <summary>Closes all network listeners and their connections. The in-process listener stays open.</summary>
     public Task HangUpAsync()
     {
         lock (_closeGate)
@@ -272,7 +274,7 @@ internal sealed class ClientListeners : IAsyncDisposable
             MaxInFlightBytes = configuration.Limits.MaxInFlightBytes,
             MaxInFlightBytesPerConnection = configuration.Limits.MaxInFlightBytesPerConnection,
             UsesPortableSockets = configuration.UsesPortableSockets,
-            // The value is not used for a timer, so long times such as a month work too.
+            // The value never goes into a timer, so it is limited only by the range of TimeSpan.
             MaxIdle = TimeSpan.FromMilliseconds(
                 Math.Clamp(
                     configuration.Kafka.GetLong("connections.max.idle.ms"),
@@ -345,7 +347,7 @@ internal sealed class ClientListeners : IAsyncDisposable
         }
     }
 
-    /// <param name="remedy">How the operator chooses another address.</param>
+    /// <param name="remedy">The part of the error message that says where to configure another address.</param>
     /// <exception cref="StartupException">The address is taken, or the listener's settings cannot be used.</exception>
     private async Task<Running> BindListenerAsync(Listener listener, MetadataImage image, string remedy)
     {
@@ -372,7 +374,7 @@ internal sealed class ClientListeners : IAsyncDisposable
     }
 
     /// <summary>Closes and binds listeners as the current settings say, as far as that is possible.</summary>
-    /// <returns>Why a part of the settings is not in force; null if all are.</returns>
+    /// <returns>The first error, or null if all settings were applied.</returns>
     private async Task<StartupException?> ReconcileListenersAsync()
     {
         var image = _metadata.Current;

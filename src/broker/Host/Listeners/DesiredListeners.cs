@@ -5,19 +5,19 @@ using Milena.Settings;
 namespace Milena.Host;
 
 /// <summary>
-/// Which listeners a node is to have: those of its configuration, unless the cluster has other settings for this
-/// broker.
+/// Determines the listeners that a node should have: those of its static configuration, unless the broker's dynamic
+/// configuration overrides them.
 /// </summary>
 internal sealed class DesiredListeners(NodeConfiguration configuration)
 {
     /// <summary>
-    /// The listener of other brokers, or else the first one. The node's own services use it too, so only the
-    /// configuration can change it.
+    /// The inter-broker listener, or the first listener if there is none. It cannot be changed at run time, because the
+    /// node's own services use it too.
     /// </summary>
     public Listener Fixed { get; } = BrokerSecurity.FindInterBrokerListener(configuration)
         ?? configuration.Listeners[0];
 
-    /// <summary>The listeners as the settings describe them, whether they keep <see cref="Fixed"/> or not.</summary>
+    /// <summary>Returns the configured listeners. Does not check that they include <see cref="Fixed"/>.</summary>
     /// <exception cref="StartupException">The settings are malformed, or do not fit each other.</exception>
     public IReadOnlyList<Listener> ReadFrom(MetadataImage image)
     {
@@ -28,7 +28,7 @@ internal sealed class DesiredListeners(NodeConfiguration configuration)
         }
 
         var settings = configuration.Kafka.SetNames.ToDictionary(name => name, configuration.Kafka.GetString);
-        // The configuration may have named its listener with --listen.
+        // Rebuild the static value from the parsed listeners, because they may have come from --listen instead.
         settings["listeners"] = string.Join(
             ',', configuration.Listeners.Select(listener => $"{listener.Name}://{listener.Bind}"));
         foreach (var name in ListenerSettings.Defining.Where(dynamicSettings.ContainsKey))
@@ -36,6 +36,6 @@ internal sealed class DesiredListeners(NodeConfiguration configuration)
             settings[name] = dynamicSettings[name];
         }
 
-        return Listener.Parse(null, settings);
+        return Listener.Parse(listen: null, settings);
     }
 }

@@ -10,11 +10,11 @@ using Milena.Wire;
 namespace Milena.Host;
 
 /// <summary>
-/// TLS and logins of the node's listeners, by its own settings and those that the cluster has for it.
+/// Configures TLS and SASL for the node's listeners, from the broker's static and dynamic settings.
 /// </summary>
-/// <remarks>A setting for one listener wins over that for all (<see cref="ListenerSettings"/>).</remarks>
+/// <remarks>A listener-specific setting overrides the broker-wide one (<see cref="ListenerSettings"/>).</remarks>
 internal sealed class ListenerSecurity(
-    ConfigResolver configs, LoginMechanisms mechanisms, OpenAddresses open, TimeProvider time, ILogger log)
+    ConfigResolver configs, LoginMechanisms mechanisms, OpenAddresses openAddresses, TimeProvider time, ILogger log)
 {
     private static readonly string[] TlsSettings = [.. SettingTable.Broker.All.Select(setting => setting.Name)
         .Where(name => name.StartsWith("ssl.", StringComparison.Ordinal))
@@ -38,7 +38,7 @@ internal sealed class ListenerSecurity(
         }
     }
 
-    /// <returns>The settings, with what the listener's protocol asks for.</returns>
+    /// <returns>The settings, with TLS and SASL added as the listener's protocol requires.</returns>
     /// <exception cref="StartupException">
     /// A certificate or a setting cannot be used, or the listener is open to everybody and must not be.
     /// </exception>
@@ -51,7 +51,7 @@ internal sealed class ListenerSecurity(
             var login = listener.HasSasl ? CreateLoginSettings(listener, find) : null;
             if (login is null && tls?.ClientCertificates != ClientCertificates.Required)
             {
-                open.Check(listener);
+                openAddresses.Check(listener);
             }
 
             return settings with { Tls = tls, Login = login };
@@ -148,7 +148,7 @@ internal sealed class ListenerSecurity(
         };
     }
 
-    /// <returns>Null where only Kafka's default is left.</returns>
+    /// <returns>Null if the mechanisms are not configured explicitly.</returns>
     private string? FindConfiguredMechanisms(Listener listener)
     {
         const string name = "sasl.enabled.mechanisms";
@@ -167,7 +167,7 @@ internal sealed class ListenerSecurity(
     }
 
     private Func<string, string?> CreateSettingLookup(MetadataImage image, Listener listener) =>
-        name => FindListenerSetting(image, listener, name, null);
+        name => FindListenerSetting(image, listener, name, mechanism: null);
 
     /// <summary>
     /// The most specific value wins: that of the mechanism, then of the listener, then of the broker.
@@ -183,13 +183,13 @@ internal sealed class ListenerSecurity(
         return FindBrokerSetting(image, ListenerSettings.NameOf(listener.Name, name)) ?? FindBrokerSetting(image, name);
     }
 
-    /// <returns>Null also where a setting cannot be for one listener alone.</returns>
+    /// <returns>Null if the setting has no value, or has no listener-specific form of this name.</returns>
     private string? FindBrokerSetting(MetadataImage image, string name) =>
         DynamicBrokerSettings.Find(name) is { } definition ? configs.Broker(image, definition).Value : null;
 
     /// <summary>
-    /// As in Kafka, clients that log in with SASL show a certificate only where the setting is for their listener
-    /// alone.
+    /// As in Kafka, a SASL listener ignores the broker-wide <c>ssl.client.auth</c>. It asks for client certificates
+    /// only if the listener-specific setting says so.
     /// </summary>
     private ClientCertificates ReadClientAuth(MetadataImage image, Listener listener)
     {

@@ -4,7 +4,7 @@ using Milena.Storage;
 
 namespace Milena.Host;
 
-/// <summary>What a line of the log is: text for people, or an object for programs.</summary>
+/// <summary>The format of log lines: plain text, or one JSON object per line.</summary>
 public enum LogFormat
 {
     Text,
@@ -28,7 +28,7 @@ public sealed class StandardErrorLogs(
     /// <summary>The levels in force.</summary>
     public LogLevels Levels { get; } = new(level);
 
-    /// <summary>The same log for a service that chooses by itself what to write.</summary>
+    /// <summary>Returns a copy with all levels enabled, for a service that filters its log entries itself.</summary>
     public StandardErrorLogs WithAll() => new(LogLevel.Trace, time, format, also);
 
     public ILogger CreateLogger(string categoryName) =>
@@ -43,7 +43,7 @@ public sealed class StandardErrorLogs(
 
     /// <summary>
     /// The lowest level logged for a category. The web server logs only warnings, because its messages about sockets
-    /// are of no use to an operator. Its host logs nothing, because it also throws every startup error.
+    /// are of no use to an operator. The generic host is silenced, because it also throws the startup errors it logs.
     /// </summary>
     private LogLevels.Logger GetMinLevel(string category)
     {
@@ -75,9 +75,12 @@ public sealed class StandardErrorLogs(
     }
 
     private sealed class LineLogger(
-        string category, LogLevels.Logger minimum, TimeProvider time, LogFormat format, ILogger? also) : ILogger
+        string category, LogLevels.Logger minimum, TimeProvider time, LogFormat format, ILogger? secondLogger) : ILogger
     {
-        /// <summary>Only the first line waits so long for a reader that has stopped.</summary>
+        /// <summary>
+        /// How long a write waits if standard error is not being read. After one lost line, writes fail without waiting
+        /// until the reader resumes.
+        /// </summary>
         private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(2);
 
         private static readonly Lock WriteGate = new();
@@ -106,14 +109,14 @@ public sealed class StandardErrorLogs(
             }
             catch (Exception error) when (IsFailedWrite(error))
             {
-                // The work that logs must go on. The next line that can be written reports the loss.
+                // A logging failure must not fail the caller. The next successful write reports the loss.
                 Interlocked.Increment(ref _lostLines);
             }
 
-            also?.Log(logLevel, eventId, state, exception, formatter);
+            secondLogger?.Log(logLevel, eventId, state, exception, formatter);
         }
 
-        /// <summary>.NET reports a file at its size limit as an argument out of range.</summary>
+        /// <summary>.NET throws <see cref="ArgumentOutOfRangeException"/> when a file reaches its size limit.</summary>
         private static bool IsFailedWrite(Exception error) =>
             error is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException or OutOfMemoryException;
 
@@ -124,7 +127,7 @@ public sealed class StandardErrorLogs(
                 var lost = Volatile.Read(ref _lostLines);
                 if (lost > 0)
                 {
-                    // The last write may have ended within a line.
+                    // Start the report with a line break, because the failed write may have left a partial line.
                     var report = FormatLine(
                         LogLevel.Warning, $"{lost} lines of this log could not be written", state: null, cause: null);
                     StandardErrorWriter.WriteLine(Environment.NewLine + report, TimeSpan.Zero);

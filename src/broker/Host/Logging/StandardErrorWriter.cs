@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Milena.Host;
 
 /// <summary>
-/// Writes to standard error, and gives up on a pipe whose reader has stopped. Windows cannot tell that, so a write
-/// waits there.
+/// Writes to standard error with a timeout, so that a pipe that is no longer read cannot block the node. Windows has no
+/// way to detect this case, so writes may block there.
 /// </summary>
 internal static partial class StandardErrorWriter
 {
@@ -14,7 +14,8 @@ internal static partial class StandardErrorWriter
     private const short Writable = 4;
 
     /// <summary>
-    /// A writable pipe of Linux takes 4,096 bytes without blocking, and a character has at most three.
+    /// The number of characters per write. A writable Linux pipe accepts 4,096 bytes without blocking, and one UTF-16
+    /// character takes at most three bytes in UTF-8.
     /// </summary>
     private const int MaxPieceLength = 1300;
 
@@ -42,7 +43,7 @@ internal static partial class StandardErrorWriter
         }
 
         var request = new PollRequest { Descriptor = Descriptor, Events = Writable };
-        var hasTimedOut = Poll(ref request, 1, (int)timeout.TotalMilliseconds) == 0;
+        var hasTimedOut = Poll(ref request, count: 1, (int)timeout.TotalMilliseconds) == 0;
         return !hasTimedOut;
     }
 

@@ -10,9 +10,13 @@ using Milena.Settings;
 
 namespace Milena.Host.Membership;
 
-/// <summary>On the quorum's leader, asks the controller to fence absent brokers, and later downs their nodes.</summary>
+/// <summary>
+/// Runs on the quorum's leader. Asks the controller to fence absent brokers, and later marks their nodes as Down in the
+/// Akka cluster.
+/// </summary>
 /// <param name="owner">
-/// The only actor that uses this class. It receives the messages below, and passes them back.
+/// The only actor that uses this class. It receives <see cref="Probed"/> and <see cref="FencingEnded"/>, and must pass
+/// them to this class.
 /// </param>
 internal sealed class AbsentBrokers(
     MembershipActor.Dependencies node, ActorSystem system, IActorRef owner, ILoggingAdapter logger)
@@ -31,8 +35,8 @@ internal sealed class AbsentBrokers(
     private static readonly TimeSpan DownAfter = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// The same for an unfenced broker whose quorum traffic still arrives. Akka's connection may stay silent for long
-    /// after a link has recovered.
+    /// Replaces <see cref="DownAfter"/> for an unfenced broker whose quorum traffic still arrives. Akka's connection
+    /// can stay silent long after a network link has recovered.
     /// </summary>
     private static readonly TimeSpan DownWithQuorumContactAfter = TimeSpan.FromSeconds(30);
 
@@ -59,8 +63,8 @@ internal sealed class AbsentBrokers(
 
     /// <summary>Downs nodes on behalf of a leader that is not a member yet.</summary>
     /// <remarks>
-    /// A follower sees no quorum traffic of others. It assumes that the leader hears each node that is not known to
-    /// have ended.
+    /// A follower cannot see other nodes' quorum traffic. It therefore assumes that every node is in contact with the
+    /// leader, unless that node's process is known to have ended.
     /// </remarks>
     public void DownUnreachable(QuorumStatus status)
     {
@@ -70,7 +74,7 @@ internal sealed class AbsentBrokers(
             hasQuorumContact: broker => _terminatedMembers.All(ended => ended.Address != NodeAddress.Of(broker)));
     }
 
-    /// <summary>Only the time during which this node may down others counts toward downing them.</summary>
+    /// <summary>Resets all downing timeouts. They run only while this node is allowed to down other nodes.</summary>
     public void ForgetUnreachable() => _unreachableSince.Clear();
 
     public void ForgetReachable(Presence presence)
@@ -116,7 +120,8 @@ internal sealed class AbsentBrokers(
         var seenAddresses = new HashSet<Address>();
         foreach (var broker in node.Metadata.Current.Brokers.Values.OrderByDescending(broker => broker.Epoch))
         {
-            // An emptied node may have returned to its address with another id.
+            // A node whose disk was wiped may have registered at the same address with a new id. The loop visits the
+            // newest registration first, so any later one with that address has been replaced.
             var isReplaced = false;
             if (NodeAddress.Of(broker) is { } address)
             {
@@ -182,7 +187,7 @@ internal sealed class AbsentBrokers(
 
             var address = member.Address;
             var mayServe = FindOtherBrokersAt(address).Any(broker => !broker.Fenced && hasQuorumContact(broker));
-            // The session timeout has already passed when a node becomes unreachable.
+            // No session timeout is added here: it has already passed by the time Akka reports a node as unreachable.
             var timeout = _timeouts.ForResponse(mayServe ? DownWithQuorumContactAfter : DownAfter);
             if (node.Time.GetElapsedTime(since) > timeout)
             {

@@ -24,8 +24,8 @@ internal sealed record BootstrapFile(Guid DirectoryId, string ClusterId, int Nod
 {
     public const string FileName = "milena-founding";
 
-    /// <summary>Null where there is none.</summary>
-    /// <exception cref="InvalidDataException">It is there and cannot be read.</exception>
+    /// <summary>Reads the file, or returns null if it does not exist.</summary>
+    /// <exception cref="InvalidDataException">The file exists but is damaged.</exception>
     public static BootstrapFile? TryRead(IDisk disk, string directory)
     {
         var path = Path.Combine(directory, FileName);

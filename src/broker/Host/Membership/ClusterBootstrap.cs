@@ -10,8 +10,8 @@ using Milena.Storage;
 
 namespace Milena.Host.Membership;
 
-/// <summary>What a node knows of its cluster before its metadata log tells it more.</summary>
-/// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> only while a node that joins waits for one.</param>
+/// <summary>The identity of a node and its cluster, as known before the metadata log is available.</summary>
+/// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> only while a joining node waits for its id.</param>
 /// <param name="FirstVoters">
 /// The voters until the metadata log lists them. Equal on all initial voters; empty on a node that joins later.
 /// </param>
@@ -20,7 +20,8 @@ public sealed record ClusterIdentity(
     string ClusterId, int NodeId, Guid DirectoryId, VoterSet FirstVoters, ImmutableArray<QuorumPeer> Bootstrap);
 
 /// <summary>
-/// Akka ends its system when a TLS handshake that it has begun fails, also if the connection has only been cut.
+/// Thrown when Akka terminates the actor system during bootstrap. Akka does so whenever an outgoing TLS handshake
+/// fails, even if the cause is only a dropped connection.
 /// </summary>
 internal sealed class ActorSystemEndedException() : Exception("Akka has ended its actor system.");
 
@@ -29,11 +30,11 @@ internal sealed class ActorSystemEndedException() : Exception("Akka has ended it
 /// or one that it bootstraps with other nodes.
 /// </summary>
 /// <remarks>
-/// The directory's contents win over <c>--join</c>. An empty node that is listed waits until all listed nodes respond.
-/// If one of them belongs to a cluster, the node joins it; if all are empty, they bootstrap a cluster, and each
-/// computes the same voters and the same id. A node that is not listed only joins. Initial voters persist the agreement
-/// before they act on it, so each may crash at any point. A node without an id gets one with that agreement, or from
-/// the controller of the cluster that it joins.
+/// An identity stored in the directory takes precedence over <c>--join</c>. A seed node (one listed in <c>--join</c>)
+/// without data contacts the other seeds. If any seed belongs to a cluster, the node joins that cluster. If all seeds
+/// respond and have no data, they bootstrap a cluster, and each computes the same voters and cluster id. A node that is
+/// not a seed can only join. Initial voters persist the result before they act on it, so a crash at any point is safe.
+/// A node without an id gets one during the bootstrap, or from the controller of the cluster that it joins.
 /// </remarks>
 /// <param name="directory">The directory of the metadata log.</param>
 /// <param name="knownClusterId">
@@ -49,6 +50,8 @@ internal sealed class ClusterBootstrap(
     TimeProvider time,
     ILogger logger)
 {
+    private const int UnknownPeerId = -1;
+
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
 
@@ -142,7 +145,7 @@ internal sealed class ClusterBootstrap(
     private Guid CreateAndPersistDirectoryId()
     {
         var id = Uuid.New(Random.Shared);
-        new BootstrapFile(id, "", NodeIdDecision.NoId, VoterSet.Empty).Write(disk, directory);
+        new BootstrapFile(id, ClusterId: "", NodeIdDecision.NoId, VoterSet.Empty).Write(disk, directory);
         return id;
     }
 
@@ -219,7 +222,8 @@ internal sealed class ClusterBootstrap(
     }
 
     /// <summary>
-    /// Asks all members at once, since some may be cut off from the controller. Those that get an id get the same one.
+    /// Requests a node id through all members in parallel, because some may be cut off from the controller. All
+    /// successful requests return the same id.
     /// </summary>
     private async Task<int> RequestNodeIdAsync(List<HostPort> members, Guid directoryId)
     {
@@ -262,7 +266,7 @@ internal sealed class ClusterBootstrap(
     private ClusterIdentity CreateJoiningIdentity(string clusterId, Guid directoryId, List<HandshakeResponse> peers)
     {
         ImmutableArray<QuorumPeer> quorumPeers =
-            [.. peers.Select(peer => new QuorumPeer(-1, peer.Quorum.Host, peer.Quorum.Port))];
+            [.. peers.Select(peer => new QuorumPeer(UnknownPeerId, peer.Quorum.Host, peer.Quorum.Port))];
 
         // Another node may have completed the bootstrap first, with this node as an initial voter.
         foreach (var peer in peers)
@@ -309,8 +313,8 @@ internal sealed class ClusterBootstrap(
     }
 
     /// <summary>
-    /// Nodes with different lists would bootstrap different clusters. Among different feature levels, the first
-    /// election would choose.
+    /// Fails if the seeds disagree. With different seed lists they would bootstrap different clusters. With different
+    /// feature levels, the result would depend on which node wins the first election.
     /// </summary>
     private void RequireSameTerms(List<HandshakeResponse> initialVoters)
     {
@@ -331,7 +335,7 @@ internal sealed class ClusterBootstrap(
         }
     }
 
-    /// <summary>The identity of a sole initial voter, whose id is 1 unless it has another.</summary>
+    /// <summary>Creates the identity of a cluster's only initial voter. The node id defaults to 1.</summary>
     private ClusterIdentity CreateSoleVoterIdentity(
         string clusterId, Guid directoryId, ImmutableArray<QuorumPeer> bootstrap)
     {
@@ -347,5 +351,5 @@ internal sealed class ClusterBootstrap(
     /// <summary>By convention the quorum listens one port above the cluster.</summary>
     private ImmutableArray<QuorumPeer> GetSeedQuorumPeers() =>
         [.. configuration.Join.Where(seed => seed != configuration.ClusterListen)
-            .Select(seed => new QuorumPeer(-1, seed.Host, (ushort)(seed.Port + 1)))];
+            .Select(seed => new QuorumPeer(UnknownPeerId, seed.Host, (ushort)(seed.Port + 1)))];
 }

@@ -14,7 +14,7 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Each further pause is twice as long.</summary>
+    /// <summary>The pause after the first probe. It doubles after each further probe.</summary>
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(8);
 
     /// <summary>
@@ -24,7 +24,7 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
     private const int MaxProbes = 7;
 
     /// <summary>
-    /// How long an entry is valid. By then heartbeats have confirmed it, or the process is alive after all.
+    /// How long an entry is valid. By then, either missing heartbeats have confirmed the failure or the broker is alive.
     /// </summary>
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(5);
 

@@ -18,8 +18,8 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     private static readonly TimeSpan SplitBeforeRejoin = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Much longer than an overloaded leader leaves Akka requests without a response while it still serves quorum
-    /// fetches.
+    /// An overloaded leader may serve quorum fetches while it leaves Akka requests unanswered. This timeout is much
+    /// longer than such a phase.
     /// </summary>
     private static readonly TimeSpan SilenceBeforeRejoin = TimeSpan.FromSeconds(10);
 
@@ -42,8 +42,8 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
 
     private void CheckMembershipDenied(HandshakeResponse? response)
     {
-        // The leader no longer counts this node as a member. Its silence, as after quarantining this actor system,
-        // means the same while quorum traffic reports that this broker is fenced.
+        // A denial is a response in which the leader does not list this node as a member. A missing response counts
+        // too if the metadata shows this broker as fenced, because the leader may have quarantined this actor system.
         var isDenied = response is null ? IsFenced : response is { IsMember: true, KnowsAsker: false };
         _denials = isDenied ? _denials + 1 : 0;
         if (_denials >= DenialsBeforeRejoin)
@@ -91,7 +91,7 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
         }
     }
 
-    /// <summary>Called after any other handshake: only consecutive handshakes with the leader count.</summary>
+    /// <summary>Called after a handshake with any other node. Only consecutive leader handshakes count.</summary>
     public void Reset()
     {
         _denials = 0;
@@ -100,8 +100,8 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     }
 
     /// <summary>
-    /// Restarts this node if most others have downed it while it was away. It must not lead them: as the quorum's
-    /// leader, it would find them all unreachable and down them in turn.
+    /// Restarts this node if a majority of the other nodes has downed it. Otherwise this node could become the quorum's
+    /// leader, find all those nodes unreachable, and down them in turn.
     /// </summary>
     public void OnQuarantined(Address by)
     {
@@ -113,8 +113,8 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     }
 
     /// <summary>
-    /// One quarantine is enough for a fenced broker that does not lead: it serves nothing that a restart would
-    /// interrupt.
+    /// Restarts a fenced follower as soon as any active broker has quarantined it. No majority is needed, because a
+    /// fenced broker serves nothing that a restart would interrupt.
     /// </summary>
     public void CheckQuarantine(QuorumStatus status)
     {

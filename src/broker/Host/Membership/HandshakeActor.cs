@@ -4,10 +4,10 @@ using Milena.Metadata.Controller;
 
 namespace Milena.Host.Membership;
 
-/// <summary>Serves other nodes' requests for this node's identity, and for an id of their own.</summary>
+/// <summary>Responds to other nodes that request this node's identity, or the allocation of a node id.</summary>
 public sealed class HandshakeActor : ReceiveActor
 {
-    /// <summary>Its name below <c>/user</c>. Nodes of every version address it by this name.</summary>
+    /// <summary>The actor's name under <c>/user</c>. It must not change, because all versions rely on it.</summary>
     public const string Name = "greeter";
 
     public HandshakeActor(LocalNodeIdentity self)
@@ -19,14 +19,14 @@ public sealed class HandshakeActor : ReceiveActor
 
     public static Props Props(LocalNodeIdentity self) => Akka.Actor.Props.Create(() => new HandshakeActor(self));
 
-    /// <summary>Asks the node at an address; null if no Milena node responds in time.</summary>
+    /// <summary>Sends a handshake to an address. Returns null if no Milena node responds in time.</summary>
     public static Task<HandshakeResponse?> RequestAsync(ActorSystem system, Address address, TimeSpan timeout) =>
         RequestAsync<HandshakeResponse>(
             system, address, new HandshakeRequest(Cluster.Get(system).SelfAddress.ToString()), timeout);
 
     /// <summary>
-    /// Asks the node at an address for a node id from its cluster; <see cref="NodeIdDecision.NoId"/> if it has none
-    /// now.
+    /// Requests a node id through the cluster member at an address. Returns <see cref="NodeIdDecision.NoId"/> if no id
+    /// could be allocated.
     /// </summary>
     public static async Task<int> RequestIdAsync(ActorSystem system, Address address, Guid directoryId)
     {

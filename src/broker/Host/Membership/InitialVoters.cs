@@ -7,13 +7,13 @@ using Milena.Model;
 namespace Milena.Host.Membership;
 
 /// <summary>
-/// What each initial voter of a cluster computes from the responses of all initial voters, with the same result. No
-/// I/O.
+/// Computes the voter set and the id of a new cluster from the handshakes of all initial voters. The functions are
+/// deterministic, so every voter gets the same result.
 /// </summary>
 internal static class InitialVoters
 {
     /// <summary>
-    /// Initial voters without an id get the lowest free ones from 1 on, in the order of their addresses.
+    /// Builds the voter set. Nodes without an id get the lowest unused ids, starting at 1, in address order.
     /// </summary>
     public static VoterSet ComputeVoterSet(IReadOnlyList<HandshakeResponse> initialVoters)
     {
@@ -42,8 +42,8 @@ internal static class InitialVoters
     /// Derives the cluster id from the voters. Other clusters differ because directory ids are random.
     /// </summary>
     /// <remarks>
-    /// Kafka's tools take an id that starts with a dash for an option. Earlier versions keep such an id, so it is
-    /// avoided only if no voter runs one of those versions.
+    /// Kafka's tools mistake an id that starts with a dash for an option, so such an id is hashed again. Earlier
+    /// versions skip this step and all voters must agree, so it applies only if no voter runs an earlier version.
     /// </remarks>
     public static string DeriveClusterId(IReadOnlyList<HandshakeResponse> initialVoters)
     {

@@ -12,7 +12,7 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
     /// <summary>How long the controller may take to give another node an id.</summary>
     public static readonly TimeSpan IdTimeout = TimeSpan.FromSeconds(3);
 
-    private volatile Membership _membership = new(nodeId, "", Guid.Empty, VoterSet.Empty, "");
+    private volatile Membership _membership = new(nodeId, ClusterId: "", Guid.Empty, VoterSet.Empty, Join: "");
     private volatile Func<QuorumStatus>? _status;
     private volatile Func<bool>? _wouldVote;
     private volatile ControllerClient? _controller;
@@ -21,14 +21,16 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
 
     public QuorumEndpoint Quorum { get; } = quorum;
 
-    /// <summary>This node's metadata log lies in a directory of this id, and it belongs to no cluster yet.</summary>
+    /// <summary>Records that this node has a metadata directory, but belongs to no cluster yet.</summary>
     /// <param name="join">As <see cref="HandshakeResponse.Join"/>.</param>
     public void IsEmpty(Guid directoryId, string join) =>
         _membership = _membership with { DirectoryId = directoryId, Join = join };
 
+    /// <summary>Records the cluster that this node belongs to.</summary>
     public void BelongsTo(string clusterId, Guid directoryId, VoterSet firstVoters, int id) =>
-        _membership = new Membership(id, clusterId, directoryId, firstVoters, "");
+        _membership = new Membership(id, clusterId, directoryId, firstVoters, Join: "");
 
+    /// <summary>Supplies the quorum's status and the controller, once they are available.</summary>
     /// <param name="wouldVote">Whether the quorum's leader may make this node a voter automatically.</param>
     public void Knows(Func<QuorumStatus> status, Func<bool> wouldVote, ControllerClient controller)
     {
@@ -37,7 +39,7 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
         _controller = controller;
     }
 
-    /// <summary>Asks this node's controller for the id of another node.</summary>
+    /// <summary>Asks the controller to allocate an id for another node.</summary>
     public async Task<NodeIdResponse> AllocateIdAsync(Guid directoryId)
     {
         if (_controller is not { } controller)
@@ -56,7 +58,7 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
         }
         catch (Exception e) when (ControllerClient.IsNoResponse(e))
         {
-            // The other node logs that it waits, and asks again.
+            // No logging is needed here: the requesting node logs that it is waiting, and retries.
             return new NodeIdResponse(NodeIdDecision.NoId);
         }
     }

@@ -13,13 +13,13 @@ using Milena.Settings;
 namespace Milena.Host.Membership;
 
 /// <summary>
-/// Keeps this node in the Akka cluster of the quorum's leader, and tells the link where the controller is. On the
-/// leader's node, it asks to fence absent brokers, and later downs their nodes.
+/// Keeps this node in the Akka cluster of the quorum's leader, and gives <see cref="ControllerLink"/> the controller's
+/// address. On the leader, it also has absent brokers fenced, and later downs their nodes.
 /// </summary>
 /// <remarks>
-/// The quorum elects the leader, and only the leader's Akka cluster counts. The leader forms it if there is none, and a
-/// node that finds itself outside of it restarts its actor system. So neither seed nodes nor a single node's view
-/// decide anything.
+/// The metadata quorum elects the leader, and the leader's Akka cluster is the authoritative one. The leader forms an
+/// Akka cluster if none exists, and a node outside of that cluster restarts its actor system. Membership therefore
+/// depends neither on Akka seed nodes nor on a single node's view.
 /// </remarks>
 public sealed class MembershipActor : ReceiveActor, IWithTimers
 {
@@ -51,8 +51,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// Follows from the quorum's leader and from Akka's members. It is not stored, because either may change at any
-    /// time.
+    /// The state is derived from the quorum's leader and Akka's member list on every use, because either may change at
+    /// any time.
     /// </summary>
     private enum State
     {
@@ -215,8 +215,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
         else if (state == State.Following && status.HasLeaderContact && !_peers.ContainsKey(leader!))
         {
-            // A busy leader that has missed a handshake may still wait to join. If each miss started the time again, it
-            // might wait forever.
+            // The leader missed the last handshake, but may only be busy and still waiting to join. Keep the downing
+            // timeouts running: if every miss reset them, the leader might never be admitted.
             _absentBrokers.ForgetReachable(Presence.SeenFrom(Context.System, status));
         }
         else
@@ -227,8 +227,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     /// <summary>Whether the quorum's leader has restarted, and is in no Akka cluster yet.</summary>
     /// <remarks>
-    /// Akka admits it only after removing its previous incarnation, and removes nothing while another member is
-    /// unreachable. The leader cannot down that member from outside, so its followers do.
+    /// Akka admits the leader only after removing its previous incarnation, and removes nothing while another member is
+    /// unreachable. The leader cannot down that member from outside the Akka cluster, so the followers do it.
     /// </remarks>
     private bool IsLeaderWaitingToJoin(Address leader, QuorumStatus status) =>
         status.HasLeaderContact && _peers.GetValueOrDefault(leader) is { IsMember: false };
@@ -238,8 +238,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     /// </summary>
     private void FormOrJoinCluster()
     {
-        // Decide only when all asked nodes have responded or timed out. The timeout for a dead node is longer than the
-        // interval between the rounds.
+        // Decide only after every handshake has completed or timed out. Waiting for HandshakeInterval would not be
+        // enough, because the handshake with a dead node takes longer to time out.
         if (_hasContactedAll && _pendingHandshakes.Count == 0)
         {
             var existingMember = _peers.FirstOrDefault(peer => peer.Value.IsMember).Key;
@@ -253,8 +253,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private void MonitorBrokers(QuorumStatus status)
     {
         _absentBrokers.Check(status);
-        // A node that leads alone may have another cluster's data, and the first responses that would show it may have
-        // come too late.
+        // A node that is the only broker may have been started with another cluster's data. Keep sending handshakes
+        // to detect this, because the other nodes may not have responded to the first ones in time.
         if (_node.Metadata.Current.Brokers.Count <= 1)
         {
             HandshakeWithAll();
@@ -305,7 +305,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private void StartHandshake(Address address)
     {
         _pendingHandshakes.Add(address);
-        HandshakeAsync(Context.System, address).PipeOrLog(Self, _logger, otherwise: new HandshakeEnded(address, null));
+        HandshakeAsync(Context.System, address)
+            .PipeOrLog(Self, _logger, otherwise: new HandshakeEnded(address, Response: null));
     }
 
     private async Task<HandshakeEnded> HandshakeAsync(ActorSystem system, Address address) =>

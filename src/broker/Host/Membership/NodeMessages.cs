@@ -7,18 +7,18 @@ using Milena.Protocol;
 namespace Milena.Host.Membership;
 
 /// <summary>
-/// Asks another node for its identity: before the asker belongs to a cluster, and while it looks for the quorum's
+/// Requests another node's identity. A node sends it before joining a cluster, and while looking for the quorum's
 /// leader.
 /// </summary>
-/// <param name="Asker">The asker's own address.</param>
+/// <param name="Asker">The Akka address of the sender.</param>
 public sealed record HandshakeRequest(string Asker);
 
 /// <summary>The response to <see cref="HandshakeRequest"/>.</summary>
 /// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> while the node waits for its cluster to give it one.</param>
-/// <param name="ClusterId">Empty while the node belongs to none.</param>
-/// <param name="Quorum">Where its replica of the metadata log is reached.</param>
-/// <param name="IsMember">Whether it is in an Akka cluster.</param>
-/// <param name="KnowsAsker">Whether the asker is a member of that Akka cluster.</param>
+/// <param name="ClusterId">Empty while the node belongs to no cluster.</param>
+/// <param name="Quorum">The node's endpoint for the metadata quorum.</param>
+/// <param name="IsMember">Whether the node is in an Akka cluster.</param>
+/// <param name="KnowsAsker">Whether the sender of the request is a member of that Akka cluster.</param>
 /// <param name="LeaderId">The quorum's leader as far as the node knows; -1 if unknown.</param>
 /// <param name="FirstVoters">
 /// The initial voters of the cluster; empty if the node does not know them or was not one of them.
@@ -29,7 +29,7 @@ public sealed record HandshakeRequest(string Asker);
 /// </param>
 /// <param name="WouldVote">Whether the quorum's leader may make the node a voter automatically.</param>
 /// <param name="GivesIds">
-/// Whether its version knows nodes without an id, and derives cluster ids that do not start with a dash.
+/// Whether the node's version supports automatic node ids. Such versions also avoid cluster ids that start with a dash.
 /// </param>
 public sealed record HandshakeResponse(
     int NodeId,
@@ -48,7 +48,7 @@ public sealed record HandshakeResponse(
 /// Asks a node of a cluster to get a node id from its controller. Only for nodes with
 /// <see cref="HandshakeResponse.GivesIds"/>.
 /// </summary>
-/// <param name="DirectoryId">That of the asker's metadata log.</param>
+/// <param name="DirectoryId">The id of the sender's metadata directory.</param>
 public sealed record NodeIdRequest(Guid DirectoryId);
 
 /// <summary>The response to <see cref="NodeIdRequest"/>.</summary>
@@ -134,8 +134,8 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
     private static void WriteHandshakeResponse(ref ProtocolWriter writer, HandshakeResponse response)
     {
         writer.WriteInt32(response.NodeId);
-        // An earlier version would make -1 the id of a voter, but it ignores a node with an empty directory id. So a
-        // node without an id sends an empty one here, and its real one at the end.
+        // An earlier version would accept NoId (-1) as a voter's id, but ignores a node with an empty directory id. A
+        // node without an id therefore writes an empty directory id here, and appends the real one to the message.
         writer.WriteUuid(response.NodeId == NodeIdDecision.NoId ? Guid.Empty : response.DirectoryId);
         writer.WriteString(compact: false, nullable: false, response.ClusterId);
         writer.WriteString(compact: false, nullable: false, response.Quorum.Host);

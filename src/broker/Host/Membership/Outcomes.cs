@@ -3,7 +3,7 @@ using Akka.Event;
 
 namespace Milena.Host.Membership;
 
-/// <summary>For actors that start no second task of a kind until they have received the result of the first.</summary>
+/// <summary>Pipes task results to actors that must get a result, even on failure, to start their next task.</summary>
 internal static class Outcomes
 {
     /// <summary>

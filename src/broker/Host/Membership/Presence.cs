@@ -35,7 +35,7 @@ internal static class NodeAddress
         return new Address(protocol, SystemName, host, port);
     }
 
-    /// <summary>Null for a broker that registered none.</summary>
+    /// <summary>Returns a broker's Akka address; null if the broker registered no cluster listener.</summary>
     public static Address? Of(BrokerRegistration broker)
     {
         if (broker.EndPoint(BrokerEndPoint.ClusterListener) is not { } endPoint)
@@ -54,8 +54,8 @@ internal static class NodeAddress
 /// <remarks>
 /// Gossip about unreachable members counts only for members that this node does not monitor itself. When the link
 /// between two nodes is cut, each reports the other as unreachable, and a leader that reaches both must keep both.
-/// Heartbeats alone prove that a node is present. Its absence must be confirmed by the quorum's channel, or the fault
-/// may lie in the heartbeat channel.
+/// Heartbeats are enough to prove that a node is present. A node counts as absent only if its quorum traffic has stopped
+/// too, because the fault may be limited to the heartbeat connection.
 /// </remarks>
 internal sealed class Presence
 {
@@ -90,7 +90,7 @@ internal sealed class Presence
 
     public static Presence SeenFrom(ActorSystem system, QuorumStatus quorum) => new(Cluster.Get(system), quorum);
 
-    /// <summary>Whether the process of that registration is reached.</summary>
+    /// <summary>Whether the broker's registered Akka address is reachable.</summary>
     public bool IsReachable(BrokerRegistration broker) =>
         NodeAddress.Of(broker) is { } address && _reached.Contains(address);
 
@@ -100,7 +100,7 @@ internal sealed class Presence
     /// </summary>
     /// <param name="quorumSilence">How long the broker may have sent no quorum request.</param>
     /// <param name="isReplaced">
-    /// Whether another broker has registered its address since. Heartbeats from there then prove nothing.
+    /// Whether a newer broker has registered the same address. Heartbeats from that address are then ignored.
     /// </param>
     public bool IsAbsent(BrokerRegistration broker, TimeSpan quorumSilence, bool isReplaced = false)
     {

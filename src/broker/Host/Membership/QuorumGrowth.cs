@@ -42,8 +42,8 @@ internal static class QuorumGrowth
     }
 
     /// <summary>
-    /// The caught-up observers whose node is a voter with a directory that it no longer has. Empty unless a majority of
-    /// the voters is present without them.
+    /// Finds caught-up observers whose node is still listed as a voter under an old directory id, as after a disk
+    /// replacement. Returns none unless the other voters form a caught-up majority.
     /// </summary>
     public static IReadOnlyList<ReplicaKey> FindReplacements(QuorumStatus status)
     {
@@ -65,9 +65,9 @@ internal static class QuorumGrowth
         ];
     }
 
-    /// <param name="observers">As <see cref="FindEligibleObservers"/> says.</param>
-    /// <param name="responses">The nodes' responses about themselves.</param>
-    /// <returns>The next voter; null where those that would vote are not enough to make three.</returns>
+    /// <param name="observers">The result of <see cref="FindEligibleObservers"/>.</param>
+    /// <param name="responses">The handshake responses of the candidates.</param>
+    /// <returns>The next voter; null if too few candidates are willing to reach three voters.</returns>
     public static HandshakeResponse? ChooseNextVoter(
         QuorumStatus status,
         IReadOnlyCollection<ReplicaKey> observers,
@@ -142,14 +142,14 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         ReplicatedMetadataLog quorum,
         MetadataStore metadata,
         string clusterId,
-        VoterEligibility own,
+        VoterEligibility eligibility,
         TimeSpan requestTimeout)
     {
         _quorum = quorum;
         _metadata = metadata;
         _clusterId = clusterId;
         _requestTimeout = requestTimeout;
-        Receive<Check>(_ => CheckVoters(own));
+        Receive<Check>(_ => CheckVoters(eligibility));
         Receive<Responded>(OnCandidatesResponded);
         Receive<Removed>(OnVoterRemoved);
         Receive<Added>(OnVoterAdded);
@@ -161,9 +161,9 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         ReplicatedMetadataLog quorum,
         MetadataStore metadata,
         string clusterId,
-        VoterEligibility own,
+        VoterEligibility eligibility,
         TimeSpan requestTimeout) =>
-        Akka.Actor.Props.Create(() => new QuorumGrowthActor(quorum, metadata, clusterId, own, requestTimeout));
+        Akka.Actor.Props.Create(() => new QuorumGrowthActor(quorum, metadata, clusterId, eligibility, requestTimeout));
 
     protected override void PreStart()
     {
@@ -229,8 +229,8 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         {
             _isBusy = true;
             var old = status.Voters.Find(replacement.NodeId)!.Key;
-            RemoveVoterAsync(old, replacement)
-                .PipeOrLog(Self, _logger, otherwise: new Removed(old, replacement, ErrorCode.UnknownServerError, null));
+            var failure = new Removed(old, replacement, ErrorCode.UnknownServerError, Message: null);
+            RemoveVoterAsync(old, replacement).PipeOrLog(Self, _logger, otherwise: failure);
         }
         else if (QuorumGrowth.ChooseNextVoter(
             status, responded.Observers, _clusterId, responded.Responses.OfType<HandshakeResponse>()) is { } newcomer)
@@ -267,7 +267,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
                 "Node {0} has a new directory: its old one, {1}, no longer votes on the metadata",
                 removed.Old.Id,
                 Uuid.ToText(removed.Old.DirectoryId));
-            // Add it at once, whatever the number of voters: the node replaces its own old directory.
+            // Add the node again regardless of the voter count, because it only takes the place of its old directory.
             StartAddingVoter(removed.Newcomer);
         }
         else
@@ -283,7 +283,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
 
     private void StartAddingVoter(HandshakeResponse newcomer) =>
         AddVoterAsync(newcomer)
-            .PipeOrLog(Self, _logger, otherwise: new Added(newcomer, ErrorCode.UnknownServerError, null));
+            .PipeOrLog(Self, _logger, otherwise: new Added(newcomer, ErrorCode.UnknownServerError, Message: null));
 
     private async Task<Added> AddVoterAsync(HandshakeResponse newcomer)
     {
