@@ -25,9 +25,9 @@ public sealed class MilenaNode : IAsyncDisposable
     private readonly ServiceList _services;
     private bool _hasStarted;
 
-    /// <param name="createOwn">Creates the host's own services, once the modules have added their parts.</param>
+    /// <param name="createHostServices">Creates the host's own services, once the modules have added their parts.</param>
     private MilenaNode(
-        NodeContext context, NodeTerminator terminator, Func<NodeContext, IEnumerable<INodeService>> createOwn)
+        NodeContext context, NodeTerminator terminator, Func<NodeContext, IEnumerable<INodeService>> createHostServices)
     {
         Context = context;
         _terminator = terminator;
@@ -41,7 +41,7 @@ public sealed class MilenaNode : IAsyncDisposable
             module.AddTo(context);
         }
 
-        List<INodeService> hostServices = [.. createOwn(context)];
+        List<INodeService> hostServices = [.. createHostServices(context)];
         if (context.Configuration.HasMetrics)
         {
             var metricsService = context.Add(new MetricsService(context));
@@ -51,7 +51,7 @@ public sealed class MilenaNode : IAsyncDisposable
         _services = new ServiceList([.. hostServices, .. context.All<INodeService>()], context.Time, context.Log);
     }
 
-    /// <summary>Has the parts that the modules have added.</summary>
+    /// <summary>Gives access to the components that the modules have registered.</summary>
     public NodeContext Context { get; }
 
     /// <summary>Completes when this node has to end, with the reason.</summary>
@@ -75,7 +75,7 @@ public sealed class MilenaNode : IAsyncDisposable
 
     public ReplicaHost Replicas => Broker.Replicas;
 
-    /// <summary>Null where nothing reads them.</summary>
+    /// <summary>Null if neither the metrics endpoint nor the OpenTelemetry export is enabled.</summary>
     internal MetricsPage? Metrics { get; }
 
     /// <inheritdoc cref="LocalBroker.InProcess"/>
@@ -85,12 +85,12 @@ public sealed class MilenaNode : IAsyncDisposable
 
     /// <param name="stopping">Ends the wait for other nodes.</param>
     /// <returns>
-    /// The node, ready for clients; or one that ended by itself before it was, which <see cref="Ended"/> tells.
+    /// The node, ready for clients. If the node terminated itself during startup, <see cref="Ended"/> is complete.
     /// </returns>
     /// <exception cref="StartupException">
-    /// A port is taken, or the data directory cannot be used: one line that says what to do.
+    /// A port is in use, or the data directory cannot be used. The message tells the operator what to do.
     /// </exception>
-    /// <exception cref="OperationCanceledException">It was stopped before it was ready.</exception>
+    /// <exception cref="OperationCanceledException">The node was stopped before it was ready.</exception>
     public static Task<MilenaNode> StartAsync(
         NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, CancellationToken stopping) =>
         StartAsync(configuration, logs, time, time, NodeLinks.Direct, stopping);
@@ -132,7 +132,7 @@ public sealed class MilenaNode : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The node has no broker.</exception>
     public Task NextChange() => Task.WhenAny(Metadata.NextChange(), Broker.Coordinators.NextChange());
 
-    /// <summary>Where a module's port is served; null where it is not.</summary>
+    /// <summary>Returns the address of a module's port; null if the port is not served.</summary>
     public Uri? AddressOf(ServicePort port) => Context.EndpointOf(port.Key)?.Address;
 
     /// <summary>
@@ -153,8 +153,8 @@ public sealed class MilenaNode : IAsyncDisposable
     /// </summary>
     public async Task KillAsync()
     {
-        // Close the client connections first, but await that last: a request may be waiting for something that ends
-        // only with the other services.
+        // Start closing the client connections first, but await that last: a pending request may not complete until
+        // the other services have been killed.
         var closing = Context.Broker?.CloseAsync() ?? Task.CompletedTask;
         await _services.KillAsync();
         await closing;
@@ -162,7 +162,7 @@ public sealed class MilenaNode : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        // Only a broker that has served clients has leaders to give away.
+        // The log message mentions the handover of leaderships, which applies only to a broker that served clients.
         var wasServing = Context.Broker is { IsOpen: true };
         if (wasServing)
         {

@@ -14,7 +14,7 @@ public sealed record NodeExit(string Reason, bool StartAgain, bool IsMisconfigur
 }
 
 /// <summary>
-/// Ends a node from within: its parts report here why it cannot continue. The first reason counts. Thread-safe.
+/// Lets any component end the node by reporting why it cannot continue. Only the first reason is kept. Thread-safe.
 /// </summary>
 internal sealed class NodeTerminator
 {
@@ -26,14 +26,14 @@ internal sealed class NodeTerminator
 
     public bool HasEnded => _ended.Task.IsCompleted;
 
-    /// <summary>Cancelled with the first reason, for what waits while the node starts.</summary>
+    /// <summary>Cancelled when the node has to end, which aborts any waits during startup.</summary>
     public CancellationToken Token => _cancellation.Token;
 
-    /// <summary>The process has to end with a failure.</summary>
+    /// <summary>Ends the process with a failure.</summary>
     public void Fail(string reason) => SignalExit(new NodeExit(reason, StartAgain: false));
 
     /// <summary>
-    /// Like <see cref="Fail(string)"/>, unless the cause is a shortage: the node then starts again when that is over.
+    /// Like <see cref="Fail(string)"/>, but if a resource has run out, the node restarts once it is available again.
     /// </summary>
     public void Fail(string reason, Exception cause)
     {
@@ -50,7 +50,7 @@ internal sealed class NodeTerminator
         }
     }
 
-    /// <summary>The process has to end, and would end again until its configuration is changed.</summary>
+    /// <summary>Ends the process because of a configuration error, which a restart would not fix.</summary>
     public void Reject(string reason) => SignalExit(new NodeExit(reason, StartAgain: false, IsMisconfigured: true));
 
     /// <summary>The node must restart within its process, because the cluster has continued without it.</summary>

@@ -17,21 +17,22 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     public const int MaxSeriesOfClient = 2_000;
 
     /// <summary>
-    /// For the node's whole run, because OpenTelemetry keeps an instrument for each name, and takes a thousand in all.
+    /// The limit on distinct metric names over the node's lifetime. OpenTelemetry keeps an instrument for every name,
+    /// and supports only a thousand instruments in total.
     /// </summary>
     public const int MaxNames = 500;
 
     public const int MaxNameLength = 200;
     public const int MaxAttributes = 16;
 
-    /// <summary>The characters in the names and values of all labels of a series.</summary>
+    /// <summary>The limit on the combined length of all label names and values of a series.</summary>
     public const int MaxLabelsLength = 1024;
 
     private const string KafkaPrefix = "org.apache.kafka.";
     private const long LifetimeIntervals = 3;
 
     /// <summary>
-    /// Values stay for three intervals, and at least this long, so that the last push of a client that ends is read.
+    /// Values are kept for three push intervals, but at least this long, so that a client's final push is still scraped.
     /// </summary>
     private static readonly TimeSpan MinLifetime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(1);
@@ -39,7 +40,7 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Push> _pushes = [];
 
-    /// <summary>Whether each metric only grows. Its first push decides.</summary>
+    /// <summary>Whether each metric is a counter or a gauge, as determined by its first push.</summary>
     private readonly Dictionary<string, bool> _isCounterByName = [];
     private int _seriesCount;
     private long _droppedCount;
@@ -128,10 +129,10 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     }
 
     /// <returns>Null if the point has no number, was not requested, or exceeds a bound.</returns>
-    private static Series? TryCreateSeries(MetricsClient client, AskedMetrics asked, PushedPoint point)
+    private static Series? TryCreateSeries(MetricsClient client, AskedMetrics subscription, PushedPoint point)
     {
         var hasValidName = point.Name.Length is > 0 and <= MaxNameLength;
-        if (point.Value is not { } value || !hasValidName || !asked.Has(point.Name))
+        if (point.Value is not { } value || !hasValidName || !subscription.Has(point.Name))
         {
             return null;
         }
@@ -160,7 +161,7 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
             }
 
             RemovePush(instanceId);
-            var kept = new List<Series>();
+            var accepted = new List<Series>();
             foreach (var series in pushed.Take(MaxSeries - _seriesCount))
             {
                 if (_isCounterByName.Count < MaxNames)
@@ -170,15 +171,15 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
 
                 if (_isCounterByName.TryGetValue(series.Name, out var isCounter))
                 {
-                    kept.Add(series with { IsCounter = isCounter });
+                    accepted.Add(series with { IsCounter = isCounter });
                 }
             }
 
-            _seriesCount += kept.Count;
-            _droppedCount += pointCount - kept.Count;
-            if (kept.Count > 0)
+            _seriesCount += accepted.Count;
+            _droppedCount += pointCount - accepted.Count;
+            if (accepted.Count > 0)
             {
-                _pushes[instanceId] = new Push(kept, time.GetTimestamp(), lifetime);
+                _pushes[instanceId] = new Push(accepted, time.GetTimestamp(), lifetime);
             }
         }
     }
@@ -202,7 +203,7 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     }
 
     /// <returns>
-    /// Null if they are beyond a bound. What the broker knows of the client wins over attributes of the same name.
+    /// Null if the labels exceed a limit. The broker's own client labels override pushed attributes of the same name.
     /// </returns>
     private static (string Name, string Value)[]? BuildLabels(MetricsClient client, PushedPoint point)
     {

@@ -8,6 +8,6 @@ public interface IMetricsSource
     /// <summary>Collects values that take time, such as those from other brokers. May be cancelled.</summary>
     Task RefreshAsync(CancellationToken cancellation) => Task.CompletedTask;
 
-    /// <summary>Writes what is known now, quickly.</summary>
+    /// <summary>Writes the current values. Slow work belongs in <see cref="RefreshAsync"/>.</summary>
     void Write(MetricsText text);
 }

@@ -4,15 +4,15 @@ namespace Milena.Host.Metrics;
 
 /// <summary>The metrics that Kafka dashboards show as the idle time of network threads and request threads.</summary>
 /// <remarks>
-/// A node has one thread per core for sockets and requests, and adds more while they block. Its limit is therefore the
-/// cores, and both metrics are the share of the cores' time that this process has left unused.
+/// A node has one thread per core for sockets and requests, and adds threads when they block. Its capacity is thus
+/// limited by CPU, not by threads, so both metrics report the fraction of CPU time that this process left unused.
 /// </remarks>
 internal sealed class IdleMetrics : IMetricsSource
 {
     private const string Help =
         "From 0 to 1: the share of its cores' time that this process has not used in about the last minute.";
 
-    /// <summary>The share covers one to two such windows, provided that it is read at least once per window.</summary>
+    /// <summary>The idle time is averaged over one to two windows, if it is read at least once per window.</summary>
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(30);
 
     private readonly TimeProvider _time;

@@ -29,7 +29,7 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
                 {
                     if (instrument.IsObservable)
                     {
-                        // The page names it even while it has no values, like the node's own metrics.
+                        // List the instrument even before it has values, like the node's own metrics.
                         GetOrCreateSeries(instrument);
                     }
                 }

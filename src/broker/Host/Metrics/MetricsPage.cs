@@ -2,7 +2,7 @@ using Milena.Metrics;
 
 namespace Milena.Host.Metrics;
 
-/// <summary>All metrics of a node, each time that they are asked for.</summary>
+/// <summary>Collects all metrics of a node on demand.</summary>
 public sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
 {
     /// <summary>
@@ -11,10 +11,10 @@ public sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
     /// </summary>
     public const int MaxPartitions = 20_000;
 
-    /// <summary>Shorter than the ten seconds after which Prometheus gives up.</summary>
+    /// <summary>Shorter than Prometheus' default scrape timeout of ten seconds.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <returns>Prometheus' text format. What could not be found out in time is left out.</returns>
+    /// <returns>The metrics in Prometheus' text format, without those that were not collected in time.</returns>
     public async Task<ReadOnlyMemory<byte>> WriteAsync(CancellationToken cancellation)
     {
         var text = new MetricsText();

@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Host.Metrics;
 
-/// <summary>The process, by the names that Prometheus' own clients use.</summary>
+/// <summary>Process and runtime metrics, named as in Prometheus' own client libraries.</summary>
 internal sealed class ProcessMetrics : IMetricsSource
 {
     public void Write(MetricsText text)

@@ -3,17 +3,17 @@ using Google.Protobuf;
 namespace Milena.Host.Metrics;
 
 /// <summary>One value that a client has pushed.</summary>
-/// <param name="Rises">Whether it is a total that only grows.</param>
+/// <param name="Rises">Whether the metric is a monotonic counter.</param>
 /// <param name="Value">Null for a metric that is neither a gauge nor a sum, and for a point without a number.</param>
 /// <param name="Attributes">
-/// Those of the point, then those of its resource. They are decoded while they are enumerated.
+/// The attributes of the point, followed by those of its resource. They are decoded lazily, during enumeration.
 /// </param>
 internal readonly record struct PushedPoint(
     string Name, bool Rises, double? Value, IEnumerable<(string Name, string Value)> Attributes);
 
 /// <summary>Reads the gauges and sums of OpenTelemetry's <c>MetricsData</c>.</summary>
 /// <remarks>
-/// OpenTelemetry's library only writes this format. The numbers of the fields are those of
+/// The format is parsed by hand because OpenTelemetry's library can only write it. The field numbers come from
 /// <c>opentelemetry/proto/metrics/v1/metrics.proto</c>. Enumerating malformed bytes throws
 /// <see cref="InvalidProtocolBufferException"/>.
 /// </remarks>
@@ -139,7 +139,7 @@ internal static class PushedPoints
             switch (WireFormat.GetTagWireType(tag))
             {
                 case WireFormat.WireType.LengthDelimited:
-                    yield return new Field(number, input.ReadBytes(), 0);
+                    yield return new Field(number, input.ReadBytes(), Bits: 0);
                     break;
                 case WireFormat.WireType.Varint:
                     yield return new Field(number, ByteString.Empty, input.ReadUInt64());

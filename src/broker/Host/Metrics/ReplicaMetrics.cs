@@ -4,7 +4,7 @@ using Milena.Replication;
 
 namespace Milena.Host.Metrics;
 
-/// <summary>This broker's replicas and their logs.</summary>
+/// <summary>Metrics of this broker's replicas, their logs and their disks.</summary>
 internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadata, PartitionChanges changes)
     : IMetricsSource
 {

@@ -6,7 +6,7 @@ using Milena.Protocol;
 
 namespace Milena.Host.Metrics;
 
-/// <summary>Requests of clients and brokers, and their connections.</summary>
+/// <summary>Metrics of the requests from clients and brokers, and of their connections.</summary>
 internal sealed class RequestMetrics(KafkaPortsService ports) : IMetricsSource
 {
     private static readonly double[] Quantiles = [0.50, 0.75, 0.95, 0.98, 0.99, 0.999];

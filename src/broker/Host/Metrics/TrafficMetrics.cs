@@ -5,7 +5,7 @@ using Milena.Replication;
 namespace Milena.Host.Metrics;
 
 /// <summary>
-/// What clients write and read, by topic and in sum, by the names that Kafka's metrics have in Prometheus.
+/// Produce and fetch traffic, per topic and in total, under the names that Kafka's metrics have in Prometheus.
 /// </summary>
 internal sealed class TrafficMetrics(BrokerTraffic traffic, MetadataStore metadata) : IMetricsSource
 {
@@ -25,6 +25,7 @@ internal sealed class TrafficMetrics(BrokerTraffic traffic, MetadataStore metada
 
     public void Write(MetricsText text)
     {
+        // Drop the counters of deleted topics.
         traffic.Keep(metadata.Current.TopicsByName.ContainsKey);
         var topics = traffic.Topics.OrderBy(topic => topic.Key, StringComparer.Ordinal).ToList();
         foreach (var (name, help, getCount) in Counts)

@@ -12,14 +12,15 @@ public interface IClusterAccess
     string ClusterId { get; }
 
     /// <summary>
-    /// Unique in the cluster, and the same after a restart. It also makes the data directory this node's.
+    /// The node's id, unique in the cluster and stable across restarts. On a node without a broker, the first access
+    /// also locks the data directory.
     /// </summary>
     /// <exception cref="Configuration.StartupException">The data directory cannot be used.</exception>
     int NodeId { get; }
 
     ActorSystem System { get; }
 
-    /// <summary>Decides as the brokers do; null where only the brokers know their rules.</summary>
+    /// <summary>The authorizer that the brokers use; null if this node has no access to their ACLs.</summary>
     IAuthorizer? Authorizer { get; }
 
     /// <summary>
@@ -30,6 +31,6 @@ public interface IClusterAccess
     /// <summary>False only if the topic is known not to exist.</summary>
     bool MayHaveTopic(string name);
 
-    /// <summary>A transport for a user or a service, and the bootstrap address on it.</summary>
+    /// <summary>Returns the transport and bootstrap address for a client that acts as a user or a service.</summary>
     (ITransport Transport, string Address) Reach(Requester requester);
 }

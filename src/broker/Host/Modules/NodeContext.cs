@@ -9,7 +9,7 @@ using Milena.Security;
 
 namespace Milena.Host.Modules;
 
-/// <summary>What modules get from a node, and the parts that they give to it and to each other.</summary>
+/// <summary>Gives modules access to their node, and holds the components ("parts") that modules register.</summary>
 /// <remarks>
 /// Parts are found by their types. The host looks for <see cref="INodeService"/>, <see cref="IServiceEndpoint"/>,
 /// <see cref="IHealthCheck"/>, <see cref="INodeReports"/> and <see cref="Metrics.IMetricsSource"/>, and for the
@@ -59,7 +59,7 @@ public sealed class NodeContext
 
     internal IReadOnlyList<HttpPort> Ports => [.. _ports.Values];
 
-    /// <returns>The part.</returns>
+    /// <summary>Registers a part, and returns it.</summary>
     public T Add<T>(T part)
         where T : class
     {
@@ -88,7 +88,7 @@ public sealed class NodeContext
         All<IServiceEndpoint>().FirstOrDefault(endpoint => endpoint.Port.Key == port);
 
     /// <summary>A client with the rights of a service of this node.</summary>
-    /// <param name="service">The name of its principal, and its client id.</param>
+    /// <param name="service">The service's principal name, which is also used as the client id.</param>
     public MilenaClient CreateClient(string service, bool allowTopicCreation = false) =>
         CreateClient(RequesterOf(service), service, allowTopicCreation);
 
@@ -105,8 +105,8 @@ public sealed class NodeContext
         new() { ClientId = clientId, Logs = Logs, Memory = ServiceMemory.OfProcess };
 
     /// <summary>
-    /// No user can log in as a service. One that forwards the requests of clients without a login gets only what the
-    /// ACLs allow.
+    /// Returns the identity of a service. Users cannot log in with this identity. A service that forwards requests of
+    /// unauthenticated clients has only the permissions that the ACLs grant.
     /// </summary>
     public static Requester RequesterOf(string service) =>
         new(Principal.Service(service), IPAddress.Loopback.ToString());

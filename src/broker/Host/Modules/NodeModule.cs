@@ -6,20 +6,20 @@ namespace Milena.Host.Modules;
 /// What a layer above the broker adds to a node: settings, ports, services, health checks, metrics and commands.
 /// </summary>
 /// <remarks>
-/// A module has no state, so one instance serves every node of a process. Its members run in the order of the node's
-/// list of modules. They are asked at each start of the program, so they should load no large assembly before a service
-/// needs it.
+/// A module is stateless, so one instance serves every node of a process. Modules are called in the order in which the
+/// node lists them. Their members run on every program start, so they should not load a large assembly before a
+/// service needs it.
 /// </remarks>
 public abstract class NodeModule
 {
-    /// <summary>Each port brings a role, a setting, an option and a line of the help.</summary>
+    /// <summary>The module's ports. Each adds a role, a setting, a command-line option and a help line.</summary>
     public virtual IReadOnlyList<ServicePort> Ports => [];
 
-    /// <summary>Its other settings that begin with <c>milena.</c></summary>
+    /// <summary>The module's other setting keys, which begin with <c>milena.</c></summary>
     public virtual IReadOnlyList<string> Keys => [];
 
     /// <summary>
-    /// Names that other products use, each with the name under which <see cref="GivenSettings.Own"/> has the value.
+    /// Maps setting names of other products to the keys under which <see cref="GivenSettings.Own"/> stores the values.
     /// </summary>
     public virtual IEnumerable<(string Alias, string Key)> Aliases => [];
 
@@ -31,17 +31,17 @@ public abstract class NodeModule
     /// <param name="modules">All modules of the program, for commands that configure a node.</param>
     public virtual IEnumerable<ICommand> CreateCommands(IReadOnlyList<NodeModule> modules) => [];
 
-    /// <returns>What <see cref="NodeConfiguration.SettingsOf{T}"/> gives afterwards; null for nothing.</returns>
-    /// <exception cref="StartupException">A value does not fit.</exception>
+    /// <returns>The settings object for <see cref="NodeConfiguration.SettingsOf{T}"/>; null if there is none.</returns>
+    /// <exception cref="StartupException">A setting has an invalid value.</exception>
     public virtual object? ReadSettings(GivenSettings given) => null;
 
     /// <summary>
-    /// The topics with its essential state. The controller replicates them as it does the offsets of groups.
+    /// The topics that hold the module's essential state. The controller replicates them like the offsets topic.
     /// </summary>
     public virtual IEnumerable<string> StateTopics(NodeConfiguration configuration) => [];
 
     /// <summary>
-    /// Adds its parts to a node that has not started yet. This also happens where its ports are switched off.
+    /// Registers the module's components before the node starts. Called even if the module's ports are disabled.
     /// </summary>
     public virtual void AddTo(NodeContext node)
     {
@@ -52,7 +52,7 @@ public abstract class NodeModule
 /// The settings of another product. Their module checks them with <see cref="GivenSettings.CheckKeys"/>.
 /// </summary>
 /// <param name="Name">
-/// Keys that begin with it and a dot belong to the section, and so do variables that begin with it in upper case.
+/// The section's prefix. For <c>connect</c>, the section has the keys <c>connect.*</c> and variables <c>CONNECT_*</c>.
 /// </param>
 /// <param name="KeepsPrefix">Whether the product's own names begin with <paramref name="Name"/>.</param>
 public sealed record SettingSection(string Name, bool KeepsPrefix = false)

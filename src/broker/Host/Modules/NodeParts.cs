@@ -12,14 +12,14 @@ public interface IServiceEndpoint
 
     IEnumerable<string> Routes => [];
 
-    /// <summary>The topic without which the service has no work; null if there is no such topic.</summary>
+    /// <summary>The topic that must exist before the service has any work; null if the service needs none.</summary>
     string? WorkTopic => null;
 }
 
 /// <summary>Adds warnings to the readiness probe. They do not make a node unready.</summary>
 public interface IHealthCheck
 {
-    /// <param name="timeout">How long to wait for a current result. The last one is returned after that.</param>
+    /// <param name="timeout">How long to wait for a fresh result before returning the previous result.</param>
     Task<IReadOnlyList<string>> FindWarningsAsync(TimeSpan timeout, CancellationToken cancellation);
 }
 

@@ -11,15 +11,16 @@ namespace Milena.Host.Modules;
 /// exists.
 /// </summary>
 /// <remarks>
-/// Connections wait until the server is loaded. After the node's start, a shortage postpones the load. With any other
-/// failure, the port closes, the readiness probe warns, and the node runs on.
+/// Connections wait until the server is loaded. If a load after startup runs out of a resource, such as file
+/// descriptors or threads, it is retried. On any other failure, the port closes, the readiness probe shows a warning,
+/// and the node keeps running.
 /// Members that run before <see cref="StartServerAsync"/> must not use the server's types, because that loads their
 /// assemblies.
 /// </remarks>
 public abstract partial class OnDemandService(NodeContext node, ServicePort port)
     : INodeService, IServiceEndpoint, IHealthCheck
 {
-    /// <summary>The loader, the web server's timer, and the first two service threads.</summary>
+    /// <summary>One thread for loading, one for the web server's timer, and the first two service threads.</summary>
     private const int ThreadsNeededToLoad = 4;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
@@ -53,7 +54,9 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     protected NodeContext Node => node;
 
-    /// <summary>True if settings give the server work, or only the server can check them.</summary>
+    /// <summary>
+    /// True to load the server at startup, because its settings give it work or only the server can validate them.
+    /// </summary>
     protected virtual bool LoadsAtStart => false;
 
     protected virtual string Scheme => node.Http.Security?.Tls is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps;
@@ -71,7 +74,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         }
 
         Address = new Uri($"{Scheme}://{_sockets.EndPoint}");
-        // A node without a broker exists for its services, and does not see topics appear.
+        // A node without a broker loads at once: it exists only for its services, and is not notified of new topics.
         if (node.Broker is not { } broker || LoadsAtStart || HasWork)
         {
             var loading = StartServerOnBoundPortAsync();
@@ -114,8 +117,11 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     public Task KillAsync() => ShutDownAsync(KillServerAsync);
 
-    /// <summary>Called again only if it has met a shortage, and after <see cref="StopServerAsync"/>.</summary>
-    /// <param name="listen">A server that binds it takes over the sockets of the port.</param>
+    /// <summary>
+    /// Starts the server. After a failure for lack of resources, <see cref="StopServerAsync"/> is called, and then this
+    /// method again. It is never repeated otherwise.
+    /// </summary>
+    /// <param name="listen">The endpoint to bind. Binding it takes over the port's existing sockets.</param>
     protected abstract Task StartServerAsync(IPEndPoint listen);
 
     protected virtual Task DrainServerAsync() => Task.CompletedTask;
@@ -126,8 +132,8 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     protected virtual Task KillServerAsync() => StopServerAsync();
 
     /// <summary>
-    /// Blocks until a client connects, and leaves the connection for the server to accept. No asynchronous call of .NET
-    /// does that.
+    /// Waits for the first connection without accepting it, so that the server can accept it later. This blocks a
+    /// thread, because .NET has no asynchronous way to do so.
     /// </summary>
     private void WatchPort()
     {
@@ -136,7 +142,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
             List<Socket> readable = [.. sockets.All];
             try
             {
-                Socket.Select(readable, null, null, SelectTimeout);
+                Socket.Select(readable, checkWrite: null, checkError: null, SelectTimeout);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException && HasWatchEnded)
             {
@@ -163,7 +169,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     {
         while (!_isEnding)
         {
-            // Check first, because .NET remembers some failures of code that runs for the first time.
+            // Check the resources before loading. .NET caches some first-use failures, which no retry could then fix.
             var shortage = FindShortage();
             shortage ??= await TryLoadAsync();
             if (shortage is null)
@@ -197,7 +203,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         return null;
     }
 
-    /// <returns>The shortage that has failed the load; null if the server runs.</returns>
+    /// <returns>The error message if the load failed for lack of a resource; null if the server is running.</returns>
     private async Task<string?> TryLoadAsync()
     {
         try
@@ -207,7 +213,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
                 await UndoFailedLoadAsync();
             }
 
-            // Loading takes long without a pause, so it gets a thread: the broker needs those of the pool.
+            // Loading runs for a long time without yielding. Use a dedicated thread, because the broker needs the pool.
             await OwnThreads.Run(StartServerOnBoundPortAsync).Unwrap();
             return null;
         }
@@ -260,7 +266,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
             _loading ??= Task.CompletedTask;
         }
 
-        // The node's start has thrown that failure already.
+        // Ignore a load failure here: StartAsync has already thrown it.
         await _loading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_hasServer)
         {

@@ -2,7 +2,7 @@ using Milena.Host.Configuration;
 
 namespace Milena.Host.Modules;
 
-/// <summary>Whose rights the requests at a port have at the brokers.</summary>
+/// <summary>Whose permissions the brokers apply to the requests that arrive at a port.</summary>
 public enum PortRights
 {
     /// <summary>The service reads and writes its own topics only.</summary>
@@ -11,20 +11,20 @@ public enum PortRights
     /// <summary>The service checks its users' rights, and then acts with its own.</summary>
     Service,
 
-    /// <summary>Those of the user that has logged in.</summary>
+    /// <summary>The service acts with the permissions of the authenticated user.</summary>
     User,
 }
 
 /// <summary>A port at which a module serves an API.</summary>
 /// <param name="Key">Gives the setting <c>milena.KEY.listen</c>, the option <c>--KEY-listen</c> and the role.</param>
 /// <param name="Name">The name in lists, such as the startup banner.</param>
-/// <param name="Help">Follows "where" in the program's help.</param>
+/// <param name="Help">The option's description in the help, which completes a phrase that starts with "where".</param>
 public sealed record ServicePort(string Key, string Name, int DefaultPort, string Help)
 {
-    /// <summary>The port is off unless <c>--roles</c> has this.</summary>
+    /// <summary>The role that <c>--roles</c> must include for the port to be enabled.</summary>
     public string Role { get; init; } = Key;
 
-    /// <summary>Follows "the" in messages.</summary>
+    /// <summary>The port's name in messages, where it is preceded by "the".</summary>
     public string Noun { get; init; } = Name;
 
     public bool IsHttp { get; init; } = true;
@@ -35,12 +35,12 @@ public sealed record ServicePort(string Key, string Name, int DefaultPort, strin
     public PortRights Rights { get; init; }
 
     /// <summary>
-    /// Chooses the address in place of the usual rule, and returns null for none. The ports before this one have theirs
-    /// by then.
+    /// Overrides how the address is chosen. Returning null disables the port. When the function is called, the
+    /// addresses of all earlier ports have been chosen.
     /// </summary>
     public Func<GivenSettings, ServiceAddress?>? ChooseAddress { get; init; }
 
-    /// <summary>Says in the help when the default applies, if it does not always.</summary>
+    /// <summary>Help text that says when the default address applies; empty if it always applies.</summary>
     public string DefaultCondition { get; init; } = "";
 
     public string Setting => $"milena.{Key}.listen";

@@ -3,10 +3,10 @@ using Milena.Wire;
 
 namespace Milena.Host.Remote;
 
-/// <summary>Connects only to brokers of the cluster that it has reached first. Thread-safe.</summary>
+/// <summary>Remembers the first cluster that it reaches, and rejects brokers of any other. Thread-safe.</summary>
 /// <remarks>
-/// The services would take another cluster at the same address for their own, and write their schemas and results into
-/// it.
+/// Without this check, the services would not notice if another cluster took over the address, and would write their
+/// schemas and results into the wrong cluster.
 /// </remarks>
 internal sealed class PinnedTransport(ITransport inner, NodeTerminator terminator) : ITransport
 {

@@ -12,8 +12,8 @@ using Milena.Wire;
 namespace Milena.Host.Remote;
 
 /// <summary>
-/// The cluster of a node without the broker role: Milena or any Kafka, over TCP, with one login for all services and
-/// their users.
+/// Gives a node without the broker role access to a Milena or Kafka cluster over TCP. All services and their users
+/// share the node's login.
 /// </summary>
 internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 {
@@ -61,7 +61,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 
     public int NodeId => _directory.Value.NodeId;
 
-    /// <summary>Whether a service keeps files.</summary>
+    /// <summary>Whether any service has opened the data directory.</summary>
     public bool HasDirectory => _directory.IsValueCreated;
 
     public ActorSystem System => _system.Value;

@@ -7,10 +7,10 @@ using Milena.Wire;
 namespace Milena.Host.Remote;
 
 /// <summary>
-/// How a node without the broker role reaches its cluster, and the services that other nodes run: the settings of a
-/// Kafka client.
+/// The Kafka client settings with which a node without the broker role reaches its cluster, and the services on other
+/// nodes.
 /// </summary>
-/// <remarks>Not a record, so that no password is in a <see cref="object.ToString"/>.</remarks>
+/// <remarks>Not a record, because a generated <see cref="object.ToString"/> could print passwords.</remarks>
 public sealed class RemoteSettings
 {
     public const string RegistryUrl = "schema.registry.url";
@@ -48,7 +48,7 @@ public sealed class RemoteSettings
         Security = new ClientSecurity(security);
         if (security.Tls is { } tls)
         {
-            // The services of a cluster mostly have certificates from the authority of its brokers.
+            // Use the same trust store for HTTP, because a cluster's services usually share the brokers' CA.
             _trusted = new CertificateStores(tls, TimeProvider.System).Current.Trusted;
         }
 
@@ -64,7 +64,8 @@ public sealed class RemoteSettings
     public Uri? UrlOf(string key) => _urls.GetValueOrDefault(key);
 
     /// <summary>
-    /// For requests to those services, with the login in <c>basic.auth.user.info</c>. The caller disposes it.
+    /// Creates an HTTP handler for the cluster's services, which logs in with <c>basic.auth.user.info</c>. The caller
+    /// must dispose it.
     /// </summary>
     public HttpMessageHandler CreateHandler() => new BasicLoginHandler(FindSetting("basic.auth.user.info"), _trusted);
 
@@ -99,8 +100,8 @@ public sealed class RemoteSettings
     }
 
     /// <summary>
-    /// Nodes of all roles may share a file or an environment, so client settings cause only a warning if the broker
-    /// role is set explicitly.
+    /// Checks a broker for client settings, which it ignores. If the broker role is set explicitly, they cause only a
+    /// warning, because nodes with different roles may share a configuration file or environment.
     /// </summary>
     /// <exception cref="StartupException">
     /// The node has client settings and no roles, and would start a cluster of its own.
@@ -120,7 +121,8 @@ public sealed class RemoteSettings
     }
 
     /// <summary>
-    /// Kafka's clients ignore a listener's name before the address, and the files of schema registries have one.
+    /// Parses a bootstrap address. Like Kafka's clients, it ignores a prefix such as <c>PLAINTEXT://</c>, which is
+    /// common in the configuration files of schema registries.
     /// </summary>
     private static HostPort ParseBroker(string text)
     {
@@ -136,7 +138,8 @@ public sealed class RemoteSettings
 
     private static string? FindKeyWarning(string key)
     {
-        // A Connect worker's file is easily taken for a client's, and the node would then join the default group.
+        // Users may pass a Connect worker's file as the client configuration. Its worker settings would be ignored,
+        // and the node would join the default Connect group.
         if (key is "group.id" or "config.storage.topic" or "offset.storage.topic" or "status.storage.topic")
         {
             return $"The client setting {key} has no effect. For Connect, use --set connect.{key}=VALUE.";
@@ -148,7 +151,7 @@ public sealed class RemoteSettings
     private static IEnumerable<string> GetClientKeys(GivenSettings given) =>
         given.Own.Keys.Where(key => key.StartsWith(NodeKeys.Client.Prefix, StringComparison.Ordinal));
 
-    /// <summary>Ignoring these would leave a service less protected than its operator believes.</summary>
+    /// <summary>Rejects security settings that need a broker. Ignoring them would silently drop protection.</summary>
     private static void RejectBrokerOnlySettings(GivenSettings given)
     {
         if (!string.IsNullOrWhiteSpace(given.Kafka.GetValueOrDefault("authorizer.class.name")))

@@ -9,8 +9,8 @@ namespace Milena.Host.Remote;
 /// The data directory of a node without the broker role. It holds the node's id, and is locked as a broker's is.
 /// </summary>
 /// <remarks>
-/// No controller gives such a node an id, and two nodes with the default one would fence each other in the groups of
-/// SQL's queries. So the id is random, and above those that people give to brokers.
+/// No controller assigns an id to such a node. If two nodes used the same default id, they would fence each other in
+/// the groups of SQL queries. The id is therefore random, and above the range that people use for broker ids.
 /// </remarks>
 internal sealed class ServiceDirectory(int nodeId, IDisposable directoryLock) : IDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class ServiceDirectory(int nodeId, IDisposable directoryLock) : 
                 ?? throw new StartupException(
                     $"Another node uses the directory {path}. Give this one a directory of its own with --data.");
             var file = Path.Combine(path, IdFile);
-            // A lost id costs one rebalance, so a damaged file is replaced.
+            // Simply replace a damaged file, because a new id causes only one rebalance.
             if (!File.Exists(file)
                 || !int.TryParse(File.ReadAllText(file), CultureInfo.InvariantCulture, out var id)
                 || id < MinId)

@@ -8,7 +8,7 @@ namespace Milena.Host;
 /// <param name="Listener">The listener at which they log in.</param>
 internal sealed record BrokerLogin(string Listener, string User, string Password)
 {
-    /// <summary>Without secrets.</summary>
+    /// <summary>Omits the password.</summary>
     public override string ToString() => $"{User} at {Listener}";
 }
 
@@ -22,7 +22,7 @@ internal static class BrokerSecurity
 
     /// <returns>Null where that listener has neither TLS nor SASL.</returns>
     /// <exception cref="StartupException">
-    /// Other brokers would not let this one in: a setting is missing, or not understood.
+    /// A setting that is needed to authenticate to other brokers is missing or invalid.
     /// </exception>
     public static ClientSecurity? Of(NodeConfiguration configuration)
     {

@@ -53,17 +53,17 @@ internal sealed class ClusterTls
         }
     }
 
-    /// <summary>When the certificate expires that this node shows to others.</summary>
+    /// <summary>When this node's certificate expires.</summary>
     public DateTimeOffset CertificateEnd => _stores.Current.Identity!.TargetCertificate.NotAfter;
 
-    /// <summary>For Akka, which reads its certificate once.</summary>
+    /// <summary>The TLS setup for Akka remoting. Akka reads the certificate only once, so it misses renewals.</summary>
     public DotNettySslSetup Akka => new(
         _stores.Current.Identity!.TargetCertificate,
         suppressValidation: false,
         requireMutualAuthentication: true,
         (certificate, sentChain, peer, _, _) => ValidateAkkaPeer(certificate, sentChain, peer));
 
-    /// <summary>For the quorum's connections, as <see cref="Metadata.Quorum.StreamFactory"/>.</summary>
+    /// <summary>Wraps a quorum connection in TLS. Serves as a <see cref="Metadata.Quorum.StreamFactory"/>.</summary>
     public async ValueTask<Stream> SecureAsync(Stream plain, bool isServer, string host, CancellationToken cancellation)
     {
         try

@@ -13,10 +13,10 @@ using Milena.Security.Tokens;
 namespace Milena.Host;
 
 /// <summary>
-/// Logins at the node's HTTP services: users as at its Kafka listeners, and the services of this node themselves.
+/// Authenticates callers of the node's HTTP services: the same users as on its Kafka listeners, and its own services.
 /// </summary>
-/// <param name="passwords">Null where clients may not log in by Basic.</param>
-/// <param name="tokens">Null where clients may not log in by Bearer.</param>
+/// <param name="passwords">Null if Basic authentication is disabled.</param>
+/// <param name="tokens">Null if Bearer authentication is disabled.</param>
 /// <param name="failureDelay">
 /// The delay before a failed login gets its response (<c>connection.failed.authentication.delay.ms</c>).
 /// </param>
@@ -31,7 +31,7 @@ internal sealed class HttpLogins(
     private const string Basic = "Basic";
     private const string Bearer = "Bearer";
 
-    /// <summary>How an audit names a login by a certificate.</summary>
+    /// <summary>The mechanism name of a certificate login in audit events.</summary>
     public const string ByCertificate = "SSL";
 
     /// <summary>
@@ -42,7 +42,8 @@ internal sealed class HttpLogins(
     private const int TokenBytes = 32;
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
-    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 =
+        new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private readonly ConcurrentDictionary<string, Requester> _inProcessTokens = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
@@ -50,7 +51,7 @@ internal sealed class HttpLogins(
     private int _failures;
 
     /// <summary>
-    /// Gives the user that a certificate stands for, or null. Null where clients may not log in by one.
+    /// Maps a certificate to its user, or to null if no rule matches. Null if certificate logins are disabled.
     /// </summary>
     public Func<X509Certificate2, Principal?>? Certificates { get; init; }
 
@@ -64,9 +65,9 @@ internal sealed class HttpLogins(
         [.. ListChallenges(acceptsPasswords: passwords is not null, acceptsTokens: tokens is not null)];
 
     /// <summary>
-    /// Issues a token with which an in-process client acts as a user or a service. It is valid until it is forgotten.
+    /// Issues a token with which an in-process client acts as a user or a service. It is valid until it is revoked.
     /// </summary>
-    /// <returns>The value of its header <c>Authorization</c>.</returns>
+    /// <returns>The value for the client's <c>Authorization</c> header.</returns>
     public string Issue(Requester requester)
     {
         var token = Convert.ToHexString(RandomNumberGenerator.GetBytes(TokenBytes));
@@ -74,7 +75,7 @@ internal sealed class HttpLogins(
         return $"{InProcessScheme} {token}";
     }
 
-    /// <param name="authorization">As <see cref="Issue"/> has returned it.</param>
+    /// <param name="authorization">A value that <see cref="Issue"/> returned.</param>
     public void Forget(string authorization) =>
         _inProcessTokens.TryRemove(authorization[(InProcessScheme.Length + 1)..], out _);
 

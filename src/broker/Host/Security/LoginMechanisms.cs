@@ -14,7 +14,7 @@ using Milena.Wire;
 
 namespace Milena.Host;
 
-/// <summary>The ways in which clients of the node's listeners can log in.</summary>
+/// <summary>Creates the SASL mechanisms, and the password and token validators, for the node's listeners.</summary>
 /// <param name="metadata">Has the users of the cluster, which <c>kafka-configs --entity-type users</c> manages.</param>
 /// <param name="isBroker">
 /// Whether brokers log in as this user. Without an authorizer, only such users may act for others; null allows no user.
@@ -29,7 +29,7 @@ internal sealed class LoginMechanisms(
         // Acting for a user requires Alter, which already allows setting any user's password.
         (user, origin) => HasClusterPermission(authorizer, isBroker, user, origin.Host, Operation.Alter));
 
-    /// <summary>The setting by which Confluent's brokers have a directory judge the passwords of PLAIN.</summary>
+    /// <summary>The setting that enables LDAP password checks for PLAIN, as on Confluent's brokers.</summary>
     public const string Handler = "sasl.server.callback.handler.class";
 
     private const string Plain = "PLAIN";
@@ -43,20 +43,20 @@ internal sealed class LoginMechanisms(
         HttpHandlerOptions.RuntimeDefaults,
         new HttpClientOptions { Timeout = TimeSpan.FromSeconds(10), MaxResponseBytes = 1 << 20 });
 
-    /// <summary>How brokers log in to each other by PLAIN; null where they do so otherwise.</summary>
+    /// <summary>The inter-broker credentials; null if brokers do not use PLAIN with each other.</summary>
     public BrokerLogin? Brokers { get; init; }
 
     /// <summary>
-    /// Judges passwords where <see cref="Handler"/> asks for that; null for a node without a directory.
+    /// The LDAP directory that verifies passwords if <see cref="Handler"/> selects it; null if none is configured.
     /// </summary>
     public IPasswords? Directory { get; init; }
 
     /// <summary>
-    /// The node's settings. The users that they give any listener are not looked up in <see cref="Directory"/>.
+    /// The node's settings. Users defined there, for any listener, are never looked up in <see cref="Directory"/>.
     /// </summary>
     public required StaticSettings Settings { get; init; }
 
-    /// <summary>Null for a node that takes no delegation tokens.</summary>
+    /// <summary>Null if the node does not accept delegation tokens.</summary>
     public DelegationTokens? Delegated { get; init; }
 
     /// <summary>
@@ -70,8 +70,8 @@ internal sealed class LoginMechanisms(
     /// The names in <c>sasl.enabled.mechanisms</c>; null if it is not set. SCRAM is then used: it needs no further
     /// settings, and Kafka's default, GSSAPI, is not implemented.
     /// </param>
-    /// <param name="findFor">A setting of the listener for one mechanism.</param>
-    /// <exception cref="FormatException">A mechanism does not exist here, or lacks a setting.</exception>
+    /// <param name="findFor">Looks up a setting of the listener, given the setting's name and a mechanism.</param>
+    /// <exception cref="FormatException">A mechanism is not supported, or lacks a setting.</exception>
     public IReadOnlyList<OfferedMechanism> Of(Listener listener, string? chosen, Func<string, string, string?> findFor)
     {
         IEnumerable<string> names = SettingDefinition.SplitList(chosen ?? "");
@@ -92,9 +92,9 @@ internal sealed class LoginMechanisms(
     }
 
     /// <summary>
-    /// For clients that show their password with each request, as those of PLAIN do with each connection.
+    /// Creates a caching password validator, for clients that send their password with every request.
     /// </summary>
-    /// <param name="find">A setting for PLAIN.</param>
+    /// <param name="find">Looks up a setting for the PLAIN mechanism.</param>
     /// <exception cref="FormatException">No user could log in.</exception>
     public IPasswords PasswordsFor(Func<string, string?> find)
     {
@@ -110,9 +110,9 @@ internal sealed class LoginMechanisms(
     }
 
     /// <summary>
-    /// The users of the cluster, if <see cref="PasswordsFor"/> takes these and no others; otherwise null.
+    /// Returns the cluster's SCRAM users if they are the only users; null if there are JAAS or LDAP users.
     /// </summary>
-    /// <param name="find">A setting for PLAIN.</param>
+    /// <param name="find">Looks up a setting for the PLAIN mechanism.</param>
     public ScramUsers? ExclusiveUsers(ScramHash hash, Func<string, string?> find) =>
         HasOtherUsers(find) ? null : _users.Single(users => users.Hash == hash);
 
@@ -142,12 +142,12 @@ internal sealed class LoginMechanisms(
     };
 
     /// <summary>
-    /// Users in the configuration, as Kafka has them for PLAIN; without any, those of the cluster. Others may be in a
-    /// directory.
+    /// Creates the validator for PLAIN passwords. It uses the users of the JAAS configuration, as Kafka does, or the
+    /// cluster's SCRAM users if that defines none. With LDAP enabled, all other users are checked against the directory.
     /// </summary>
     /// <param name="brokers">
-    /// The brokers' login, accepted besides the users of the cluster. These users can then use the same mechanism, and
-    /// the cluster needs no user for brokers.
+    /// The inter-broker credentials, accepted in addition to the cluster's SCRAM users. Brokers and those users can
+    /// then share the PLAIN mechanism, and no SCRAM user has to be created for the brokers.
     /// </param>
     private IPasswords CreatePasswords(Func<string, string?> find, BrokerLogin? brokers = null)
     {
@@ -201,7 +201,7 @@ internal sealed class LoginMechanisms(
             .Where(option => option.Key.StartsWith(UserPrefix, StringComparison.Ordinal))
             .Select(option => KeyValuePair.Create(option.Key[UserPrefix.Length..], option.Value));
 
-    /// <param name="find">A setting for OAUTHBEARER.</param>
+    /// <param name="find">Looks up a setting for the OAUTHBEARER mechanism.</param>
     public static TokenRules RulesOf(Func<string, string?> find) => new()
     {
         Issuer = find("sasl.oauthbearer.expected.issuer"),
@@ -213,9 +213,9 @@ internal sealed class LoginMechanisms(
             int.Parse(find("sasl.oauthbearer.clock.skew.seconds")!, CultureInfo.InvariantCulture)),
     };
 
-    /// <param name="isLocal">Whether only clients on this machine reach what the tokens are for.</param>
-    /// <param name="find">A setting for OAUTHBEARER.</param>
-    /// <exception cref="FormatException">A setting is missing, or not understood.</exception>
+    /// <param name="isLocal">Whether only this machine can reach the listener, which allows unsigned tokens.</param>
+    /// <param name="find">Looks up a setting for the OAUTHBEARER mechanism.</param>
+    /// <exception cref="FormatException">A setting is missing or invalid.</exception>
     public ITokens TokensOf(bool isLocal, Func<string, string?> find)
     {
         var rules = RulesOf(find);

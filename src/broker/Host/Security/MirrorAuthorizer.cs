@@ -5,9 +5,9 @@ namespace Milena.Host;
 
 /// <summary>Grants the mirror service the permissions that it needs in this cluster, in addition to the ACLs.</summary>
 /// <remarks>
-/// Any principal with ClusterAction can log in as a service. So the service has no permissions without a mirror. It
-/// may change ACLs, users and quotas only while a mirror copies them, or copies connectors, which need the same
-/// permission.
+/// The permissions are kept minimal, because any principal with ClusterAction can log in as a service. Nothing is
+/// granted while no mirror exists. The service may change ACLs, users and quotas only while a mirror copies them, or
+/// copies connectors, which requires the same permission.
 /// </remarks>
 public sealed class MirrorAuthorizer(IAuthorizer rules, MetadataStore metadata, string? auditTopic) : IAuthorizer
 {

@@ -6,11 +6,12 @@ using Milena.Settings;
 
 namespace Milena.Host;
 
-/// <summary>The authorizer that a node's settings ask for, by Kafka's names.</summary>
+/// <summary>Creates the authorizer that <c>authorizer.class.name</c> and Kafka's related settings select.</summary>
 internal static class NodeAuthorizer
 {
     /// <summary>
-    /// Kafka's authorizer classes for KRaft and ZooKeeper. They all decide like the built-in authorizer.
+    /// Kafka's authorizer classes for KRaft and ZooKeeper. Each name selects the built-in authorizer, which behaves
+    /// the same.
     /// </summary>
     private static readonly string[] KnownClassNames =
         [
@@ -22,8 +23,8 @@ internal static class NodeAuthorizer
     /// <exception cref="StartupException">
     /// The settings name another authorizer, or a super user without a type.
     /// </exception>
-    /// <param name="auditTopic">Null where nothing is audited.</param>
-    /// <param name="directory">Null where only tokens name groups.</param>
+    /// <param name="auditTopic">Null if auditing is off.</param>
+    /// <param name="directory">The users' LDAP groups; null if groups come only from token claims.</param>
     public static IAuthorizer Of(
         StaticSettings settings, MetadataStore metadata, string? auditTopic = null, IUserGroups? directory = null)
     {

@@ -15,9 +15,10 @@ using Milena.Wire;
 
 namespace Milena.Host;
 
-/// <summary>Logins and TLS of the node's HTTP services, and how these services ask each other.</summary>
+/// <summary>Authentication and TLS for the node's HTTP services, and for the requests between them.</summary>
 /// <remarks>
-/// Its settings are those of a Kafka listener with the name <c>HTTP</c>, where it has settings of its own.
+/// The services are configured like a Kafka listener named <c>HTTP</c>: <c>listener.name.http.*</c> settings override
+/// the broker-wide ones.
 /// </remarks>
 public sealed class NodeHttp
 {
@@ -123,8 +124,8 @@ public sealed class NodeHttp
     }
 
     /// <summary>
-    /// Whether clients present a certificate. As with Kafka's listeners, clients that log in otherwise do so only if
-    /// the setting is made for the HTTP listener itself.
+    /// Determines whether clients must present a certificate. As with Kafka's SASL listeners, the broker-wide
+    /// <c>ssl.client.auth</c> is ignored if another authentication scheme is enabled.
     /// </summary>
     internal static ClientCertificates CertificatesOf(NodeConfiguration configuration)
     {
@@ -147,34 +148,35 @@ public sealed class NodeHttp
         };
     }
 
-    /// <summary>For every service; null where they let in every client, without TLS.</summary>
+    /// <summary>The security settings of all HTTP services; null if none are configured.</summary>
     public HttpSecurity? Security { get; }
 
     public bool HasLogins => _logins is not null;
 
-    /// <summary>How the claims of a token name a user and its groups; null where every client is let in.</summary>
+    /// <summary>How a token's claims map to a user and groups; null if authentication is off.</summary>
     public TokenRules? TokenRules { get; }
 
     /// <summary>Audits and logs a login that a service has rejected by itself.</summary>
     public void ReportFailedLogin(string host, string mechanism, string reason) =>
         _logins?.Reject(host, mechanism, reason);
 
-    /// <summary>The same logins for another protocol; null where every client is let in.</summary>
-    /// <param name="protocol">Its name in the log.</param>
-    /// <param name="auditName">Its name in audit events.</param>
+    /// <summary>Provides the HTTP logins to a service with another protocol; null if authentication is off.</summary>
+    /// <param name="protocol">The protocol's name in the log.</param>
+    /// <param name="auditName">The protocol's name in audit events.</param>
     public ProtocolLogins? LoginsFor(string protocol, string auditName) => _loginsFor?.Invoke(protocol, auditName);
 
     /// <summary>
-    /// Lets a client in this process ask the services of this node, and no others, for a user that has logged in.
+    /// Creates a handler with which an in-process client calls this node's own services on behalf of an authenticated
+    /// user. It must not be used for other servers.
     /// </summary>
-    /// <returns>To be disposed when the client ends. Null where a client needs nothing special.</returns>
+    /// <returns>The handler, which the caller disposes; null if neither authentication nor TLS is enabled.</returns>
     public HttpMessageHandler? HandlerFor(Requester user) =>
         _logins is null && _tls is null ? null : new OwnHandler(_logins, user, _tls);
 
     /// <summary>Like the other overload, for a service of this node.</summary>
     public HttpMessageHandler? HandlerFor(string service) => HandlerFor(NodeContext.RequesterOf(service));
 
-    /// <summary>What a user that has logged in may do with schemas, for requests that this node makes for it.</summary>
+    /// <summary>Returns the caller that authorizes schema registry requests made on behalf of a user.</summary>
     public HttpCaller CallerOf(Requester user) =>
         new(user.Principal, user.Host, _authorizer) { Audit = _audit, Request = ("schema registry", null) };
 
@@ -262,6 +264,7 @@ public sealed class NodeHttp
         }
     }
 
+    /// <summary>Sends requests to this node's own services, with an in-process token for the user.</summary>
     private sealed class OwnHandler : DelegatingHandler
     {
         private readonly HttpLogins? _logins;
@@ -300,7 +303,7 @@ public sealed class NodeHttp
         }
 
         /// <summary>
-        /// Accepts exactly this node's certificate, whatever names it has: the address belongs to this node.
+        /// Accepts only this node's certificate. Host names are not checked, because the address is the node's own.
         /// </summary>
         private static SslClientAuthenticationOptions PinOwnCertificate(ServerTls tls) => new()
         {

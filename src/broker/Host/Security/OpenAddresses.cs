@@ -7,8 +7,8 @@ using Milena.Network;
 namespace Milena.Host;
 
 /// <summary>
-/// Finds the addresses that other machines can use without authentication. Each is logged at every start, or refused
-/// (<c>milena.allow-open-listeners</c>).
+/// Finds the addresses that other machines can use without authentication. Each causes a warning at every start, or
+/// fails the start if <c>milena.allow-open-listeners</c> is false.
 /// </summary>
 internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log)
 {
@@ -33,7 +33,7 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
                 $"set {NodeKeys.ClusterTls}=true, or let it listen on 127.0.0.1");
         }
 
-        // By default the quorum is at the host of the address above.
+        // Without an explicit address, the quorum uses the host of the cluster address, which was checked above.
         if (hasPlainCluster && configuration.QuorumListen is { } quorum && IsReachableRemotely(quorum))
         {
             WarnOrReject(

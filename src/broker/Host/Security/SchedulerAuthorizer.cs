@@ -10,9 +10,9 @@ namespace Milena.Host;
 /// they may also write its target.
 /// </summary>
 /// <remarks>
-/// The second rule is here and not in the produce handler, so that it also binds the users for whom a service such as
-/// SQL writes. Any principal with ClusterAction can log in as a service, so the scheduler has no rights while there is
-/// no schedule topic.
+/// The target topic is checked here and not in the produce handler, so that the check also applies when a service such
+/// as SQL writes on a user's behalf. The scheduler is granted nothing while no schedule topic exists, because any
+/// principal with ClusterAction can log in as a service.
 /// </remarks>
 public sealed class SchedulerAuthorizer(IAuthorizer rules, MetadataStore metadata, string? auditTopic) : IAuthorizer
 {

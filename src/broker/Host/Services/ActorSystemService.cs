@@ -14,7 +14,7 @@ internal sealed class ActorSystemService(ActorSystem system, NodeTerminator term
 
     public string Name => ServiceName;
 
-    /// <summary>Actors write to the logs until the system has ended.</summary>
+    /// <summary>The log directories must stay open until the actor system has ended, because actors write logs.</summary>
     public IReadOnlyList<string> After => [LogDirectoriesService.ServiceName];
 
     public TimeSpan StopTimeout => NodeBootstrap.SystemTimeout;
@@ -27,8 +27,8 @@ internal sealed class ActorSystemService(ActorSystem system, NodeTerminator term
 
     public async Task StopAsync()
     {
-        // The system is already shutting down, so this node was downed. That also explains a service that failed to
-        // start: no actor starts then.
+        // If Akka is already shutting down, this node was downed and must restart. This also covers a service that
+        // failed to start because no actors can be created during that shutdown.
         if (CoordinatedShutdown.Get(system).ShutdownReason is not null)
         {
             RestartDownedNode();

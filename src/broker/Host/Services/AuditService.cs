@@ -10,10 +10,10 @@ namespace Milena.Host.Services;
 /// <remarks>
 /// Failed writes are retried until they succeed. Meanwhile the trail fills up, and drops the events that do not fit.
 /// </remarks>
-/// <param name="connect">Makes a client of this node.</param>
-/// <param name="hangUp">Ends the connections of clients, whose last events are to be written too.</param>
+/// <param name="connect">Creates a client that is connected to this node.</param>
+/// <param name="hangUp">Closes client connections at shutdown, so that their last events are written too.</param>
 internal sealed class AuditService(
-    AuditTrail trail, string clusterId, Func<MilenaClient> connect, Func<Task> hangUp, TimeProvider time, ILogger log)
+    AuditTrail trail, string clusterId, Func<MilenaClient> connect, Func<Task> closeClientConnections, TimeProvider time, ILogger log)
     : INodeService
 {
     private const int MaxConcurrency = 500;
@@ -23,7 +23,7 @@ internal sealed class AuditService(
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a stopping node tries to write what waits, and how soon it tries again.</summary>
+    /// <summary>How long a stopping node keeps trying to write the queued events.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PauseAtStop = TimeSpan.FromMilliseconds(200);
 
@@ -34,7 +34,7 @@ internal sealed class AuditService(
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _killed = new(Timeout.InfiniteTimeSpan, time);
 
-    /// <summary>Taken from the trail, and not acknowledged yet.</summary>
+    /// <summary>Events that were taken from the audit trail's queue, but are not acknowledged yet.</summary>
     private List<Unwritten> _unwritten = [];
     private Task _writing = Task.CompletedTask;
     private long _droppedInEvents;
@@ -42,12 +42,12 @@ internal sealed class AuditService(
     private long? _droppedReportedAt;
     private long? _waitingReportedAt;
 
-    /// <summary>Why the last attempt failed; null where it did not.</summary>
+    /// <summary>The error of the last write attempt; null if that attempt succeeded.</summary>
     private string? _failure;
 
     /// <summary>
-    /// A serialized event. Every attempt sends the same id, because an attempt whose response was lost may have written
-    /// it.
+    /// An event that is serialized only once, so that every attempt sends the same event id. An attempt whose response
+    /// was lost may already have written the event.
     /// </summary>
     /// <param name="Dropped">The number of lost events that this event reports.</param>
     private readonly record struct Unwritten(byte[] Value, long Dropped);
@@ -65,7 +65,7 @@ internal sealed class AuditService(
 
     public async Task StopAsync()
     {
-        await hangUp();
+        await closeClientConnections();
         await StopWriteLoopAsync();
     }
 
@@ -88,8 +88,8 @@ internal sealed class AuditService(
     private async Task RunWriteLoopAsync()
     {
         await using var client = connect();
-        // One request at a time keeps the order. The timeout is short enough to log the reason soon, and to create a
-        // deleted topic again.
+        // A single request in flight preserves the event order. The short delivery timeout makes failures surface
+        // quickly, so that they are logged and a deleted topic is recreated.
         var producer = client.CreateProducer(
             new ProducerOptions { Idempotent = false, MaxInFlight = 1, DeliveryTimeout = TimeSpan.FromSeconds(30) });
         var topicExists = false;
@@ -150,7 +150,7 @@ internal sealed class AuditService(
     }
 
     /// <exception cref="ClientException">
-    /// Some events were not written. Those that may be written later are kept, in their order.
+    /// Some events were not written. The retriable ones stay queued, in order.
     /// </exception>
     private async Task WritePendingEventsAsync(Producer producer)
     {
@@ -163,7 +163,7 @@ internal sealed class AuditService(
         }
 
         var sent = _unwritten.ConvertAll(unwritten =>
-            producer.SendAsync(trail.Topic, null, unwritten.Value, Headers, cancellation: _killed.Token).AsTask());
+            producer.SendAsync(trail.Topic, key: null, unwritten.Value, Headers, cancellation: _killed.Token).AsTask());
         try
         {
             await Task.WhenAll(sent);
@@ -172,7 +172,7 @@ internal sealed class AuditService(
         {
             var rejected = _unwritten.Where((_, index) => IsRejected(sent[index])).ToList();
             trail.Drop(rejected.Count);
-            // The next event reports the refused events, and the losses that those were meant to report.
+            // A rejected event also carried a count of earlier drops. Have the next event report that count again.
             _droppedInEvents -= rejected.Sum(unwritten => unwritten.Dropped);
             _unwritten =
             [
@@ -209,15 +209,15 @@ internal sealed class AuditService(
                 ["retention.ms"] = $"{(long)Retention.TotalMilliseconds}"
             };
             await client.Admin.CreateTopicAsync(
-                trail.Topic, 1, Math.Min(MaxReplicas, cluster.Brokers.Count), settings, _killed.Token);
+                trail.Topic, partitions: 1, Math.Min(MaxReplicas, cluster.Brokers.Count), settings, _killed.Token);
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
         {
-            // Another node was faster.
+            // Another node created the topic first.
         }
     }
 
-    /// <summary>A node that begins to stop does not wait for the end of a long pause.</summary>
+    /// <summary>Waits for the backoff. A shutdown interrupts the wait, and makes later waits short.</summary>
     private async Task WaitBeforeRetryAsync(TimeSpan pause)
     {
         if (_stopping.IsCancellationRequested)

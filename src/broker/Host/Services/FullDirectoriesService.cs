@@ -8,12 +8,13 @@ namespace Milena.Host.Services;
 /// <summary>
 /// Restarts the node within its process when a log directory that was too full to open has space again.
 /// </summary>
-/// <remarks>A broker names its directories when it registers, so it cannot add one while it runs.</remarks>
+/// <remarks>A restart is needed because a broker declares its directories only when it registers.</remarks>
 internal sealed partial class FullDirectoriesService(
     LogDirectories directories, BrokerLifecycle lifecycle, NodeTerminator terminator, ILogger log) : INodeService
 {
     /// <summary>
-    /// The space must have grown, because a quota or a lack of inodes fills a disk that shows free bytes.
+    /// How much the free space must grow before a restart. An absolute threshold would not work, because a disk that
+    /// has run out of quota or inodes still reports free bytes.
     /// </summary>
     private const long MinFreedBytes = 16 << 20;
 
@@ -66,7 +67,7 @@ internal sealed partial class FullDirectoriesService(
         terminator.StartAgain($"The log directory '{path}' has space again.");
     }
 
-    /// <returns>Null for a failed disk, which its directory reports.</returns>
+    /// <returns>Null if the disk has failed. The log directory reports that failure itself.</returns>
     private static long? TryMeasureFreeBytes(string path)
     {
         try
@@ -79,7 +80,7 @@ internal sealed partial class FullDirectoriesService(
         }
     }
 
-    /// <summary>The disk may have been too full to create the directory.</summary>
+    /// <summary>Uses the nearest existing parent if the disk was too full to create the directory.</summary>
     private static long MeasureFreeBytes(string path)
     {
         if (!Directory.Exists(path) && Path.GetDirectoryName(path) is { } parent)

@@ -27,10 +27,10 @@ internal sealed class GroupCoordinatorsService(
 
     public string Name => ServiceName;
 
-    /// <summary>A coordinator reads its partition's log.</summary>
+    /// <summary>The logs must be loaded first, because a coordinator replays its partition's log.</summary>
     public IReadOnlyList<string> After => [PartitionLogsService.ServiceName];
 
-    /// <summary>The actors end with their system.</summary>
+    /// <summary>Starts the coordinator manager. It needs no stop, because it ends with the actor system.</summary>
     public Task StartAsync(CancellationToken stopping)
     {
         var manager = system.ActorOf(

@@ -8,8 +8,8 @@ using Milena.Platform;
 
 namespace Milena.Host.Services;
 
-/// <summary>The address of an API that a node can do without.</summary>
-/// <param name="listen">Null where the API is switched off.</param>
+/// <summary>Checks and binds the port of an optional API.</summary>
+/// <param name="listen">Null if the API is disabled.</param>
 internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen, ILogger logger)
 {
     /// <summary>Checks that an explicitly configured address is free.</summary>
@@ -42,8 +42,8 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
 
         try
         {
-            // Windows and macOS let one address be bound while a database listens on all addresses, whose clients would
-            // then come here.
+            // Windows and macOS allow binding a specific address while another program, such as a database, listens on
+            // the wildcard address. This node would then receive that program's clients, so treat the port as in use.
             if (!port.IsHttp && !OperatingSystem.IsLinux() && IsTakenOnAllAddresses(listen.Address.Port))
             {
                 throw new SocketException((int)SocketError.AddressAlreadyInUse);

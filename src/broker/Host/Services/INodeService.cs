@@ -11,7 +11,7 @@ public interface INodeService
     string Name { get; }
 
     /// <summary>The names of the services that must run before this one starts, and until it has stopped.</summary>
-    /// <remarks>Without any, its place in the list decides.</remarks>
+    /// <remarks>Services without dependencies start in the order in which they are listed.</remarks>
     IReadOnlyList<string> After => [];
 
     /// <summary>How long the node waits for <see cref="DrainAsync"/> before it continues.</summary>

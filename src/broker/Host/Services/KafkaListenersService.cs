@@ -24,7 +24,7 @@ internal sealed class KafkaListenersService(
         await ports.Listeners!.OpenAsync(lifecycle.Advertise);
     }
 
-    /// <summary>See <see cref="MilenaNode.KillAsync"/>.</summary>
+    /// <summary>Does nothing, because <see cref="MilenaNode.KillAsync"/> closes the listeners itself.</summary>
     public Task KillAsync() => Task.CompletedTask;
 
     public async Task StopAsync() => await ports.StopAsync();

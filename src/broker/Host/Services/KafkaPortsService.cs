@@ -75,7 +75,7 @@ internal sealed class KafkaPortsService(
         }
     }
 
-    /// <summary>See <see cref="MilenaNode.KillAsync"/>.</summary>
+    /// <summary>Does nothing, because <see cref="MilenaNode.KillAsync"/> closes the listeners itself.</summary>
     public Task KillAsync() => Task.CompletedTask;
 
     public async Task StopAsync()

@@ -3,9 +3,9 @@ using Milena.Replication;
 namespace Milena.Host.Services;
 
 /// <summary>
-/// The node's directories: acts on a disk that fails while the node runs, and closes all logs when it stops.
+/// Handles disk failures while the node runs, and closes all logs when the node stops.
 /// </summary>
-/// <remarks>It is the first service, and so the last to stop: every other one may write to a log.</remarks>
+/// <remarks>This service starts first and stops last, because every other service may write to a log.</remarks>
 internal sealed class LogDirectoriesService(
     DataDirectories directories, ReplicaHost replicas, BrokerLifecycle lifecycle, NodeTerminator terminator)
     : INodeService
@@ -31,7 +31,7 @@ internal sealed class LogDirectoriesService(
     }
 
     /// <summary>
-    /// The logs of all partitions are open. Only then may the directories be marked as cleanly closed.
+    /// Records that all partition logs are open. Only after this may a stop mark the directories as cleanly closed.
     /// </summary>
     public void MarkLogsLoaded() => _areLogsLoaded = true;
 
@@ -76,8 +76,8 @@ internal sealed class LogDirectoriesService(
     }
 
     /// <summary>
-    /// The node has nothing left to serve. Other brokers take over its partitions first, if the controller can be
-    /// notified.
+    /// Ends the node after its last log directory has failed. Other brokers take over its partitions first, if the
+    /// controller is reachable.
     /// </summary>
     private async Task HandOverAndTerminateAsync(string path, Exception error)
     {

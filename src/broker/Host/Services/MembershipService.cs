@@ -23,7 +23,7 @@ internal sealed class MembershipService(
     /// <summary>The client ports are bound first: if that fails, other nodes never learn of this node.</summary>
     public IReadOnlyList<string> After => [MetadataService.ServiceName, KafkaPortsService.ServiceName];
 
-    /// <summary>The actors end with their system.</summary>
+    /// <summary>Starts the actors. They need no stop, because they end with the actor system.</summary>
     public Task StartAsync(CancellationToken stopping)
     {
         node.System.ActorOf(ControllerGateway.Props(metadata.Controller, metadata.Store), ControllerGateway.Name);
@@ -51,6 +51,6 @@ internal sealed class MembershipService(
         return Task.CompletedTask;
     }
 
-    /// <summary>This node leads the quorum now: the quorum's leader forms the Akka cluster.</summary>
+    /// <summary>Triggers a membership check at once, because a new leader may have to form the Akka cluster.</summary>
     public void OnBecameLeader() => _membership.Tell(MembershipActor.Tick.Instance, ActorRefs.NoSender);
 }

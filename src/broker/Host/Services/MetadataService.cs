@@ -27,8 +27,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     public const string ServiceName = "metadata";
     public const string QuorumIsSilent = "It hears from no leader of the metadata quorum";
 
-    /// <summary>The metadata log's segments that stay open when file descriptors run out.</summary>
-    /// <remarks>A failed append or read would end this node's part in the quorum.</remarks>
+    /// <summary>The number of metadata log segments that stay open even when file descriptors run out.</summary>
+    /// <remarks>A single failed append or read would take this node out of the quorum.</remarks>
     private const int OpenSegments = 8;
 
     private readonly NodeBootstrap _node;
@@ -59,7 +59,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
     public string Name => ServiceName;
 
-    /// <summary>The controller is an actor.</summary>
+    /// <summary>Needs the actor system, because the controller is an actor.</summary>
     public IReadOnlyList<string> After => [ActorSystemService.ServiceName];
 
     public string? Problem => Status.HasLeaderContact ? null : QuorumIsSilent;
@@ -75,8 +75,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     public VoterEligibility Vote { get; }
 
     /// <summary>
-    /// Binds the quorum's port. A configured one must be free; where the default one is taken, a sole node takes any
-    /// other.
+    /// Binds the quorum's port. An explicitly configured port must be free. If the default port is in use, a standalone
+    /// node falls back to any free port.
     /// </summary>
     /// <param name="tls">Null for connections in clear text.</param>
     /// <exception cref="StartupException">The port is taken.</exception>
@@ -113,7 +113,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     public static MetadataService Open(
         NodeBootstrap node, NodeLinks links, TimeProvider time, ILogger logger, NodeTerminator terminator)
     {
-        // The quorum's deadlines use the clock between nodes, also when a test moves the clock of records.
+        // The quorum's timeouts use the network clock, so they are unaffected when a test advances the record clock.
         var environment =
             node.Directories.Environment with { Clock = time, Disk = PhysicalDisk.WithOwnDescriptors(OpenSegments) };
         var configuration = node.Configuration;
@@ -121,9 +121,9 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         var directories = node.Directories;
         try
         {
-            // The clean-shutdown marker covers the partitions' logs, and stays until those are written. The metadata
-            // log is written as soon as the node joins the quorum, so it is always checked. It is read completely
-            // anyway.
+            // Always recover the metadata log. The clean-shutdown marker stays until the partition logs are written,
+            // but the metadata log is written earlier, so the marker says nothing about it. The log is read
+            // completely anyway.
             var log = QuorumLog.Open(
                 directories.Metadata.FullPath,
                 wasCleanShutdown: false,
@@ -154,8 +154,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     }
 
     /// <summary>
-    /// From now on the node can tell others which quorum leader it knows and whether it would vote, and get ids for
-    /// them.
+    /// Lets handshakes report the known quorum leader and this node's eligibility as a voter, and enables the
+    /// allocation of ids for other nodes.
     /// </summary>
     public Task StartAsync(CancellationToken stopping)
     {
@@ -211,7 +211,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
         if (MetadataDamagedException.IsCauseOf(cause))
         {
-            // The files are repaired when they are opened.
+            // Restart, because opening the metadata files repairs them.
             _terminator.StartAgain($"Its metadata files are damaged: {cause!.Message}");
         }
         else if (cause is not null)
@@ -238,8 +238,8 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     }
 
     /// <summary>
-    /// The image in memory is intact. As a snapshot it replaces the damaged records, also where no other voter has
-    /// them.
+    /// Writes the in-memory image, which is still intact, as a snapshot. The snapshot replaces the damaged records even
+    /// if no other voter has a copy of them.
     /// </summary>
     private void SaveImageAsSnapshot()
     {

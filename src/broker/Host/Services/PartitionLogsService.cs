@@ -14,8 +14,8 @@ internal sealed class PartitionLogsService(
     public string Name => ServiceName;
 
     /// <summary>
-    /// Registration comes first: partitions that the metadata does not list are set aside, so the metadata must be
-    /// current, and not this node's old copy.
+    /// Registration comes first, because it brings the metadata up to date. Loading sets aside partitions that the
+    /// metadata does not list, so it must not use a stale local copy.
     /// </summary>
     public IReadOnlyList<string> After => [RegistrationService.ServiceName];
 

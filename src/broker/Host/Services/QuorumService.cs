@@ -8,7 +8,7 @@ internal sealed class QuorumService(MetadataService metadata, MembershipService 
 
     public string Name => ServiceName;
 
-    /// <summary>A node that is elected leader tells its membership actor at once.</summary>
+    /// <summary>The membership actor must exist, because it is notified as soon as this node is elected.</summary>
     public IReadOnlyList<string> After => [MembershipService.ServiceName];
 
     public Task StartAsync(CancellationToken stopping)

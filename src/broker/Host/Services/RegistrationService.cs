@@ -8,7 +8,7 @@ using Milena.Security.Authentication;
 namespace Milena.Host.Services;
 
 /// <summary>
-/// This node as a broker of its cluster: registers it, and has other brokers lead its partitions before the node stops.
+/// Registers this node as a broker, and hands its partition leaderships to other brokers before the node stops.
 /// </summary>
 internal sealed class RegistrationService(
     NodeBootstrap node,
@@ -24,7 +24,7 @@ internal sealed class RegistrationService(
 
     public string Name => ServiceName;
 
-    /// <summary>The registration names the ports, and goes to the controller.</summary>
+    /// <summary>Registration needs the bound port numbers, and a connection to the controller.</summary>
     public IReadOnlyList<string> After =>
         [KafkaPortsService.ServiceName, QuorumService.ServiceName, ReplicationService.ServiceName];
 
@@ -42,7 +42,10 @@ internal sealed class RegistrationService(
         node.Directories.Registered(lifecycle.Epoch);
     }
 
-    /// <summary>A node that ended by itself has handed over already, or cannot reach the controller.</summary>
+    /// <summary>
+    /// Hands over the leaderships. A node that terminated itself skips this, because it has either handed them over
+    /// already or cannot reach the controller.
+    /// </summary>
     public async Task DrainAsync()
     {
         if (!terminator.HasEnded)

@@ -13,7 +13,7 @@ internal sealed class ReplicasService(NodeBootstrap node, ReplicaHost replicas, 
 
     public string Name => ServiceName;
 
-    /// <summary>Group coordinators start when a replica of the offsets topic becomes a leader.</summary>
+    /// <summary>The coordinator services must be running when a replica of their topic becomes a leader.</summary>
     public IReadOnlyList<string> After =>
     [
         PartitionLogsService.ServiceName,
@@ -22,7 +22,7 @@ internal sealed class ReplicasService(NodeBootstrap node, ReplicaHost replicas, 
         ShareCoordinatorsService.ServiceName
     ];
 
-    /// <summary>The actors end with their system.</summary>
+    /// <summary>Starts the actors. They need no stop, because they end with the actor system.</summary>
     public async Task StartAsync(CancellationToken stopping)
     {
         var region = await ReplicaSharding.StartAsync(node.System, replicas, FindBrokerAddress);

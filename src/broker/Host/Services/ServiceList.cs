@@ -4,10 +4,10 @@ using Milena.Host.Configuration;
 namespace Milena.Host.Services;
 
 /// <summary>
-/// The services of a node, ordered by what each needs: starts them in that order, and drains and stops them in reverse.
+/// Starts a node's services in dependency order, and drains and stops them in reverse order.
 /// </summary>
 /// <remarks>
-/// Services that do not need each other keep the order in which they are given. Used by one caller at a time, but for
+/// Independent services keep the order in which they are given. Not thread-safe, except for
 /// <see cref="Problems"/>.
 /// </remarks>
 public sealed partial class ServiceList
@@ -18,7 +18,7 @@ public sealed partial class ServiceList
     private readonly Stack<INodeService> _started = new();
 
     /// <exception cref="ArgumentException">
-    /// Two services have the same name, one needs a service that is not there, or some need each other.
+    /// Two services have the same name, a dependency is missing, or the dependencies form a cycle.
     /// </exception>
     public ServiceList(IEnumerable<INodeService> services, TimeProvider time, ILogger logger)
     {
@@ -27,12 +27,11 @@ public sealed partial class ServiceList
         _services = SortByDependencies([.. services]);
     }
 
-    /// <summary>In the order of their start.</summary>
+    /// <summary>The names of the services, in start order.</summary>
     public IEnumerable<string> Names => _services.Select(service => service.Name);
 
     /// <summary>
-    /// What is wrong with each service that has a problem, from the last one to the first: what clients notice comes
-    /// first.
+    /// The current problems of all services, in reverse start order, so that client-visible problems come first.
     /// </summary>
     public IEnumerable<string> Problems =>
         _services.AsEnumerable().Reverse().Select(service => service.Problem).OfType<string>();
@@ -42,8 +41,7 @@ public sealed partial class ServiceList
     /// thrown.
     /// </summary>
     /// <remarks>
-    /// There is no bound on the time that this takes: a node may have to wait for others, and an operator ends that
-    /// wait.
+    /// Startup has no timeout, because a node may have to wait for other nodes. The operator can cancel the wait.
     /// </remarks>
     /// <exception cref="StartupException">
     /// A service cannot start, for a reason that the operator can change.
@@ -63,7 +61,7 @@ public sealed partial class ServiceList
             {
                 foreach (var failure in await DrainAndStopAllAsync(failed: service))
                 {
-                    // The exception that ended the start is the one that is thrown.
+                    // Only log these failures, so that they do not hide the original startup exception.
                     StopFailed(_logger, failure);
                 }
 
@@ -130,8 +128,8 @@ public sealed partial class ServiceList
         {
             await running.WaitAsync(timeout, _time);
         }
-        // Tells the wait's timeout from one that the service threw. Checking IsCompleted would not: the task may
-        // complete between the timeout and this check.
+        // The filter distinguishes a timeout of WaitAsync from a TimeoutException of the service. IsCompleted would be
+        // unreliable for this, because the task may complete between the timeout and the check.
         catch (TimeoutException e) when (e != running.Exception?.InnerException)
         {
             TookTooLong(_logger, service.Name, phase, timeout);
@@ -216,6 +214,6 @@ public sealed partial class ServiceList
 }
 
 /// <summary>A service failed in a way that it does not expect: a bug, or a broken machine.</summary>
-/// <param name="phase">What it was to do: start, drain or stop.</param>
+/// <param name="phase">The operation that failed: start, drain or stop.</param>
 public sealed class ServiceFailedException(string service, string phase, Exception cause)
     : Exception($"The service '{service}' failed to {phase}: {cause.Message}", cause);

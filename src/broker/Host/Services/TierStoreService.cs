@@ -13,9 +13,9 @@ namespace Milena.Host.Services;
 /// After moving the records, the operator deletes this service's file and restarts the node, which then reads the new
 /// store.
 /// </remarks>
-/// <param name="directory">Where the metadata log lies: the node does not run without it.</param>
-/// <param name="place">The store that the settings name, without credentials.</param>
-internal sealed class TierStoreService(IDisk disk, string directory, string place, MetadataStore metadata, ILogger log)
+/// <param name="directory">The metadata directory, which holds the file because it is always available.</param>
+/// <param name="currentStore">The store that the settings name, without credentials.</param>
+internal sealed class TierStoreService(IDisk disk, string directory, string currentStore, MetadataStore metadata, ILogger log)
     : INodeService
 {
     public const string FileName = "tier.store";
@@ -24,7 +24,7 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
 
     public string Name => "tier-store";
 
-    /// <summary>By then the node knows the cluster's topics.</summary>
+    /// <summary>Starts after the listeners, because the node's topic metadata is current by then.</summary>
     public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
 
     /// <summary>The store that was used before, and still has old records; null for none.</summary>
@@ -38,7 +38,7 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
         }
         catch (Exception e) when (e.IsDiskError())
         {
-            // Clients are served already, and all that is missing is a warning.
+            // Do not fail the start: clients are already being served, and this check could only produce a warning.
             NodeLog.TierStoreUnknown(log, Path.Combine(directory, FileName), e.Message);
         }
 
@@ -55,7 +55,7 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
         string[] previousStores = [];
         if (metadata.Current.Configs.Values.Any(IsTiered))
         {
-            previousStores = [.. recordedStores.Where(store => store != place)];
+            previousStores = [.. recordedStores.Where(store => store != currentStore)];
         }
 
         if (previousStores.Length > 0)
@@ -64,7 +64,7 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
             NodeLog.TierStoreLeft(log, FormatWarning(_previousStores));
         }
 
-        string[] storesWithRecords = [.. previousStores, place];
+        string[] storesWithRecords = [.. previousStores, currentStore];
         if (!storesWithRecords.SequenceEqual(recordedStores))
         {
             var content = string.Concat(storesWithRecords.Select(store => $"{store}\n"));
@@ -83,10 +83,10 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
         return content.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
     }
 
-    /// <summary>What clients will notice, in a sentence without a full stop.</summary>
+    /// <summary>Formats the warning about unreadable records. It has no final period.</summary>
     private string FormatWarning(string previousStores) =>
         $"Old records of topics are in the tiered storage {previousStores}, and cannot be read, "
-            + $"since milena.tier.url names {place}: "
+            + $"since milena.tier.url names {currentStore}: "
             + "copy all objects from there into the new one without overwriting any, "
             + $"delete {Path.Combine(directory, FileName)}, and start this node again";
 

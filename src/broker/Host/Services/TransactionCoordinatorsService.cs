@@ -27,7 +27,7 @@ internal sealed class TransactionCoordinatorsService(
 
     public string Name => ServiceName;
 
-    /// <summary>A coordinator reads its partition's log.</summary>
+    /// <summary>The logs must be loaded first, because a coordinator replays its partition's log.</summary>
     public IReadOnlyList<string> After => [PartitionLogsService.ServiceName];
 
     public Task StartAsync(CancellationToken stopping)
@@ -46,6 +46,6 @@ internal sealed class TransactionCoordinatorsService(
         return Task.CompletedTask;
     }
 
-    /// <summary>The actors end with their system.</summary>
+    /// <summary>Closes only the connections to other brokers. The actors end with the actor system.</summary>
     public async Task StopAsync() => await _requests.DisposeAsync();
 }

@@ -6,8 +6,8 @@ using Milena.Host.Metrics;
 namespace Milena.Host.Telemetry;
 
 /// <summary>
-/// Publishes the metrics of the node's page as instruments with the same names. A read refreshes the page once for all
-/// instruments.
+/// Publishes the metrics of a <see cref="MetricsPage"/> as OpenTelemetry instruments with the same names. Each
+/// collection reads the page only once for all instruments.
 /// </summary>
 internal sealed class PageInstruments : IDisposable
 {
