@@ -15,8 +15,8 @@ namespace Milena.Host.Telemetry;
 /// Sends the node's traces, metrics and logs to a collector, as the standard variables of OpenTelemetry say.
 /// </summary>
 /// <remarks>
-/// Its libraries are loaded by the first use of this class, which only these variables cause. The class outlives the
-/// nodes of its process.
+/// The OpenTelemetry libraries are loaded only if those variables enable an export. An instance lives as long as the
+/// process, across restarts of its node.
 /// </remarks>
 internal sealed class TelemetryExport : IDisposable
 {
@@ -29,14 +29,14 @@ internal sealed class TelemetryExport : IDisposable
         // ASP.NET Core 10 names a request's method, route and status in its span only if configured to.
         AppContext.SetSwitch("Microsoft.AspNetCore.Hosting.SuppressActivityOpenTelemetryData", false);
         var signals = configuration.Telemetry;
-        // The export starts before a node learns an id from its cluster.
+        // The export starts before the cluster assigns a node id, so a node without an id is named by its address.
         var instance = configuration switch
         {
             { Remote: not null } => $"{Environment.MachineName}:{configuration.OpenPorts.First().Address.Port}",
             { NodeId: < 0 } => $"{configuration.ClusterListen}",
             _ => configuration.NodeId.ToString(CultureInfo.InvariantCulture),
         };
-        // The variables come last, so that they win: OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES.
+        // Add the environment detector last, so that OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES take precedence.
         var resource = ResourceBuilder.CreateEmpty()
             .AddService("milena", serviceInstanceId: instance)
             .AddTelemetrySdk()
@@ -89,7 +89,7 @@ internal sealed class TelemetryExport : IDisposable
         return await _instruments.MeasureAsync(page);
     }
 
-    /// <summary>Sends what is left, for a few seconds at most.</summary>
+    /// <summary>Flushes pending telemetry, which takes at most a few seconds.</summary>
     public void Dispose()
     {
         _metrics?.Dispose();

@@ -3,7 +3,7 @@ namespace Milena.Host.Telemetry;
 /// <summary>Which signals the standard OTEL_ variables export to a collector. Without them nothing is sent.</summary>
 public sealed record TelemetryVariables(bool Traces, bool Metrics, bool Logs)
 {
-    public static TelemetryVariables None { get; } = new(false, false, false);
+    public static TelemetryVariables None { get; } = new(Traces: false, Metrics: false, Logs: false);
 
     public bool AreSet => Traces || Metrics || Logs;
 

@@ -32,7 +32,7 @@ internal sealed class TracedRequests(IRequestDispatcher inner) : IRequestDispatc
             .SetTag("kafka.api.version", context.ApiVersion);
         try
         {
-            // Dispatch synchronously up to the first await, which fixes the order of requests.
+            // Start the dispatch synchronously, because the order of these calls determines the order of requests.
             return EndSpanAfterResponseAsync(span, inner.DispatchAsync(context, request));
         }
         finally

@@ -26,7 +26,7 @@ public readonly record struct ConfigSynonym(string Name, string? Value, ConfigSo
 public sealed record ResolvedConfig(
     SettingDefinition Definition, string? Value, ConfigSource Source, IReadOnlyList<ConfigSynonym> Synonyms)
 {
-    /// <summary>For a broker setting: a sentence that says that its value has no effect; null if it has one.</summary>
+    /// <summary>Explains why the value of a broker setting has no effect; null if the value takes effect.</summary>
     public string? NoEffectReason => Source is ConfigSource.DynamicBroker or ConfigSource.DynamicDefaultBroker
         ? SettingsWithoutEffect.ExplainAtRunTime(Definition.Name, isOfOneBroker: Source == ConfigSource.DynamicBroker)
         : SettingsWithoutEffect.Explain(Definition.Name);
@@ -68,9 +68,9 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
         MetadataImage image, in ConfigResource resource, ConfigSource source, SettingDefinition definition)
     {
         var layers = new List<ConfigSynonym>(3);
-        if (image.ConfigOf(resource).TryGetValue(definition.Name, out var own))
+        if (image.ConfigOf(resource).TryGetValue(definition.Name, out var resourceValue))
         {
-            layers.Add(new ConfigSynonym(definition.Name, own, source));
+            layers.Add(new ConfigSynonym(definition.Name, resourceValue, source));
         }
 
         var winner = layers is [var first] ? first : FindInheritedValue(image, definition);
@@ -87,13 +87,13 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
         image.ConfigOf(ConfigResource.Topic(topic)).GetValueOrDefault(name)
         ?? ConvertToUnitOfSetting(name, FindInheritedValue(image, SettingTable.Topic.Find(name)!));
 
-    /// <summary>The value of a setting that its resource does not set.</summary>
+    /// <summary>Returns the value that a resource inherits from the broker's settings, or else the default.</summary>
     private ConfigSynonym FindInheritedValue(MetadataImage image, SettingDefinition definition) =>
         definition.BrokerSynonyms
             .SelectMany(synonym => ListBrokerLayers(image, synonym))
             .FirstOrDefault(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default));
 
-    /// <summary>The setting of this broker.</summary>
+    /// <summary>The effective value of a setting of this broker.</summary>
     public ResolvedConfig Broker(MetadataImage image, SettingDefinition definition)
     {
         var winner = ListBrokerLayers(image, definition.Name)
@@ -114,8 +114,8 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
         ?? image.ConfigOf(ConfigResource.AllBrokers).GetValueOrDefault(name);
 
     /// <summary>
-    /// The synonyms to report for a setting, as in Kafka: the layers of its family ordered by source, starting at the
-    /// first layer with the setting's own name.
+    /// Lists the synonyms that DescribeConfigs reports, as in Kafka: the values of the setting and its alternative
+    /// names, in order of precedence, starting at the first value under the setting's own name.
     /// </summary>
     private List<ConfigSynonym> ListBrokerSynonyms(MetadataImage image, string name)
     {

@@ -5,12 +5,12 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Configs;
 
-/// <summary>What a subscription can select a client by.</summary>
+/// <summary>The attributes of a client that a metrics subscription can match.</summary>
 /// <param name="Port">Null for a client without a socket of its own.</param>
 public sealed record MetricsClient(
     string InstanceId, string? ClientId, string SoftwareName, string SoftwareVersion, string Address, int? Port);
 
-/// <summary>Which metrics which clients push to brokers, and how often (KIP-714).</summary>
+/// <summary>Selects the clients that push metrics to brokers, their metrics, and the interval (KIP-714).</summary>
 public sealed class MetricsSubscription
 {
     /// <summary>The member of <see cref="Metrics"/> that asks for all metrics.</summary>
@@ -28,8 +28,8 @@ public sealed class MetricsSubscription
 
     private readonly List<(Func<MetricsClient, string?> Of, RegularExpression Pattern)> _match = [];
 
-    /// <param name="settings">Each has passed the check of its definition.</param>
-    /// <exception cref="FormatException">A member of <c>match</c> is invalid.</exception>
+    /// <param name="settings">The subscription's settings, already validated individually.</param>
+    /// <exception cref="FormatException">An entry of <c>match</c> is invalid.</exception>
     public MetricsSubscription(IReadOnlyDictionary<string, string> settings)
     {
         Metrics = SettingDefinition.SplitList(ValueOf("metrics"));
@@ -50,7 +50,7 @@ public sealed class MetricsSubscription
             settings.GetValueOrDefault(name) ?? SettingTable.ClientMetrics.Find(name)!.Default!;
     }
 
-    /// <summary>The subscription of clients that no other one selects. Its interval says when they ask again.</summary>
+    /// <summary>The fallback for clients that match no subscription. They ask again after its interval.</summary>
     public static MetricsSubscription None { get; } = new(new Dictionary<string, string>());
 
     /// <summary>Prefixes of the names of metrics.</summary>
@@ -58,7 +58,7 @@ public sealed class MetricsSubscription
 
     public int IntervalMs { get; }
 
-    /// <returns>Null if the settings make a subscription, else what is wrong.</returns>
+    /// <returns>An error message, or null if the settings are valid.</returns>
     public static string? Check(IReadOnlyDictionary<string, string> settings)
     {
         try

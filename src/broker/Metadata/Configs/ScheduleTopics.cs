@@ -6,7 +6,10 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Configs;
 
-/// <summary>Finds the schedule topics of an image, and remembers them until a setting changes. Thread-safe.</summary>
+/// <summary>
+/// Finds the schedule topics of an image, whose records are delivered to a target topic when they are due. The result
+/// is cached until a setting changes. Thread-safe.
+/// </summary>
 public sealed class ScheduleTopics
 {
     /// <summary>The feature by which a broker registers that it checks the records of schedule topics.</summary>
@@ -38,7 +41,7 @@ public sealed class ScheduleTopics
     public static bool IsPaused(MetadataImage image, string topic) =>
         IsSettingEnabled(image, topic, Schedules.PausedSetting);
 
-    /// <returns>Why a topic takes no delivered record now; null if it does.</returns>
+    /// <returns>The reason why records cannot be delivered to the target now; null if they can.</returns>
     public static string? FindTargetProblem(MetadataImage image, string target)
     {
         if (image.FindTopic(target) is not { } topic)
@@ -60,8 +63,8 @@ public sealed class ScheduleTopics
     }
 
     /// <summary>
-    /// Checks a new topic's place among the others. Its target may be created later, so that tools can create topics in
-    /// any order.
+    /// Validates a new schedule topic against the existing topics. The target need not exist yet, so that tools can
+    /// create topics in any order.
     /// </summary>
     /// <param name="serviceTopics">The topics in which the cluster's services keep their state.</param>
     /// <returns>Null if the topic may be created.</returns>
@@ -87,9 +90,9 @@ public sealed class ScheduleTopics
             return "The target of a schedule topic cannot itself be a schedule topic.";
         }
 
-        if (image.FindBrokerWithout(Feature) is { } earlier)
+        if (image.FindBrokerWithout(Feature) is { } outdatedBroker)
         {
-            return $"{Schedules.TargetSetting} cannot be set while broker {earlier.Id} runs an earlier version.";
+            return $"{Schedules.TargetSetting} cannot be set while broker {outdatedBroker.Id} runs an earlier version.";
         }
 
         return null;

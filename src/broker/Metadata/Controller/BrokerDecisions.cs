@@ -27,6 +27,7 @@ public static class RegisterBrokerDecision
         long nextOffset,
         string clusterId)
     {
+        // A request without features from the running incarnation only updates its endpoints. See Amendment.
         if (request.Features.Count == 0 && image.Brokers.TryGetValue(request.BrokerId, out var running)
             && (running.IncarnationId, running.Epoch) == (request.IncarnationId, request.PreviousBrokerEpoch))
         {
@@ -183,10 +184,14 @@ public static class RegisterBrokerDecision
 /// <remarks>
 /// Kafka's brokers send heartbeats continuously and are fenced when these stop. Here the Akka cluster watches the
 /// brokers, and a heartbeat reports only a change: the broker is ready, shuts down, or has offline or cordoned log
-/// directories. The watching node reports an absent broker with <c>WantFence</c>.
+/// directories. To fence an absent broker, the monitoring node sends a heartbeat with <c>WantFence</c> on its behalf.
 /// </remarks>
 public static class BrokerHeartbeatDecision
 {
+    // The values that set and clear a flag in a BrokerRegistrationChangeRecord.
+    private const sbyte SetFlag = 1;
+    private const sbyte ClearFlag = -1;
+
     public static Decision Decide(MetadataImage image, BrokerHeartbeatRequest request, ControllerContext context)
     {
         if (!image.Brokers.TryGetValue(request.BrokerId, out var broker) || broker.Epoch != request.BrokerEpoch)
@@ -278,7 +283,7 @@ public static class BrokerHeartbeatDecision
                 new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = true });
         }
 
-        var without =
+        var updatedImage =
             image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { LogDirectories = online }) };
         return new Decision(
             [
@@ -288,7 +293,7 @@ public static class BrokerHeartbeatDecision
                     BrokerEpoch = broker.Epoch,
                     LogDirs = [.. online],
                 },
-                .. context.Changes(without, _ => true).DirectoriesFailed(broker.Id),
+                .. context.Changes(updatedImage, mayLead: _ => true).DirectoriesFailed(broker.Id),
             ],
             new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced });
     }
@@ -302,7 +307,7 @@ public static class BrokerHeartbeatDecision
 
         return
         [
-            new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = 1 },
+            new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = SetFlag },
             .. context.Changes(image, id => id != broker.Id).BrokerLeft(broker.Id),
         ];
     }
@@ -313,8 +318,8 @@ public static class BrokerHeartbeatDecision
         var unfenced = image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { Fenced = false }) };
         return
         [
-            new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = -1 },
-            .. context.Changes(unfenced, _ => true).OnBrokerActive(broker.Id),
+            new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = ClearFlag },
+            .. context.Changes(unfenced, mayLead: _ => true).OnBrokerActive(broker.Id),
         ];
     }
 
@@ -322,7 +327,7 @@ public static class BrokerHeartbeatDecision
     private static List<IMessage> CancelShutdown(
         MetadataImage image, BrokerRegistration broker, ControllerContext context)
     {
-        var returned =
+        var updatedImage =
             image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { InControlledShutdown = false }) };
         return
         [
@@ -330,9 +335,9 @@ public static class BrokerHeartbeatDecision
             {
                 BrokerId = broker.Id,
                 BrokerEpoch = broker.Epoch,
-                InControlledShutdown = -1,
+                InControlledShutdown = ClearFlag,
             },
-            .. context.Changes(returned, _ => true).OnBrokerActive(broker.Id),
+            .. context.Changes(updatedImage, mayLead: _ => true).OnBrokerActive(broker.Id),
         ];
     }
 
@@ -353,14 +358,14 @@ public static class BrokerHeartbeatDecision
             {
                 BrokerId = broker.Id,
                 BrokerEpoch = broker.Epoch,
-                InControlledShutdown = 1,
+                InControlledShutdown = SetFlag,
             },
             .. context.Changes(image, id => id != broker.Id).BrokerLeft(broker.Id),
         ];
     }
 }
 
-/// <summary>Forgets a broker for good; its replicas stay assigned to it until they are moved.</summary>
+/// <summary>Removes a broker's registration. Its replicas stay assigned to it until they are moved.</summary>
 public static class UnregisterBrokerDecision
 {
     public static Decision Decide(MetadataImage image, UnregisterBrokerRequest request, ControllerContext context)

@@ -5,7 +5,7 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Hands out producer ids to brokers in blocks, so that InitProducerId costs one metadata write in a thousand.
+/// Allocates producer ids to brokers in blocks, so that only one in a thousand new ids needs a metadata write.
 /// </summary>
 public static class AllocateProducerIdsDecision
 {

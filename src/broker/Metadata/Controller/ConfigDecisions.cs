@@ -13,7 +13,7 @@ namespace Milena.Metadata.Controller;
 /// </summary>
 public static class AlterConfigsDecision
 {
-    /// <summary>The feature by which a broker registers that it knows the limits of single listeners.</summary>
+    /// <summary>The feature that a broker registers if it supports per-listener limits.</summary>
     public const string ListenerLimitsFeature = "milena.listener.limits";
 
     /// <summary>IncrementalAlterConfigs' operations (KIP-339).</summary>
@@ -57,13 +57,14 @@ public static class AlterConfigsDecision
         var alterations = request.Resources.ConvertAll(resource =>
         {
             var target = ToConfigResource(resource.ResourceType, resource.ResourceName);
-            // A client that writes back the settings it has read does not know the unlisted ones.
-            var kept = resource.Configs.Select(config => config.Name)
+            // Preserve the settings that DescribeConfigs does not list. A client that writes back what it has read
+            // would otherwise delete them unknowingly.
+            var preservedNames = resource.Configs.Select(config => config.Name)
                 .Concat(TopicSettingRules.Unlisted)
                 .Concat(KeyIndexRules.Settings);
             var sets = resource.Configs.Select(config => new Change(config.Name, Operation.Set, config.Value));
-            var deletions = image.ConfigOf(target).Keys.Except(kept)
-                .Select(name => new Change(name, Operation.Delete, null));
+            var deletions = image.ConfigOf(target).Keys.Except(preservedNames)
+                .Select(name => new Change(name, Operation.Delete, Value: null));
             return new Alteration(target, [.. sets, .. deletions]);
         });
         var response = new AlterConfigsResponse();
@@ -121,7 +122,8 @@ public static class AlterConfigsDecision
             changes.AddRange(context.Changes(image.With([.. records, .. changes]), _ => true).ElectMissingLeaders());
         }
 
-        // Sinks read the forks again when the leader epoch of their records changes.
+        // A fork records where a topic diverged from its mirror's source after a forced cutover. Sinks reload the
+        // forks when they see a new leader epoch, so start a new epoch by setting the same leader again.
         var forked = records.OfType<ConfigRecord>().Where(record => record.Name == TopicForks.Setting);
         foreach (var topic in forked.Select(record => image.With(changes).FindTopic(record.ResourceName))
             .OfType<TopicImage>()
@@ -168,11 +170,12 @@ public static class AlterConfigsDecision
         var altered = current.ToBuilder();
         foreach (var change in changes)
         {
-            if ((CheckMinInSyncChange(image, target, change)
-                ?? CheckCordonChange(image, target, change) ?? CheckBrokerVersions(image, target, change))
-                is { } kept)
+            var restriction = CheckMinInSyncChange(image, target, change)
+                ?? CheckCordonChange(image, target, change)
+                ?? CheckBrokerVersions(image, target, change);
+            if (restriction is not null)
             {
-                return (ErrorCode.InvalidConfig, kept);
+                return (ErrorCode.InvalidConfig, restriction);
             }
 
             if (ApplyChange(target, change, altered) is { } problem)
@@ -271,17 +274,17 @@ public static class AlterConfigsDecision
             : null;
 
     /// <summary>
-    /// Earlier versions cannot describe the settings of all brokers while one of these has a name that they do not
-    /// know.
+    /// Rejects a cluster-wide listener limit while a broker runs an earlier version. That broker could no longer
+    /// describe the cluster-wide settings, because it would not know the setting's name.
     /// </summary>
     private static string? CheckBrokerVersions(MetadataImage image, ConfigResource target, Change change)
     {
         var setsLimitForAll = target == ConfigResource.AllBrokers
             && change.Operation != Operation.Delete
             && ListenerSettings.IsLimit(change.Name);
-        if (setsLimitForAll && image.FindBrokerWithout(ListenerLimitsFeature) is { } earlier)
+        if (setsLimitForAll && image.FindBrokerWithout(ListenerLimitsFeature) is { } outdatedBroker)
         {
-            return $"{change.Name} cannot be set for all brokers while broker {earlier.Id} runs an earlier version.";
+            return $"{change.Name} cannot be set for all brokers while broker {outdatedBroker.Id} runs an earlier version.";
         }
 
         return null;

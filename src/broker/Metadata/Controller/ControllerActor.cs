@@ -10,8 +10,9 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// The only writer of the cluster's metadata. It lives exactly while its node leads the quorum, decides one request at
-/// a time on the basis of all its earlier decisions, and responds when the decision is committed and applied.
+/// The only writer of the cluster's metadata. It runs only while its node leads the quorum. It handles one request at a
+/// time, and turns each into a <see cref="Decision"/>: records to append, and a response that is sent once those
+/// records are committed and applied.
 /// </summary>
 /// <remarks>
 /// Decisions use the actor's latest image, which may be ahead of the committed one. A failed append makes that image
@@ -89,10 +90,10 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         });
         Receive<BalanceLeaders>(_ => RunPeriodicDecision(ElectLeadersDecision.Balance));
         Receive<SweepTokens>(_ => RunPeriodicDecision(TokenDecisions.Sweep));
-        var began = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         var balancer = new Balancer(
-            () => Stopwatch.GetElapsedTime(began), what => BalancerEvents.Progress(context.Logger, what, epoch));
-        var leaderRestorer = new PreferredLeaderRestorer(() => Stopwatch.GetElapsedTime(began));
+            () => Stopwatch.GetElapsedTime(startedAt), message => BalancerEvents.Progress(context.Logger, message, epoch));
+        var leaderRestorer = new PreferredLeaderRestorer(() => Stopwatch.GetElapsedTime(startedAt));
         Receive<BalanceReplicas>(_ =>
         {
             RunPeriodicDecision(leaderRestorer.Reconcile);
@@ -164,22 +165,22 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>Makes and writes a decision that no request asked for.</summary>
-    private void RunPeriodicDecision(Func<MetadataImage, ControllerContext, IReadOnlyList<IMessage>> what)
+    private void RunPeriodicDecision(Func<MetadataImage, ControllerContext, IReadOnlyList<IMessage>> decide)
     {
         IReadOnlyList<IMessage> records;
         try
         {
-            records = what(_latestImage, _context);
+            records = decide(_latestImage, _context);
         }
         catch (Exception e)
         {
-            _logger.Error(e, "Epoch {0}: {1} cannot decide", _epoch, what.Method.DeclaringType?.Name);
+            _logger.Error(e, "Epoch {0}: {1} cannot decide", _epoch, decide.Method.DeclaringType?.Name);
             return;
         }
 
         if (records.Count > 0)
         {
-            _logger.Info("Epoch {0}: {1} records by {2}", _epoch, records.Count, what.Method.DeclaringType?.Name);
+            _logger.Info("Epoch {0}: {1} records by {2}", _epoch, records.Count, decide.Method.DeclaringType?.Name);
             AppendAndApplyRecords(records);
         }
     }

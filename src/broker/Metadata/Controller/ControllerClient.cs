@@ -40,13 +40,13 @@ public sealed class ControllerClient
     }
 
     /// <summary>
-    /// Whether <see cref="RequestAsync"/> documents this exception: there was no response, and the caller decides what
-    /// to do.
+    /// Whether an exception is one of the documented failures of <see cref="RequestAsync"/>, which mean that no
+    /// response arrived.
     /// </summary>
     public static bool IsNoResponse(Exception exception) =>
         exception is NotControllerException or TimeoutException or InvalidOperationException or Storage.LogIOException;
 
-    /// <summary>Asks, and waits for the decision to be committed and applied on this node.</summary>
+    /// <summary>Sends a request, and waits until its records are committed and applied on this node.</summary>
     /// <exception cref="NotControllerException">
     /// There is no controller now, or it lost leadership before the decision was committed.
     /// </exception>

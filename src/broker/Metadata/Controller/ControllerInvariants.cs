@@ -3,10 +3,10 @@ using Milena.Metadata.Image;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>What holds for every decision of the controller, whatever the request was.</summary>
+/// <summary>The invariants that every decision of the controller must preserve.</summary>
 /// <remarks>
-/// Only what a decision changes is checked. Records that are replayed from the log are not: another version may have
-/// written them.
+/// Only the changes of a decision are checked. Records replayed from the log are not checked, because another version
+/// may have written them.
 /// </remarks>
 internal static class ControllerInvariants
 {
@@ -93,7 +93,7 @@ internal static class ControllerInvariants
         // The partition epoch fences an ISR proposal that is based on the previous state.
         check(partition.PartitionEpoch > previous.PartitionEpoch);
 
-        // A request to a mirror can set any leader epoch, also one that then overflows.
+        // A mirror request can set an arbitrarily high leader epoch, which may then overflow. Skip the checks then.
         if (partition.LeaderEpoch < 0)
         {
             return;

@@ -30,12 +30,12 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
     public string ClusterId { get; init; } = "";
 
     /// <summary>
-    /// Whether the cluster sees a registration's process alive. If so, another process that claims the broker id is a
-    /// duplicate. If not, the broker is not unfenced.
+    /// Whether the process of a registration is reachable. While it is, another process with the same broker id is
+    /// rejected as a duplicate. An unreachable broker stays fenced.
     /// </summary>
     public Func<BrokerRegistration, bool>? IsReachable { get; init; }
 
-    /// <summary>Whether a node votes on the metadata. An initial voter does so before it has registered.</summary>
+    /// <summary>Whether a node id belongs to a quorum voter. An initial voter may not have registered yet.</summary>
     public Func<int, bool> IsVoter { get; init; } = _ => false;
 
     /// <summary>
@@ -59,7 +59,7 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <param name="mayLead">
-    /// Whether a broker that may lead according to the image still may after this decision.
+    /// Returns false for brokers that this decision disqualifies as leaders, although the image still allows them.
     /// </param>
     /// <param name="electUncleanly">Allows unclean elections for all topics, regardless of their settings.</param>
     internal PartitionChanges Changes(MetadataImage image, Func<int, bool> mayLead, bool electUncleanly = false)

@@ -66,11 +66,12 @@ public static class AssignReplicasToDirsDecision
             return ErrorCode.NotLeaderOrFollower;
         }
 
+        // This special directory id reports that the replica's disk is full.
         if (directory == DirectoryIds.NoSpace)
         {
-            if (context.Changes(image, _ => true).OnDiskFull(topic, index, partition, broker.Id) is { } relieved)
+            if (context.Changes(image, _ => true).OnDiskFull(topic, index, partition, broker.Id) is { } diskFullChange)
             {
-                records.Add(relieved);
+                records.Add(diskFullChange);
             }
 
             return ErrorCode.None;
@@ -85,7 +86,7 @@ public static class AssignReplicasToDirsDecision
         {
             Directories = partition.Directories.SetItem(partition.Replicas.IndexOf(broker.Id), directory),
         };
-        var changes = context.Changes(image, _ => true);
+        var changes = context.Changes(image, mayLead: _ => true);
         var previousDirectory = partition.DirectoryOf(broker.Id);
         PartitionChangeRecord? record;
         if (!broker.IsOnline(directory))

@@ -4,24 +4,25 @@ using Milena.Metadata.Image;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Which replicas outside the ISR hold everything that was committed, and so may lead without loss (KIP-966).
+/// Computes the eligible leader replicas (KIP-966): replicas outside the ISR that have all committed records, and can
+/// therefore become the leader without data loss.
 /// </summary>
 /// <param name="minInSyncReplicas">The min.insync.replicas of a topic, by name; null if the feature is off.</param>
 /// <remarks>
-/// While the ISR is below <c>min.insync.replicas</c>, nothing new is committed. A replica that leaves the ISR then, or
-/// makes it fall below, therefore still holds all committed records. It stays eligible until enough replicas are in
-/// sync again, or until it may have lost records. With this feature the ISR can be empty.
+/// While the ISR is below <c>min.insync.replicas</c>, nothing new is committed. A replica therefore still has all
+/// committed records if the ISR is below that size after the replica has left it. The replica stays eligible until
+/// enough replicas are in sync again, or until it may have lost records. With this feature the ISR can be empty.
 /// </remarks>
 internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
 {
     public bool IsEnabled => minInSyncReplicas is not null;
 
     /// <summary>
-    /// The wanted partition with its eligible replicas, computed from its previous state and its new ISR and replicas.
+    /// Returns <paramref name="wanted"/> with its eligible replicas recomputed from the previous state and the new ISR.
     /// </summary>
-    /// <param name="mayLack">A replica that may have lost records.</param>
+    /// <param name="uncleanReplica">A replica that may have lost records.</param>
     public PartitionRegistration UpdateEligibleReplicas(
-        string topic, PartitionRegistration previous, PartitionRegistration wanted, int mayLack)
+        string topic, PartitionRegistration previous, PartitionRegistration wanted, int uncleanReplica)
     {
         if (minInSyncReplicas is null
             || wanted.Isr.Length >= Math.Min(minInSyncReplicas(topic), wanted.Replicas.Length))
@@ -36,7 +37,7 @@ internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
                 [
                     .. completeReplicas.Where(
                         replica =>
-                            replica != mayLack && wanted.Replicas.Contains(replica) && !wanted.Isr.Contains(replica)),
+                            replica != uncleanReplica && wanted.Replicas.Contains(replica) && !wanted.Isr.Contains(replica)),
                 ],
             LastKnownElr = wanted.Isr.IsEmpty ? FindLastKnownLeader(previous) : previous.LastKnownElr,
         };

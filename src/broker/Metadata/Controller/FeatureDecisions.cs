@@ -6,12 +6,12 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <param name="Min">The lowest level this version still works at.</param>
-/// <param name="Max">The level that a cluster of only this version works at.</param>
+/// <param name="Min">The lowest level that this version supports.</param>
+/// <param name="Max">The highest level that this version supports.</param>
 public sealed record Feature(string Name, short Min, short Max);
 
 /// <summary>
-/// Kafka's feature levels that exist here; a feature whose code is not written yet is not in the list.
+/// The Kafka features that Milena implements, and their supported levels.
 /// </summary>
 public static class Features
 {
@@ -45,16 +45,21 @@ public static class Features
     public const string StreamsVersionName = "streams.version";
 
     /// <summary>
-    /// Level 1 says that there are groups of the consumer protocol (KIP-848). They are served at level 0 too, because
-    /// clusters that were founded without this feature have such groups.
+    /// Level 1 announces the consumer group protocol (KIP-848). The protocol also works at level 0, because clusters
+    /// that were created without this feature already have such groups.
     /// </summary>
     public const string GroupVersionName = "group.version";
 
     /// <summary>The features that brokers register and whose levels the controller decides.</summary>
     public static IReadOnlyList<Feature> Supported { get; } =
-        [new(EligibleLeadersName, 0, 1), new(GroupVersionName, 0, 1), new(MetadataVersionName, 7, MetadataVersion), new(
-            ShareVersionName, 0, 1),
-            new(StreamsVersionName, 0, 1), new(TransactionVersionName, 0, 2)];
+    [
+        new(EligibleLeadersName, Min: 0, Max: 1),
+        new(GroupVersionName, Min: 0, Max: 1),
+        new(MetadataVersionName, Min: 7, Max: MetadataVersion),
+        new(ShareVersionName, Min: 0, Max: 1),
+        new(StreamsVersionName, Min: 0, Max: 1),
+        new(TransactionVersionName, Min: 0, Max: 2),
+    ];
 
     /// <summary>
     /// The quorum's own feature. Its level is always the highest, and is stored in the quorum's control records, not in
@@ -140,14 +145,14 @@ public static class UpdateFeaturesDecision
         return (Features.KeepsEligibleLeaders(image), Features.KeepsEligibleLeaders(updated)) switch
         {
             (false, true) => UnifyMinInSyncReplicas(image, context),
-            (true, false) => context.Changes(updated, _ => true).EligibilityChanged(),
+            (true, false) => context.Changes(updated, mayLead: _ => true).EligibilityChanged(),
             _ => [],
         };
     }
 
     /// <summary>
-    /// Sets one min.insync.replicas for all brokers and removes those of single brokers. The controller relies on
-    /// leaders committing nothing below that number, so both must use the same.
+    /// Sets a cluster-wide min.insync.replicas, and removes per-broker values. The controller assumes that leaders
+    /// commit nothing while the ISR is below that size, so the controller and all leaders must use the same value.
     /// </summary>
     private static IEnumerable<IMessage> UnifyMinInSyncReplicas(MetadataImage image, ControllerContext context)
     {
@@ -206,9 +211,9 @@ public static class UpdateFeaturesDecision
 
         if (feature != Features.Quorum
             && image.Brokers.Values.FirstOrDefault(broker => !SupportsFeatureLevel(broker, feature.Name, level))
-                is { } unable)
+                is { } outdatedBroker)
         {
-            return $"broker {unable.Id} does not know it.";
+            return $"broker {outdatedBroker.Id} does not know it.";
         }
 
         var current = GetFinalizedLevel(image, update.Feature);

@@ -5,7 +5,7 @@ using Milena.Settings;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Chooses the feature levels of a new cluster, as <c>kafka-storage format</c> does with a release and single levels.
+/// Chooses the feature levels of a new cluster from a release and overrides, like <c>kafka-storage format</c>.
 /// </summary>
 public static class InitialFeatures
 {
@@ -24,8 +24,8 @@ public static class InitialFeatures
     ];
 
     /// <summary>
-    /// The metadata.version from which Kafka founds clusters with each feature at its highest level. Below it, the
-    /// level is 0.
+    /// For each feature, the first metadata.version at which a new Kafka cluster gets the feature's highest level.
+    /// With an earlier metadata.version, the level is 0.
     /// </summary>
     private static readonly Dictionary<string, short> Since = new()
     {
@@ -49,9 +49,9 @@ public static class InitialFeatures
             feature => feature.Name,
             feature => ChooseDefaultLevel(feature, version),
             StringComparer.Ordinal);
-        foreach (var member in SettingDefinition.SplitList(features))
+        foreach (var entry in SettingDefinition.SplitList(features))
         {
-            var (name, level) = ParseFeatureLevel(member);
+            var (name, level) = ParseFeatureLevel(entry);
             if (name != Features.Quorum.Name)
             {
                 levels = levels.SetItem(name, level);
@@ -90,12 +90,12 @@ public static class InitialFeatures
         return (short)(FirstLevel + index);
     }
 
-    private static (string Name, short Level) ParseFeatureLevel(string member)
+    private static (string Name, short Level) ParseFeatureLevel(string entry)
     {
-        if (member.Split('=', StringSplitOptions.TrimEntries) is not [var name, var text]
+        if (entry.Split('=', StringSplitOptions.TrimEntries) is not [var name, var text]
             || !short.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var level))
         {
-            throw new FormatException($"'{member}' is not NAME=LEVEL.");
+            throw new FormatException($"'{entry}' is not NAME=LEVEL.");
         }
 
         if (name == Features.MetadataVersionName)

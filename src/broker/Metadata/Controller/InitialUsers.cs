@@ -11,9 +11,9 @@ internal static class InitialUsers
 {
     public static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context)
     {
-        if (context.InitialUser is { } first && image.Access.Users.IsEmpty && MixedVersionGuard.Find(image) is null)
+        if (context.InitialUser is { } user && image.Access.Users.IsEmpty && MixedVersionGuard.Find(image) is null)
         {
-            return [AccessRecords.Of(first.Name, first.Hash, first.Credential)];
+            return [AccessRecords.Of(user.Name, user.Hash, user.Credential)];
         }
 
         return [];

@@ -17,7 +17,10 @@ public static class InternalTopics
 {
     public const string MinInSyncReplicas = "min.insync.replicas";
 
-    /// <summary>From three replicas on, one may be missing and the records are still on two machines.</summary>
+    /// <summary>
+    /// The replication factor from which two in-sync replicas are required. With three replicas, one can be down while
+    /// records are still written to two machines.
+    /// </summary>
     public const int FactorOfTwoInSync = 3;
 
     /// <summary>For each internal topic, the setting that holds its replication factor.</summary>
@@ -32,7 +35,7 @@ public static class InternalTopics
     /// </summary>
     public static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context)
     {
-        var usable = image.Brokers.Values
+        var usableBrokers = image.Brokers.Values
             .Where(
                 broker =>
                     !broker.Fenced && !broker.InControlledShutdown && !BalancerSettings.IsLeaving(image, broker.Id))
@@ -43,7 +46,7 @@ public static class InternalTopics
         {
             if (image.FindTopic(name) is { } topic)
             {
-                records.AddRange(Reconcile(image, topic, usable, context.Settings.GetInt(setting), context));
+                records.AddRange(Reconcile(image, topic, usableBrokers, context.Settings.GetInt(setting), context));
             }
         }
 
@@ -51,8 +54,8 @@ public static class InternalTopics
     }
 
     /// <summary>
-    /// The min.insync.replicas of an internal topic with three replicas or more: its own setting if it has one, else
-    /// the brokers' and at least two.
+    /// Returns min.insync.replicas for an internal topic with at least three replicas. The transaction and share topics
+    /// have their own settings. Other topics use the broker default, but at least two.
     /// </summary>
     public static int MinInSyncOf(MetadataImage image, string topic, StaticSettings settings) => topic switch
     {
@@ -74,8 +77,8 @@ public static class InternalTopics
             return [];
         }
 
-        var changes = context.Changes(image, _ => true);
-        var grown = new List<IMessage>();
+        var changes = context.Changes(image, mayLead: _ => true);
+        var reassignments = new List<IMessage>();
         foreach (var (index, partition) in topic.Partitions.Index())
         {
             var possibleReplicas = usable.Count(broker => !broker.IsCordoned || partition.Replicas.Contains(broker.Id));
@@ -88,13 +91,13 @@ public static class InternalTopics
             var target = ExtendReplicaList(partition, usable, wantedReplicas, index);
             if (changes.ChangePartition(topic, index, partition, Reassignment.Begin(partition, target)) is { } change)
             {
-                grown.Add(change);
+                reassignments.Add(change);
             }
         }
 
-        return grown.Count == 0 && NeedsMinInSyncSetting(image, topic)
+        return reassignments.Count == 0 && NeedsMinInSyncSetting(image, topic)
             ? [CreateMinInSyncRecord(topic, MinInSyncOf(image, topic.Name, context.Settings))]
-            : grown;
+            : reassignments;
     }
 
     private static bool NeedsMinInSyncSetting(MetadataImage image, TopicImage topic) =>
@@ -117,13 +120,13 @@ public static class InternalTopics
         PartitionRegistration partition, List<BrokerRegistration> usable, int wanted, int start)
     {
         var replicas = partition.Replicas;
-        var others = Enumerable.Range(0, usable.Count).Select(step => usable[(start + step) % usable.Count])
+        var candidates = Enumerable.Range(0, usable.Count).Select(step => usable[(start + step) % usable.Count])
             .Where(broker => !broker.IsCordoned && !replicas.Contains(broker.Id)).ToList();
         while (replicas.Length < wanted)
         {
             var racks = usable.Where(broker => replicas.Contains(broker.Id)).Select(broker => broker.Rack).ToHashSet();
-            var next = others.Find(broker => !racks.Contains(broker.Rack)) ?? others[0];
-            others.Remove(next);
+            var next = candidates.Find(broker => !racks.Contains(broker.Rack)) ?? candidates[0];
+            candidates.Remove(next);
             replicas = replicas.Add(next.Id);
         }
 

@@ -3,8 +3,8 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Brings this node's image up to all that the controller has decided so far, for requests that an older image would
-/// serve wrongly.
+/// Waits until this node's image contains all earlier decisions of the controller. Used for requests that a stale image
+/// would answer incorrectly.
 /// </summary>
 /// <remarks>
 /// Safe for several threads. One request to the controller is under way at a time; callers that come meanwhile share
@@ -12,7 +12,7 @@ namespace Milena.Metadata.Controller;
 /// </remarks>
 public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider time)
 {
-    /// <summary>Enough for the election of another controller.</summary>
+    /// <summary>Long enough for a new controller to be elected.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -40,16 +40,16 @@ public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider ti
             _next = null;
         }
 
-        var began = time.GetTimestamp();
-        TimeSpan Remaining() => controller.Timeouts.ForResponse(Timeout) - time.GetElapsedTime(began);
-        for (var left = Remaining(); left > TimeSpan.Zero; left = Remaining())
+        var startedAt = time.GetTimestamp();
+        TimeSpan Remaining() => controller.Timeouts.ForResponse(Timeout) - time.GetElapsedTime(startedAt);
+        for (var remaining = Remaining(); remaining > TimeSpan.Zero; remaining = Remaining())
         {
             try
             {
                 // Every response arrives only after the earlier decisions are applied here. This request changes
                 // nothing, and controllers of all versions accept it.
                 await controller.RequestAsync<CreateTopicsResponse>(
-                    new CreateTopicsRequest { ValidateOnly = true }, left);
+                    new CreateTopicsRequest { ValidateOnly = true }, remaining);
                 return true;
             }
             catch (Exception e) when (ControllerClient.IsNoResponse(e))

@@ -7,8 +7,8 @@ using Milena.Wire;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// What operators ask of a mirror: start, change, pause, switch, return and stop. A request changes all of its topics,
-/// or none.
+/// Handles an operator's mirror requests: start, change, pause, cutover (Switch), failback (Return) and stop. A request
+/// changes either all of its topics or none.
 /// </summary>
 public static class MirrorDecisions
 {
@@ -35,8 +35,8 @@ public static class MirrorDecisions
             return decision with { Records = [] };
         }
 
-        // One append, so that no broker sees a new mirror or a switch while it still gives out the producer ids of a
-        // cluster without mirrors.
+        // Reserve the cluster's id range in the same atomic append. Otherwise a broker could see a new mirror or a
+        // cutover while it still allocates producer ids from the default range.
         return decision with
         {
             Records = [.. MirrorIdentities.ReserveSlot(image, [request.SourceClusterId], context), .. decision.Records],
@@ -49,8 +49,8 @@ public static class MirrorDecisions
             .With(request.Settings.Select(setting => KeyValuePair.Create(setting.Name, setting.Value)));
 
     /// <summary>
-    /// The records that go with the deletion of topics. Their mirrors remember the names, or they would create the
-    /// topics again.
+    /// Returns the mirror records to append when topics are deleted. Each mirror remembers the deleted names, so that
+    /// it does not create the topics again.
     /// </summary>
     internal static IEnumerable<IMessage> ForgetDeletedTopics(MetadataImage image, IEnumerable<Guid> deleted)
     {
@@ -79,13 +79,13 @@ public static class MirrorDecisions
 
     private static Decision StartMirror(MetadataImage image, MirrorImage? existing, AlterMirrorRequest request)
     {
-        var settings = SettingsAfter(null, request);
+        var settings = SettingsAfter(mirror: null, request);
         if (existing is not null)
         {
             // The same request again: its first response may have been lost.
             if (existing.Settings.Equals(settings))
             {
-                return Accept([], []);
+                return Accept(records: [], topics: []);
             }
 
             return Reject(
@@ -100,12 +100,12 @@ public static class MirrorDecisions
                 $"A mirror's name has 1 to {MaxNameLength} letters, digits, '.', '_' and '-'.");
         }
 
-        if (image.FindBrokerWithout(MirrorsImage.Feature) is { } earlier)
+        if (image.FindBrokerWithout(MirrorsImage.Feature) is { } outdatedBroker)
         {
             return Reject(
                 ErrorCode.UnsupportedVersion,
-                $"Broker {earlier.Id} runs an earlier version, which would let clients write to mirrored topics. "
-                + $"Upgrade it first, or, if it is gone, have the cluster forget it: milena cluster forget {earlier.Id}.");
+                $"Broker {outdatedBroker.Id} runs an earlier version, which would let clients write to mirrored topics. "
+                + $"Upgrade it first, or, if it is gone, have the cluster forget it: milena cluster forget {outdatedBroker.Id}.");
         }
 
         if (image.Mirrors.ByName.Count >= MaxMirrors)
@@ -171,26 +171,27 @@ public static class MirrorDecisions
         MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
     {
         var action = (MirrorAction)request.Action;
-        var all = image.Mirrors.TopicsOf(mirror.Name).ToDictionary(topic => topic.Name);
+        var topicsByName = image.Mirrors.TopicsOf(mirror.Name).ToDictionary(topic => topic.Name);
         var names = request.Topics.Select(topic => topic.Name).Distinct().ToList();
-        if (names.Find(
-            name => !all.ContainsKey(name)
-                && !(action == MirrorAction.Resume && mirror.Deleted.Contains(name))) is { } unknown)
+        bool IsResumingDeletedTopic(string name) => action == MirrorAction.Resume && mirror.Deleted.Contains(name);
+        if (names.Find(name => !topicsByName.ContainsKey(name) && !IsResumingDeletedTopic(name)) is { } unknown)
         {
             return Reject(
                 ErrorCode.ResourceNotFound,
                 $"It has no topic '{unknown}'. To see its topics: milena mirror status {mirror.Name}");
         }
 
-        var topics = names.Where(all.ContainsKey).Select(name => all[name]).ToList();
+        var topics = names.Where(topicsByName.ContainsKey).Select(name => topicsByName[name]).ToList();
         return action switch
         {
             MirrorAction.Switch => StartCutover(image, topics, request, context),
             MirrorAction.Return => AdvanceFailback(image, topics, finish: request.IsFinal, context),
+            // Pause or Resume without topic names applies to the whole mirror.
             _ when names.Count == 0 =>
                 Accept(MirrorRecords.Write(image, mirror with { IsPaused = action == MirrorAction.Pause }), []),
             MirrorAction.Pause =>
                 Accept(topics.SelectMany(topic => MirrorRecords.Write(image, topic, isPaused: true)), topics),
+            // The remaining cases resume individual topics.
             _ when mirror.IsPaused => Reject(
                 ErrorCode.InvalidRequest, $"All of it is paused. Resume it first: milena mirror resume {mirror.Name}"),
             _ => Accept(
@@ -222,8 +223,8 @@ public static class MirrorDecisions
                 IsForced = isForced,
                 Marks = topic.Marks.SetItem(MirrorMarks.Switch, id).SetItem(MirrorMarks.SwitchTimeout, timeout),
             });
-        var staying = inFailback.Select(topic => TransitionTopic(topic, MirrorState.Switched, context));
-        return Accept(switching.Concat(staying).SelectMany(topic => MirrorRecords.Write(image, topic)), topics);
+        var abortedFailbacks = inFailback.Select(topic => TransitionTopic(topic, MirrorState.Switched, context));
+        return Accept(switching.Concat(abortedFailbacks).SelectMany(topic => MirrorRecords.Write(image, topic)), topics);
     }
 
     /// <returns>Why only a forced cutover can start now; null if a clean one can.</returns>
@@ -253,10 +254,10 @@ public static class MirrorDecisions
         MetadataImage image, List<MirroredTopic> topics, bool finish, ControllerContext context)
     {
         var state = finish ? MirrorState.HandingBack : MirrorState.Returning;
-        if (topics.FindAll(topic => topic.State < MirrorState.Switched) is { Count: > 0 } others)
+        if (topics.FindAll(topic => topic.State < MirrorState.Switched) is { Count: > 0 } notCutOver)
         {
             return Reject(
-                ErrorCode.InvalidRequest, $"{DescribeTopicsAsSubject(others)} not cut over, and still the source's.");
+                ErrorCode.InvalidRequest, $"{DescribeTopicsAsSubject(notCutOver)} not cut over, and still the source's.");
         }
 
         return Accept(

@@ -10,25 +10,25 @@ using Milena.Wire;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Keeps a cluster that may take over from giving out an identity that the source of a mirror could have given.
+/// Ensures that a mirror's destination cluster never allocates an id that its source cluster could have allocated too.
 /// </summary>
 /// <remarks>
-/// With its first mirror a cluster gets a <i>slot</i>, and keeps it for good. Its producer ids, schema ids and query
-/// ids derive from the slot. The slot is stored as the range of <see cref="MetadataImage.NextProducerId"/>, so nodes of
-/// all versions read it and count on in it. Leader epochs must also ascend for clients that move, so they keep a
-/// distance above those of the source.
+/// With its first mirror, a cluster permanently gets a <i>slot</i>: a number that selects its own ranges of producer
+/// ids, schema ids and query ids. The slot has no record of its own. It follows from the range that contains
+/// <see cref="MetadataImage.NextProducerId"/>, so nodes of all versions keep allocating within that range. Leader
+/// epochs are kept a fixed gap above those of the source, because a client that moves over must see them increase.
 /// </remarks>
 public static class MirrorIdentities
 {
     private const int Slots = 10_000;
 
-    /// <summary>No cluster that counts from 0 gets this far.</summary>
+    /// <summary>The start of slot 0. A cluster without a slot counts from 0, and never reaches this id.</summary>
     private const long FirstSlotProducerId = 1L << 48;
 
-    /// <summary>All slots end below 2^53, up to which readers of JSON keep every digit.</summary>
+    /// <summary>Chosen so that all ids stay below 2^53, the limit up to which JSON parsers are exact.</summary>
     private const long ProducerIdsPerSlot = 1L << 39;
 
-    /// <summary>Leaves space for elections, whatever epoch a source reports.</summary>
+    /// <summary>Caps the initial leader epoch, so that later elections have room below the 32-bit limit.</summary>
     private const int MaxFirstLeaderEpoch = 2_000_000_000;
 
     /// <returns>0 to 9,999; null for a cluster that has never had a mirror.</returns>
@@ -45,7 +45,7 @@ public static class MirrorIdentities
     public static bool IsRetired(long producerId, long laterId) => IsInSlot(laterId) && !IsInSlot(producerId);
 
     /// <summary>
-    /// Gives a slot to a cluster whose mirrors a version without slots has started, also if they are stopped by now.
+    /// Reserves a slot if the cluster has, or once had, mirrors that were started by a version without slots.
     /// </summary>
     internal static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context) =>
         image.Mirrors is { IsEmpty: true, FirstEpochs.IsEmpty: true } ? [] : ReserveSlot(image, [], context);
@@ -60,14 +60,14 @@ public static class MirrorIdentities
             return [];
         }
 
-        // A source need not tell its slot: its cluster id does. The odd slots are for clusters whose id gives the same
-        // one as a source's.
+        // The preferred slot is an even number derived from the cluster id, so a source need not report its own. If a
+        // source has the same preferred slot, this cluster takes the odd slot after it.
         var preferred = ComputePreferredSlot(context.ClusterId);
         var sources = image.Mirrors.ByName.Values.Select(mirror => mirror.SourceClusterId).Concat(newSources);
         var slot = sources.Any(source => ComputePreferredSlot(source) == preferred) ? preferred + 1 : preferred;
 
-        // The random start keeps apart the producers of clusters that know nothing of each other, such as two mirrors
-        // of one source.
+        // Start at a random point in the slot. This separates the producer ids of clusters that share a slot without
+        // knowing of each other, such as two mirrors of one source.
         var next = FirstSlotProducerId + (slot * ProducerIdsPerSlot) + context.Random.NextInt64(ProducerIdsPerSlot / 2);
         return [new ProducerIdsRecord { BrokerId = -1, BrokerEpoch = -1, NextProducerId = next }];
     }
@@ -81,7 +81,8 @@ public static class MirrorIdentities
     }
 
     /// <summary>
-    /// The records that lift each partition to <see cref="MinLeaderEpoch"/>. Leaders and replicas stay.
+    /// Returns the records that raise each partition's leader epoch to <see cref="MinLeaderEpoch"/>, without changing
+    /// leaders or replicas.
     /// </summary>
     internal static IEnumerable<IMessage> RaiseLeaderEpochs(MetadataImage image, MirroredTopic mirrored)
     {
@@ -94,8 +95,8 @@ public static class MirrorIdentities
     }
 
     /// <summary>
-    /// The first leader epoch of a partition that is added. The source may have had it, also if the mirror has never
-    /// seen it.
+    /// Returns the initial leader epoch of an added partition. In a topic that is or was mirrored, this is the epoch of
+    /// partition 0, because the source may have had the new partition even if the mirror never saw it.
     /// </summary>
     internal static int FirstLeaderEpoch(MetadataImage image, TopicImage topic) =>
         image.Mirrors.Find(topic.Id) is not null || image.Mirrors.FirstEpochs.ContainsKey(topic.Id)
@@ -104,7 +105,9 @@ public static class MirrorIdentities
 
     private static bool IsInSlot(long producerId) => producerId >= FirstSlotProducerId;
 
-    private static int ComputePreferredSlot(string clusterId) =>
-        2
-        * (int)(BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(clusterId))) % (Slots / 2));
+    private static int ComputePreferredSlot(string clusterId)
+    {
+        var hash = BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(clusterId)));
+        return 2 * (int)(hash % (Slots / 2));
+    }
 }

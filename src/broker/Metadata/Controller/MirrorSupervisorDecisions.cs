@@ -10,11 +10,12 @@ using static Milena.Metadata.Controller.MirrorDecisions;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// What the supervisor of a mirror asks for: new topics and partitions, and the steps from one state to the next.
+/// Handles the requests of a mirror's supervisor: adding topics and partitions, changing the state of topics, and
+/// storing marks (key-value pairs in which the supervisor keeps its own state).
 /// </summary>
 /// <remarks>
-/// Two supervisors may overlap for a moment, so each change of a topic names the id and the epoch that its supervisor
-/// has seen.
+/// Two supervisors may briefly run at once. Each change of a topic therefore carries the topic id and epoch that the
+/// supervisor last saw, and is rejected if they are stale.
 /// </remarks>
 internal static class MirrorSupervisorDecisions
 {
@@ -28,7 +29,7 @@ internal static class MirrorSupervisorDecisions
             return Reject(ErrorCode.InconsistentClusterId, "The mirror has another source by now.");
         }
 
-        // A record that cannot be written would stop the controller.
+        // Reject oversized strings here, because a record that cannot be serialized would stop the controller.
         if (request.Settings.Select(mark => (mark.Name, mark.Value))
             .Concat(request.Topics.SelectMany(topic => topic.Values).Select(value => (value.Name, value.Value)))
             .Any(entry => Math.Max(
@@ -73,7 +74,7 @@ internal static class MirrorSupervisorDecisions
     }
 
     /// <summary>
-    /// A topic and its place in the mirror are one append, so that no client can write to it in between.
+    /// Creates topics and marks them as mirrored in one atomic append, so that no client can write to them in between.
     /// </summary>
     private static Decision AddMirroredTopics(
         MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
@@ -91,7 +92,7 @@ internal static class MirrorSupervisorDecisions
                 $"A service of this cluster keeps its own state in '{reserved.Name}'.");
         }
 
-        var brokers = image.Brokers.Values.Count(broker => !broker.IsCordoned);
+        var brokerCount = image.Brokers.Values.Count(broker => !broker.IsCordoned);
         var creation = new CreateTopicsRequest
         {
             Topics = request.Topics.ConvertAll(topic => new CreateTopicsRequest.CreatableTopic
@@ -99,8 +100,8 @@ internal static class MirrorSupervisorDecisions
                 Name = topic.Name,
                 NumPartitions = topic.Partitions,
                 ReplicationFactor = (short)Math.Max(
-                    context.DefaultReplicationFactor, Math.Min(topic.Replicas, brokers)),
-                // The supervisor finds out afterwards which settings are missing, and reports them.
+                    context.DefaultReplicationFactor, Math.Min(topic.Replicas, brokerCount)),
+                // Skip invalid settings. The supervisor later detects that they are missing, and reports them.
                 Configs = [.. topic.Values.Where(
                     setting => TopicSettingRules.Check(setting.Name, setting.Value) is null)
                     .Select(
@@ -176,8 +177,8 @@ internal static class MirrorSupervisorDecisions
                     ErrorCode.InvalidRequest, $"The topic '{stored.Name}' cannot go from {stored.State} to {to}.");
             }
 
-            var isSwitch = stored.State == MirrorState.Sealing && to == MirrorState.Switched;
-            if (isSwitch && wanted.SwitchOffsets.Count != image.FindTopic(stored.Id)?.Partitions.Length)
+            var completesCutover = stored.State == MirrorState.Sealing && to == MirrorState.Switched;
+            if (completesCutover && wanted.SwitchOffsets.Count != image.FindTopic(stored.Id)?.Partitions.Length)
             {
                 return Reject(
                     ErrorCode.InvalidUpdateVersion, $"The topic '{stored.Name}' has got partitions meanwhile.");
@@ -188,12 +189,12 @@ internal static class MirrorSupervisorDecisions
                 Note = ErrorText.Clip(wanted.Note),
                 IsForced = stored.IsForced && to != MirrorState.Following,
             };
-            if (isSwitch && stored.IsForced)
+            if (completesCutover && stored.IsForced)
             {
                 records.Add(MirrorRecords.Fork(image, stored.Name, moved.Since, wanted.SwitchOffsets));
             }
 
-            if (isSwitch)
+            if (completesCutover)
             {
                 var now = moved.Since.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
                 moved = moved with
@@ -205,7 +206,7 @@ internal static class MirrorSupervisorDecisions
 
             records.AddRange(MirrorRecords.Write(image, moved));
             var endsFailback = stored.State == MirrorState.HandingBack && to == MirrorState.Following;
-            if ((isSwitch || endsFailback) && image.FindTopic(stored.Id) is { } topic)
+            if ((completesCutover || endsFailback) && image.FindTopic(stored.Id) is { } topic)
             {
                 records.AddRange(MirrorIdentities.RaiseLeaderEpochs(image, stored));
                 records.AddRange(MirrorRecords.BumpLeaderEpochs(image, topic, MirrorIdentities.MinLeaderEpoch(stored)));
@@ -215,7 +216,9 @@ internal static class MirrorSupervisorDecisions
         return Accept(records, topics.Select(topic => topic.Stored));
     }
 
-    /// <remarks>A forced sealing has aborted transactions, so its log is no longer the source's.</remarks>
+    /// <remarks>
+    /// A forced cutover cannot go back to Following: it has aborted transactions, so the log differs from the source's.
+    /// </remarks>
     private static bool IsLegalTransition(MirroredTopic topic, MirrorState to) => (topic.State, to) switch
     {
         (MirrorState.CatchingUp, MirrorState.Following or MirrorState.Sealing) => true,

@@ -28,8 +28,8 @@ public static class MixedVersionGuard
     }
 
     /// <summary>
-    /// Finds a broker that cannot read these records. All versions that can also register
-    /// <see cref="Features.ShareVersionName"/>.
+    /// Finds a broker that cannot read these records. <see cref="Features.ShareVersionName"/> serves as the indicator,
+    /// because every version that can read the records also registers that feature.
     /// </summary>
     public static BrokerRegistration? Find(MetadataImage image) => image.FindBrokerWithout(Features.ShareVersionName);
 

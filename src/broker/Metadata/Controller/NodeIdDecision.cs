@@ -6,13 +6,13 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Gives an id to a new node that has none. A directory gets the same id whenever it asks, and no other directory ever
-/// gets it.
+/// Allocates an id for a new node. The id is tied to the node's metadata directory: a repeated request gets the same
+/// id, and no other directory ever gets it.
 /// </summary>
 /// <remarks>
-/// The request is a registration without a broker id and a cluster id, which a controller of an earlier version
-/// refuses. The response's epoch is the id. Given ids are stored as the settings of a resource that no request can
-/// name, because nodes of all versions can read such records.
+/// The request is a broker registration with neither a broker id nor a cluster id, so a controller of an earlier
+/// version rejects it. The response carries the id in its broker epoch field. Allocated ids are stored as config
+/// records, which nodes of all versions can read, under a resource name that no client request can address.
 /// </remarks>
 public static class NodeIdDecision
 {
@@ -30,18 +30,18 @@ public static class NodeIdDecision
 
     public static Decision Decide(MetadataImage image, BrokerRegistrationRequest request, ControllerContext context)
     {
-        var given = image.ConfigOf(Given);
+        var idsByDirectory = image.ConfigOf(Given);
         var directory = Uuid.ToText(request.IncarnationId);
-        if (given.TryGetValue(directory, out var known))
+        if (idsByDirectory.TryGetValue(directory, out var known))
         {
             return new Decision(
                 [], new BrokerRegistrationResponse { BrokerEpoch = int.Parse(known, CultureInfo.InvariantCulture) });
         }
 
-        // Partitions still name a broker that was unregistered.
+        // Include the replica lists, because they may still contain the id of an unregistered broker.
         HashSet<int> taken =
         [
-            .. given.Values.Select(value => int.Parse(value, CultureInfo.InvariantCulture)),
+            .. idsByDirectory.Values.Select(value => int.Parse(value, CultureInfo.InvariantCulture)),
             .. image.Brokers.Keys,
             .. image.TopicsById.Values.SelectMany(topic => topic.Partitions)
                 .SelectMany(partition => partition.Replicas),

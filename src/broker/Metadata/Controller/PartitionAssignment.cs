@@ -10,7 +10,7 @@ namespace Milena.Metadata.Controller;
 public static class PartitionAssignment
 {
     /// <summary>
-    /// A bound on one request: beyond it the records would not fit one atomic append of the metadata log.
+    /// The limit per request. The records of more partitions would not fit into one atomic metadata append.
     /// </summary>
     public const int MaxNewPartitions = 10_000;
 
@@ -34,6 +34,7 @@ public static class PartitionAssignment
         return null;
     }
 
+    /// <summary>Chooses the brokers for new partitions automatically.</summary>
     public static (ErrorCode Error, string Message) PlaceNew(
         MetadataImage image,
         int partitions,
@@ -54,6 +55,7 @@ public static class PartitionAssignment
         return (ErrorCode.None, "");
     }
 
+    /// <summary>Validates the replica assignment of a CreateTopics request, and orders it by partition.</summary>
     public static (ErrorCode Error, string Message) TakeManual(
         MetadataImage image,
         List<CreateTopicsRequest.CreatableReplicaAssignment> manual,
@@ -79,8 +81,11 @@ public static class PartitionAssignment
             image, [.. byIndex.Select(partition => partition.BrokerIds)], byIndex[0].BrokerIds.Count, out assignment);
     }
 
+    /// <summary>Validates an explicit replica list for each partition.</summary>
     /// <param name="replicationFactor">The number of replicas that every partition of the topic has.</param>
-    /// <param name="held">The brokers that hold the partition already, which may stay though they are cordoned.</param>
+    /// <param name="held">
+    /// For a reassignment, the current replicas, which may stay on cordoned brokers. Omitted for new partitions.
+    /// </param>
     public static (ErrorCode Error, string Message) TakeManual(
         MetadataImage image,
         IReadOnlyList<List<int>> manual,

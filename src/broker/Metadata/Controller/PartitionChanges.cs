@@ -25,6 +25,7 @@ internal sealed class PartitionChanges(
     MetadataImage image, Func<int, bool> mayLead, Func<string, bool> mayElectUncleanly, EligibleLeaders eligible)
 {
     private const int Nobody = -1;
+    private const sbyte LeaderRecovering = 1;
 
     /// <summary>
     /// The broker has left or is leaving, with its data intact. It loses all leaderships and leaves each ISR, unless
@@ -90,8 +91,8 @@ internal sealed class PartitionChanges(
         select change;
 
     /// <summary>
-    /// Recomputes the eligible replicas after a setting or feature level changed. With the feature off, they refill an
-    /// empty ISR.
+    /// Recomputes the eligible replicas after a setting or feature level changed. If the feature was turned off, an
+    /// empty ISR is refilled with the formerly eligible replicas.
     /// </summary>
     public IEnumerable<IMessage> EligibilityChanged() =>
         from entry in EnumeratePartitions()
@@ -169,7 +170,7 @@ internal sealed class PartitionChanges(
             Isr = [uncleanLeader],
             EligibleLeaderReplicas = [],
             LastKnownElr = [],
-            LeaderRecoveryState = 1,
+            LeaderRecoveryState = LeaderRecovering,
         };
     }
 
@@ -209,9 +210,9 @@ internal sealed class PartitionChanges(
     }
 
     /// <summary>
-    /// Handles a replica whose disk is full. A leader stays in the ISR and hands over to the next in-sync replica,
-    /// round-robin, because that one may be full too. A follower leaves the ISR at once; its leader would remove it
-    /// only after <c>replica.lag.time.max.ms</c>.
+    /// Handles a replica whose disk is full. A leader stays in the ISR and hands over to the next in-sync replica. The
+    /// order is round-robin, so that all replicas get a turn if the new leader's disk is full too. A follower leaves
+    /// the ISR at once, because its leader would remove it only after <c>replica.lag.time.max.ms</c>.
     /// </summary>
     /// <returns>Null if no other replica can take over.</returns>
     public PartitionChangeRecord? OnDiskFull(TopicImage topic, int index, PartitionRegistration previous, int replica)
@@ -226,9 +227,9 @@ internal sealed class PartitionChanges(
             return null;
         }
 
-        var at = previous.Replicas.IndexOf(replica);
-        var next = previous.Replicas.Skip(at + 1)
-            .Concat(previous.Replicas.Take(at))
+        var leaderPosition = previous.Replicas.IndexOf(replica);
+        var next = previous.Replicas.Skip(leaderPosition + 1)
+            .Concat(previous.Replicas.Take(leaderPosition))
             .Where(other => previous.Isr.Contains(other) && MayLead(previous, other))
             .Append(PartitionRegistration.NoLeader).First();
         return next != PartitionRegistration.NoLeader
@@ -242,8 +243,8 @@ internal sealed class PartitionChanges(
         select (topic, index, topic.Partitions[index]);
 
     /// <summary>
-    /// True if the topic allows it. Also true for the last known leader when no replica is certain to have all records:
-    /// it may still have them.
+    /// Whether a replica may win an unclean election. Normally the topic must allow that. If no replica is known to
+    /// have all records, the last known leader is allowed anyway, because it may still have them.
     /// </summary>
     private bool MayLeadUncleanly(TopicImage topic, PartitionRegistration partition, int replica) =>
         mayElectUncleanly(topic.Name)
@@ -253,8 +254,8 @@ internal sealed class PartitionChanges(
 
     private ImmutableArray<int> RemoveFromIsr(ImmutableArray<int> isr, int brokerId)
     {
-        var others = isr.Remove(brokerId);
-        return others.IsEmpty && !eligible.IsEnabled ? isr : others;
+        var remainingIsr = isr.Remove(brokerId);
+        return remainingIsr.IsEmpty && !eligible.IsEnabled ? isr : remainingIsr;
     }
 
     /// <summary>Whether the broker may lead and its replica's log directory is online.</summary>
@@ -295,8 +296,8 @@ internal sealed class PartitionChanges(
                 id => previous.Replicas.Contains(id) ? previous.DirectoryOf(id) : GetOnlyDirectory(id));
         }
 
-        // Setting the leader, even to the same broker, starts a new leader epoch. A removed replica must not continue
-        // in the old one.
+        // Setting the leader, even to the same broker, starts a new leader epoch. Do that also when a replica is
+        // removed, so that the new epoch fences the removed replica.
         if (wanted.Leader != previous.Leader || previous.Replicas.Any(replica => !wanted.Replicas.Contains(replica)))
         {
             record.Leader = wanted.Leader;

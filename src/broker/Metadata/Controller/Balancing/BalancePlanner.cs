@@ -7,11 +7,15 @@ namespace Milena.Metadata.Controller.Balancing;
 /// Plans the partition moves that empty decommissioned brokers and even out the others. Pure and deterministic.
 /// </summary>
 /// <remarks>
-/// Goals, by priority: a decommissioned broker keeps no replica; no partition spans fewer racks than before, unless
-/// that broker was the last of its rack; replicas are even among the brokers that can take some, within
-/// <see cref="Tolerance"/>; so are preferred leaders. No partition moves twice, and a partition that is being
-/// reassigned or has no leader does not move. Planning again on the result of a plan gives no moves. The planner counts
-/// replicas, not bytes.
+/// The goals, in order of priority:
+/// <list type="number">
+/// <item>A decommissioned broker keeps no replica.</item>
+/// <item>No partition spans fewer racks than before, unless the last broker of a rack is decommissioned.</item>
+/// <item>Replica counts are even, within <see cref="Tolerance"/>, among the brokers that accept replicas.</item>
+/// <item>Preferred leader counts are even in the same way.</item>
+/// </list>
+/// No partition moves twice, and a partition that is being reassigned or has no leader does not move. Planning again
+/// on the result of a plan gives no moves. The planner counts replicas, not bytes.
 /// </remarks>
 public static class BalancePlanner
 {
@@ -38,9 +42,10 @@ public static class BalancePlanner
                 // Repeat: the last moves may have made space for replicas that could not move before.
             }
 
-            var leaders = Tolerance(map.Targets.Sum(broker => map.Preferred[broker]), map.Targets.Length);
-            while (BalancePreferredLeaders(map, leaders))
+            var leaderTolerance = Tolerance(map.Targets.Sum(broker => map.Preferred[broker]), map.Targets.Length);
+            while (BalancePreferredLeaders(map, leaderTolerance))
             {
+                // Repeat until no preferred leader changes.
             }
         }
 
@@ -64,34 +69,34 @@ public static class BalancePlanner
         }
 
         var lostLeader = map.IsLeaving[partition.Replicas[0]];
-        var spread = map.CountRacks(partition.Replicas);
-        for (var at = 0; at < partition.Replicas.Length; at++)
+        var rackCount = map.CountRacks(partition.Replicas);
+        for (var position = 0; position < partition.Replicas.Length; position++)
         {
-            if (map.IsLeaving[partition.Replicas[at]])
+            if (map.IsLeaving[partition.Replicas[position]])
             {
-                var target = PickTarget(map, staying, spread);
+                var target = PickTarget(map, staying, rackCount);
                 staying.Add(target);
-                map.Replace(partition, at, target);
+                map.Replace(partition, position, target);
             }
         }
 
         if (lostLeader)
         {
-            // Prefer a replica that already has the records, if there is one. Those replicas are at the start of the
-            // list.
-            var kept = staying.Count - leavingCount;
-            var candidates = staying.Take(kept > 0 ? kept : leavingCount);
-            // This partition is already counted for its first replica, and must not count against it.
+            // Choose the new preferred leader among the original replicas that stay, if there are any, because they
+            // already have the records. They are at the start of the list.
+            var retainedCount = staying.Count - leavingCount;
+            var candidates = staying.Take(retainedCount > 0 ? retainedCount : leavingCount);
+            // The first replica's leader count already includes this partition, so subtract it for a fair comparison.
             var next = candidates.MinBy(broker => map.Preferred[broker] - (broker == partition.Replicas[0] ? 1 : 0));
             map.Prefer(partition, Array.IndexOf(partition.Replicas, next));
         }
     }
 
-    /// <summary>The emptiest broker that can be added; on a new rack while the partition spans too few racks.</summary>
-    private static int PickTarget(ReplicaMap map, List<int> chosen, int spread)
+    /// <summary>Picks the least loaded broker, and prefers a new rack while the partition spans too few.</summary>
+    private static int PickTarget(ReplicaMap map, List<int> chosen, int minRackCount)
     {
         var replicas = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(chosen);
-        var needsRack = map.CountRacks(replicas) < spread;
+        var needsRack = map.CountRacks(replicas) < minRackCount;
         var best = -1;
         var bestIsNewRack = false;
         foreach (var broker in map.Targets)
@@ -120,41 +125,42 @@ public static class BalancePlanner
     /// </summary>
     private static bool BalanceReplicas(ReplicaMap map, int tolerance)
     {
-        var lists = ListPartitionsByTarget(map);
-        // For each giver and taker: how far the giver's partitions have been searched.
+        var partitionsByBroker = ListPartitionsByTarget(map);
+        // For each pair of source and target broker, the index at which the search in the source's partitions resumes.
         var searchPositions = new Dictionary<(int Source, int Target), int>();
-        var open = map.Targets.ToList();
+        var remainingTargets = map.Targets.ToList();
         var moved = false;
-        while (open.Count > 0)
+        while (remainingTargets.Count > 0)
         {
-            var target = open.MinBy(broker => map.Held[broker]);
-            var source = PickSource(map, target, tolerance, searchPositions, lists);
+            var target = remainingTargets.MinBy(broker => map.Held[broker]);
+            var source = PickSource(map, target, tolerance, searchPositions, partitionsByBroker);
             if (source < 0)
             {
-                open.Remove(target);
+                remainingTargets.Remove(target);
             }
             else
             {
-                moved |= TryMoveReplica(map, source, target, lists[source], searchPositions);
+                moved |= TryMoveReplica(map, source, target, partitionsByBroker[source], searchPositions);
             }
         }
 
         return moved;
     }
 
+    /// <returns>The fullest broker that may still have a replica to move to the target; -1 if there is none.</returns>
     private static int PickSource(
         ReplicaMap map,
         int target,
         int tolerance,
         Dictionary<(int, int), int> searchPositions,
-        List<ReplicaMap.Place>[] lists)
+        List<ReplicaMap.Place>[] partitionsByBroker)
     {
         var best = -1;
         foreach (var broker in map.Targets)
         {
             if (map.Held[broker] - map.Held[target] > tolerance
                 && (best < 0 || map.Held[broker] > map.Held[best])
-                && searchPositions.GetValueOrDefault((broker, target)) < lists[broker].Count)
+                && searchPositions.GetValueOrDefault((broker, target)) < partitionsByBroker[broker].Count)
             {
                 best = broker;
             }
@@ -167,30 +173,30 @@ public static class BalancePlanner
         ReplicaMap map,
         int source,
         int target,
-        List<ReplicaMap.Place> list,
+        List<ReplicaMap.Place> sourcePartitions,
         Dictionary<(int, int), int> searchPositions)
     {
-        for (var next = searchPositions.GetValueOrDefault((source, target)); next < list.Count; next++)
+        for (var next = searchPositions.GetValueOrDefault((source, target)); next < sourcePartitions.Count; next++)
         {
-            var partition = list[next];
-            var at = Array.IndexOf(partition.Replicas, source);
-            if (at >= 0 && !partition.Has(target) && KeepsRackSpread(map, partition.Replicas, at, target))
+            var partition = sourcePartitions[next];
+            var position = Array.IndexOf(partition.Replicas, source);
+            if (position >= 0 && !partition.Has(target) && KeepsRackSpread(map, partition.Replicas, position, target))
             {
-                map.Replace(partition, at, target);
+                map.Replace(partition, position, target);
                 searchPositions[(source, target)] = next + 1;
                 return true;
             }
         }
 
-        searchPositions[(source, target)] = list.Count;
+        searchPositions[(source, target)] = sourcePartitions.Count;
         return false;
     }
 
-    private static bool KeepsRackSpread(ReplicaMap map, ReadOnlySpan<int> replicas, int at, int target)
+    private static bool KeepsRackSpread(ReplicaMap map, ReadOnlySpan<int> replicas, int position, int target)
     {
         Span<int> after = stackalloc int[replicas.Length];
         replicas.CopyTo(after);
-        after[at] = target;
+        after[position] = target;
         return map.CountRacks(after) >= map.CountRacks(replicas);
     }
 
@@ -214,7 +220,7 @@ public static class BalancePlanner
     }
 
     /// <summary>
-    /// Where a preferred leader has too many partitions, prefers the replica with the fewest instead.
+    /// Moves the preferred leadership of partitions from overloaded brokers to the replica that leads the fewest.
     /// </summary>
     private static bool BalancePreferredLeaders(ReplicaMap map, int tolerance)
     {

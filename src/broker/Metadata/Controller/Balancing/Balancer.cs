@@ -17,12 +17,12 @@ namespace Milena.Metadata.Controller.Balancing;
 public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
 {
     /// <summary>
-    /// The pause after an empty plan, because an obstacle seldom disappears at once. A broker that joins, leaves or is
-    /// decommissioned ends the pause.
+    /// The pause after a plan without moves, because whatever blocks the moves is unlikely to clear immediately. The
+    /// pause ends early when a broker joins, leaves or is decommissioned.
     /// </summary>
     private static readonly TimeSpan PlanPause = TimeSpan.FromSeconds(10);
 
-    /// <summary>The most leaders and replica orders that change in one round.</summary>
+    /// <summary>The maximum number of partition changes in one call of <see cref="Reconcile"/>.</summary>
     private const int MaxReordered = 500;
 
     private readonly BrokerUptimes _uptimes = new();
@@ -36,13 +36,13 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     private string? _balancedMembership;
 
     /// <summary>The changes that are due now, as the records of one decision.</summary>
-    /// <param name="image">The controller's latest image, including its decisions of earlier rounds.</param>
+    /// <param name="image">The controller's latest image, including the changes of earlier calls.</param>
     public IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context)
     {
         var now = clock();
         _uptimes.TrackPresence(image, now);
         var progress = DecommissionProgress.Of(image);
-        var changes = context.Changes(image, _ => true);
+        var changes = context.Changes(image, mayLead: _ => true);
         var (records, notes) = _ownMoves.ReconcileMoves(image, changes, now);
         foreach (var note in notes.Concat(ReportProgress(progress)))
         {
@@ -61,13 +61,15 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     }
 
     /// <summary>
-    /// Evens out only when all brokers have been present for a while, and only once per change of brokers. Neither a
-    /// broker that is down nor a new topic should cause a move.
+    /// Computes the goal, and discards the plan if its inputs have changed. Brokers are evened out only after all have
+    /// been up for the settle time, and only once per membership change, so that neither an outage nor a new topic
+    /// causes moves.
     /// </summary>
     private BalanceGoal UpdateGoal(MetadataImage image, ImmutableSortedSet<int> leaving, TimeSpan now)
     {
         var settled = _uptimes.GetBrokersPresentSince(now - BalancerSettings.Settle(image));
         var staying = image.Brokers.Keys.Where(id => !leaving.Contains(id)).ToList();
+        // This key changes whenever a broker joins, leaves, restarts, settles or is cordoned.
         _membership = string.Join(' ',
             staying.Select(
                 id => $"{id}@{settled.GetValueOrDefault(id, -1)}{(image.Brokers[id].IsCordoned ? " cordoned" : "")}"));
@@ -78,13 +80,13 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         }
 
         var isDue = isEnabled && _balancedMembership != _membership;
-        ImmutableSortedSet<int> resting = [.. staying.Where(id => !settled.ContainsKey(id))];
-        ReportWaiting(isDue ? string.Join(',', resting) : "");
-        var goal = new BalanceGoal(leaving, isDue && resting.IsEmpty) { Resting = resting, IsHeld = _ownMoves.IsHeld };
-        var situation = $"{_membership} without {string.Join(' ', leaving)}, {goal.Even}";
-        if (_situation != situation)
+        ImmutableSortedSet<int> unsettled = [.. staying.Where(id => !settled.ContainsKey(id))];
+        ReportWaiting(isDue ? string.Join(',', unsettled) : "");
+        var goal = new BalanceGoal(leaving, isDue && unsettled.IsEmpty) { Resting = unsettled, IsHeld = _ownMoves.IsHeld };
+        var planInputsKey = $"{_membership} without {string.Join(' ', leaving)}, {goal.Even}";
+        if (_situation != planInputsKey)
         {
-            _situation = situation;
+            _situation = planInputsKey;
             _nextPlan = now;
             _planned.Clear();
         }
@@ -163,11 +165,11 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
             return null;
         }
 
-        var begun = Reassignment.Begin(partition, move.To);
-        var record = changes.ChangePartition(topic, move.Partition, partition, begun);
+        var reassigning = Reassignment.Begin(partition, move.To);
+        var record = changes.ChangePartition(topic, move.Partition, partition, reassigning);
         if (record is not null && move.Copies)
         {
-            _ownMoves.Add(move, begun);
+            _ownMoves.Add(move, reassigning);
         }
 
         return record;
@@ -175,8 +177,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
 
     /// <summary>
     /// Counts the running reassignments, including an operator's, because they share the network. A reassignment that
-    /// waits for an absent broker uses no network and may wait forever. It counts only if this controller started it,
-    /// because the controller cancels its own in time.
+    /// waits for an absent broker uses no network and may wait forever, so it is not counted. The exception is a move
+    /// that this balancer started, because the balancer cancels such a move after a timeout.
     /// </summary>
     private int CountRunningReassignments(MetadataImage image)
     {

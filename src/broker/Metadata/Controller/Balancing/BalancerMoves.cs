@@ -23,11 +23,14 @@ internal sealed class BalancerMoves
     private readonly Dictionary<(Guid TopicId, int Partition), Own> _moves = [];
     private readonly Dictionary<(Guid TopicId, int Partition), TimeSpan> _heldUntil = [];
 
+    /// <summary>A move that this balancer has started.</summary>
+    /// <param name="Adding">The brokers that receive a new replica.</param>
+    /// <param name="AwaySince">Since when one of those brokers has been fenced; null if none is.</param>
     private sealed record Own(PartitionMove Move, ImmutableArray<int> Adding, TimeSpan? AwaySince);
 
-    /// <param name="begun">The partition with the reassignment started.</param>
-    public void Add(PartitionMove move, PartitionRegistration begun) =>
-        _moves[(move.TopicId, move.Partition)] = new Own(move, begun.AddingReplicas, null);
+    /// <param name="reassigning">The partition with the reassignment started.</param>
+    public void Add(PartitionMove move, PartitionRegistration reassigning) =>
+        _moves[(move.TopicId, move.Partition)] = new Own(move, reassigning.AddingReplicas, AwaySince: null);
 
     public bool Has(Guid topicId, int partition) => _moves.ContainsKey((topicId, partition));
 
@@ -66,8 +69,8 @@ internal sealed class BalancerMoves
                         + $"it stays so for {Respect.TotalMinutes} minutes");
             }
             else if (ShouldCancelMove(image, key, tracked, now)
-                && Reassignment.Cancel(partition) is { } before
-                && changes.ChangePartition(topic!, key.Partition, partition, before) is { } record)
+                && Reassignment.Cancel(partition) is { } reverted
+                && changes.ChangePartition(topic!, key.Partition, partition, reverted) is { } record)
             {
                 _moves.Remove(key);
                 records.Add(record);
@@ -107,6 +110,6 @@ internal sealed class BalancerMoves
     private static bool HasPlannedTarget(PartitionRegistration partition, Own tracked) =>
         AreSameBrokers([.. partition.Replicas.Except(partition.RemovingReplicas)], tracked.Move.To);
 
-    private static bool AreSameBrokers(ImmutableArray<int> one, ImmutableArray<int> other) =>
-        one.Length == other.Length && one.All(other.Contains);
+    private static bool AreSameBrokers(ImmutableArray<int> first, ImmutableArray<int> second) =>
+        first.Length == second.Length && first.All(second.Contains);
 }

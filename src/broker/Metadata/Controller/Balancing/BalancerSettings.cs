@@ -16,6 +16,7 @@ public static class BalancerSettings
     public static int PartitionsInFlight(MetadataImage image) =>
         int.Parse(GetClusterSetting(image, OwnBrokerSettings.PartitionsInFlight), CultureInfo.InvariantCulture);
 
+    /// <summary>How long a broker must have been up before the balancer moves replicas to it.</summary>
     public static TimeSpan Settle(MetadataImage image) =>
         TimeSpan.FromMilliseconds(
             Math.Min(

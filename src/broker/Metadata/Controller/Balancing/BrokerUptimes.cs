@@ -4,7 +4,7 @@ using Milena.Metadata.Image;
 namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Since when each broker has been in the cluster without a break, as far as this controller has seen.
+/// Tracks how long each broker has been continuously active, as observed by this controller.
 /// </summary>
 /// <remarks>
 /// A new controller treats all brokers as just joined, so that it does not start balancing while brokers still join and

@@ -37,25 +37,26 @@ public sealed record DecommissionProgress(
         var targetBrokers = image.Brokers.Values.Where(broker => PartitionAssignment.AcceptsReplicas(image, broker))
             .Select(broker => broker.Id)
             .ToHashSet();
-        var found = leaving.ToDictionary(
+        var progressByBroker = leaving.ToDictionary(
             id => id,
             id => new DecommissionProgress(
-                id, 0, 0, 0, 0, targetBrokers.Count, BalancerSettings.PartitionsInFlight(image)));
+                id, Replicas: 0, Moving: 0, Homeless: 0, Leaderless: 0, targetBrokers.Count,
+                BalancerSettings.PartitionsInFlight(image)));
         foreach (var topic in image.TopicsById.Values)
         {
             foreach (var partition in topic.Partitions)
             {
                 foreach (var id in partition.Replicas)
                 {
-                    if (found.TryGetValue(id, out var progress))
+                    if (progressByBroker.TryGetValue(id, out var progress))
                     {
-                        found[id] = progress.CountPartition(partition, leaving, targetBrokers);
+                        progressByBroker[id] = progress.CountPartition(partition, leaving, targetBrokers);
                     }
                 }
             }
         }
 
-        return [.. leaving.Select(id => found[id])];
+        return [.. leaving.Select(id => progressByBroker[id])];
     }
 
     private DecommissionProgress CountPartition(

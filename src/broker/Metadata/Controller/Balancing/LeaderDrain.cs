@@ -13,7 +13,7 @@ internal static class LeaderDrain
     /// Where a leaving broker is the leader or preferred leader, hands the partition to an in-sync replica that stays.
     /// Leaving brokers move to the end of the replica list.
     /// </summary>
-    /// <param name="max">The most changes in one round, so that not all leaders move at once.</param>
+    /// <param name="max">The maximum number of changes per call, so that not all leaders move at once.</param>
     public static List<IMessage> MoveLeadersAway(
         MetadataImage image, ControllerContext context, ImmutableSortedSet<int> leaving, int max)
     {

@@ -4,9 +4,8 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Gives a returning broker the leadership of its preferred partitions back as soon as it is in sync everywhere. Until
-/// then other brokers lead in its place, and if one of them leads everything, its next failure stops all clients at
-/// once.
+/// Moves leadership back to a returning broker as soon as it is in sync for all its preferred partitions. Otherwise one
+/// of the other brokers might keep leading everything, and its failure would interrupt all clients at once.
 /// </summary>
 /// <remarks>
 /// Governed by <c>auto.leader.rebalance.enable</c>. A broker that is not in sync within
@@ -17,10 +16,10 @@ namespace Milena.Metadata.Controller.Balancing;
 /// <param name="clock">A monotonic clock with any origin.</param>
 public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
 {
-    /// <summary>The most leaders that change in one round.</summary>
+    /// <summary>The maximum number of leader changes in one call of <see cref="Reconcile"/>.</summary>
     private const int MaxReturned = 500;
 
-    /// <summary>A broker that stays longer than this is not flapping.</summary>
+    /// <summary>A broker that leaves again within this time counts as flapping.</summary>
     private static readonly TimeSpan ShortStay = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<int, Stay> _stays = [];
@@ -46,11 +45,16 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
             return [];
         }
 
-        var records = FindLeaderChanges(image, context.Changes(image, _ => true), due);
-        foreach (var stay in _stays.Values.Where(
-            stay => now - stay.Since >= maxWait || (records.Count <= MaxReturned && due.ContainsKey(stay.BrokerId))))
+        var records = FindLeaderChanges(image, context.Changes(image, mayLead: _ => true), due);
+        var allChangesFit = records.Count <= MaxReturned;
+        foreach (var stay in _stays.Values)
         {
-            stay.IsSettled = true;
+            var hasTimedOut = now - stay.Since >= maxWait;
+            var isRestored = allChangesFit && due.ContainsKey(stay.BrokerId);
+            if (hasTimedOut || isRestored)
+            {
+                stay.IsSettled = true;
+            }
         }
 
         return [.. records.Take(MaxReturned)];
@@ -114,7 +118,7 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
         _hasChecked = true;
     }
 
-    private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
+    private static TimeSpan Shorter(TimeSpan first, TimeSpan second) => first < second ? first : second;
 
     private static bool IsHere(MetadataImage image, Stay stay) =>
         image.Brokers.TryGetValue(stay.BrokerId, out var broker)

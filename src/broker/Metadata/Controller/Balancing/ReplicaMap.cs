@@ -8,7 +8,7 @@ namespace Milena.Metadata.Controller.Balancing;
 /// ids.
 /// </summary>
 /// <remarks>
-/// A partition that is being reassigned counts at its target. It must not move again, so it is not among
+/// A partition that is being reassigned is counted on its target brokers. It must not move again, so it is not among
 /// <see cref="Partitions"/>.
 /// </remarks>
 internal sealed class ReplicaMap
@@ -40,7 +40,8 @@ internal sealed class ReplicaMap
     public int Brokers => _ids.Length;
 
     /// <summary>
-    /// Whether a broker must be emptied. An unregistered broker is not merely down: it was removed for good.
+    /// Whether each broker must be emptied. When evening out, this includes unregistered brokers, which are not just
+    /// down but permanently removed.
     /// </summary>
     public ImmutableArray<bool> IsLeaving { get; }
 
@@ -52,7 +53,7 @@ internal sealed class ReplicaMap
     /// <summary>How many replicas each broker holds.</summary>
     public int[] Held { get; }
 
-    /// <summary>Of how many partitions each broker is the preferred leader.</summary>
+    /// <summary>For each broker, the number of partitions that have it as their preferred leader.</summary>
     public int[] Preferred { get; }
 
     /// <summary>
@@ -77,30 +78,33 @@ internal sealed class ReplicaMap
         public (string, int) Name => (topic.Name, index);
 
         /// <summary>
-        /// Spaces a topic's partitions evenly around a circle; each topic starts at a different point.
+        /// Spreads a topic's partitions evenly over the 64-bit range, wrapping around. Each topic starts at a hash of
+        /// its id, so sorting by this key interleaves the topics.
         /// </summary>
         private static ulong ComputeSortKey(TopicImage topic, int index)
         {
             Span<byte> id = stackalloc byte[16];
             topic.Id.TryWriteBytes(id);
-            var begin = (BitConverter.ToUInt64(id) ^ BitConverter.ToUInt64(id[8..])) * 0x9E3779B97F4A7C15;
-            return begin + (ulong)((UInt128.One << 64) / (ulong)topic.Partitions.Length * (ulong)index);
+            const ulong fibonacciHashMultiplier = 0x9E3779B97F4A7C15;
+            var start = (BitConverter.ToUInt64(id) ^ BitConverter.ToUInt64(id[8..])) * fibonacciHashMultiplier;
+            var spacing = (UInt128.One << 64) / (ulong)topic.Partitions.Length;
+            return start + (ulong)(spacing * (ulong)index);
         }
     }
 
-    /// <summary>On how many racks the replicas lie.</summary>
+    /// <summary>Counts the distinct racks of the replicas.</summary>
     public int CountRacks(ReadOnlySpan<int> replicas)
     {
-        var spread = 0;
+        var rackCount = 0;
         for (var at = 0; at < replicas.Length; at++)
         {
             if (_racks[replicas[at]] != NoRack && !IsOnRackOf(replicas[..at], replicas[at]))
             {
-                spread++;
+                rackCount++;
             }
         }
 
-        return spread;
+        return rackCount;
     }
 
     public bool IsOnRackOf(ReadOnlySpan<int> replicas, int broker)
@@ -116,14 +120,14 @@ internal sealed class ReplicaMap
         return false;
     }
 
-    /// <summary>Puts a broker in the place of another.</summary>
-    public void Replace(Place place, int at, int broker)
+    /// <summary>Moves the replica at a position of the replica list to another broker.</summary>
+    public void Replace(Place partition, int position, int broker)
     {
-        var before = place.Replicas[at];
-        place.Replicas[at] = broker;
+        var before = partition.Replicas[position];
+        partition.Replicas[position] = broker;
         Held[before]--;
         Held[broker]++;
-        if (at == 0)
+        if (position == 0)
         {
             Preferred[before]--;
             Preferred[broker]++;
@@ -131,12 +135,12 @@ internal sealed class ReplicaMap
     }
 
     /// <summary>Makes the replica at a position the preferred leader.</summary>
-    public void Prefer(Place place, int at)
+    public void Prefer(Place partition, int position)
     {
-        var replicas = place.Replicas;
+        var replicas = partition.Replicas;
         var before = replicas[0];
-        var next = replicas[at];
-        Array.Copy(replicas, 0, replicas, 1, at);
+        var next = replicas[position];
+        Array.Copy(replicas, 0, replicas, 1, position);
         replicas[0] = next;
         Preferred[before]--;
         Preferred[next]++;
