@@ -22,19 +22,19 @@ public static class AlterPartitionDecision
         var records = new List<IMessage>();
         var seen = new HashSet<(Guid, int)>();
         var response = new AlterPartitionResponse();
-        foreach (var wanted in request.Topics)
+        foreach (var requestedTopic in request.Topics)
         {
-            var topic = image.FindTopic(wanted.TopicId);
+            var topic = image.FindTopic(requestedTopic.TopicId);
             var results = new List<AlterPartitionResponse.PartitionData>();
-            foreach (var partition in wanted.Partitions)
+            foreach (var partition in requestedTopic.Partitions)
             {
-                var isFirstMention = seen.Add((wanted.TopicId, partition.PartitionIndex));
+                var isFirstMention = seen.Add((requestedTopic.TopicId, partition.PartitionIndex));
                 results.Add(isFirstMention
                     ? AlterIsr(image, request.BrokerId, topic, partition, context, records)
                     : CreateRejection(partition, ErrorCode.InvalidRequest));
             }
 
-            response.Topics.Add(new() { TopicId = wanted.TopicId, Partitions = results });
+            response.Topics.Add(new() { TopicId = requestedTopic.TopicId, Partitions = results });
         }
 
         return new Decision(records, response);
@@ -44,37 +44,37 @@ public static class AlterPartitionDecision
         MetadataImage image,
         int leader,
         TopicImage? topic,
-        AlterPartitionRequest.PartitionData wanted,
+        AlterPartitionRequest.PartitionData proposal,
         ControllerContext context,
         List<IMessage> records)
     {
         if (topic is null)
         {
-            return CreateRejection(wanted, ErrorCode.UnknownTopicId);
+            return CreateRejection(proposal, ErrorCode.UnknownTopicId);
         }
 
-        if (topic.Find(wanted.PartitionIndex) is not { } partition)
+        if (topic.Find(proposal.PartitionIndex) is not { } partition)
         {
-            return CreateRejection(wanted, ErrorCode.UnknownTopicOrPartition);
+            return CreateRejection(proposal, ErrorCode.UnknownTopicOrPartition);
         }
 
-        List<AlterPartitionRequest.BrokerState> isr = wanted.NewIsrWithEpochs.Count > 0
-            ? wanted.NewIsrWithEpochs
-            : wanted.NewIsr.ConvertAll(
+        List<AlterPartitionRequest.BrokerState> isr = proposal.NewIsrWithEpochs.Count > 0
+            ? proposal.NewIsrWithEpochs
+            : proposal.NewIsr.ConvertAll(
                 id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = UncheckedEpoch });
-        var error = ValidateIsrProposal(image, leader, partition, wanted, isr);
+        var error = ValidateIsrProposal(image, leader, partition, proposal, isr);
         if (error != ErrorCode.None)
         {
-            return CreateRejection(wanted, error);
+            return CreateRejection(proposal, error);
         }
 
         var altered = partition with
         {
             Isr = [.. isr.Select(state => state.BrokerId)],
-            LeaderRecoveryState = wanted.LeaderRecoveryState,
+            LeaderRecoveryState = proposal.LeaderRecoveryState,
         };
-        var change = context.Changes(image, _ => true)
-            .ChangePartition(topic, wanted.PartitionIndex, partition, altered);
+        var change = context.Changes(image, mayLead: _ => true)
+            .ChangePartition(topic, proposal.PartitionIndex, partition, altered);
         if (change is not null)
         {
             records.Add(change);
@@ -84,31 +84,31 @@ public static class AlterPartitionDecision
         {
             // This ISR completes a reassignment. Removing the old replicas changes the leader, or at least the leader
             // epoch.
-            return CreateRejection(wanted, ErrorCode.NewLeaderElected);
+            return CreateRejection(proposal, ErrorCode.NewLeaderElected);
         }
 
         return new()
         {
-            PartitionIndex = wanted.PartitionIndex,
+            PartitionIndex = proposal.PartitionIndex,
             LeaderId = partition.Leader,
             LeaderEpoch = partition.LeaderEpoch,
             Isr = [.. isr.Select(state => state.BrokerId)],
-            LeaderRecoveryState = wanted.LeaderRecoveryState,
+            LeaderRecoveryState = proposal.LeaderRecoveryState,
             PartitionEpoch = partition.PartitionEpoch + (change is null ? 0 : 1),
         };
     }
 
     private static ErrorCode ValidateIsrProposal(
-        MetadataImage image, int leader, PartitionRegistration partition, AlterPartitionRequest.PartitionData wanted,
+        MetadataImage image, int leader, PartitionRegistration partition, AlterPartitionRequest.PartitionData proposal,
         List<AlterPartitionRequest.BrokerState> isr)
     {
         // A leader with a newer epoch than this image learned it from a later controller.
-        if (wanted.LeaderEpoch > partition.LeaderEpoch || wanted.PartitionEpoch > partition.PartitionEpoch)
+        if (proposal.LeaderEpoch > partition.LeaderEpoch || proposal.PartitionEpoch > partition.PartitionEpoch)
         {
             return ErrorCode.NotController;
         }
 
-        if (wanted.LeaderEpoch < partition.LeaderEpoch)
+        if (proposal.LeaderEpoch < partition.LeaderEpoch)
         {
             return ErrorCode.FencedLeaderEpoch;
         }
@@ -118,21 +118,21 @@ public static class AlterPartitionDecision
             return ErrorCode.InvalidRequest;
         }
 
-        if (wanted.PartitionEpoch < partition.PartitionEpoch)
+        if (proposal.PartitionEpoch < partition.PartitionEpoch)
         {
             return ErrorCode.InvalidUpdateVersion;
         }
 
-        var isReplicaSet = isr.TrueForAll(state => partition.Replicas.Contains(state.BrokerId))
+        var hasOnlyDistinctReplicas = isr.TrueForAll(state => partition.Replicas.Contains(state.BrokerId))
             && isr.Select(state => state.BrokerId).Distinct().Count() == isr.Count;
-        if (!isReplicaSet || isr.TrueForAll(state => state.BrokerId != leader))
+        if (!hasOnlyDistinctReplicas || isr.TrueForAll(state => state.BrokerId != leader))
         {
             return ErrorCode.InvalidRequest;
         }
 
         // A recovered leader cannot return to recovering, and a recovering leader cannot add replicas to the ISR.
-        if (wanted.LeaderRecoveryState != Recovered
-            && (wanted.LeaderRecoveryState != partition.LeaderRecoveryState || isr.Count > 1))
+        if (proposal.LeaderRecoveryState != Recovered
+            && (proposal.LeaderRecoveryState != partition.LeaderRecoveryState || isr.Count > 1))
         {
             return ErrorCode.InvalidRequest;
         }
@@ -173,7 +173,7 @@ public static class ElectLeadersDecision
     /// <summary>Gives leaders back to their preferred replicas, as <c>auto.leader.rebalance.enable</c> asks.</summary>
     public static IReadOnlyList<IMessage> Balance(MetadataImage image, ControllerContext context)
     {
-        var changes = context.Changes(image, _ => true);
+        var changes = context.Changes(image, mayLead: _ => true);
         var balanced = from topic in image.TopicsById.Values
                        from index in Enumerable.Range(0, topic.Partitions.Length)
                        let change = changes.ElectPreferredLeader(topic, index, topic.Partitions[index])
@@ -189,33 +189,33 @@ public static class ElectLeadersDecision
             return Decision.Reject(new ElectLeadersResponse { ErrorCode = ErrorCode.InvalidRequest });
         }
 
-        var all = request.TopicPartitions is null;
-        var wanted = request.TopicPartitions
+        var isForAllPartitions = request.TopicPartitions is null;
+        var requestedTopics = request.TopicPartitions
             ?? image.TopicsByName.Values.Select(topic => new ElectLeadersRequest.TopicPartitionsStruct
             {
                 Topic = topic.Name,
                 Partitions = [.. Enumerable.Range(0, topic.Partitions.Length)],
             }).ToList();
-        var changes = context.Changes(image, _ => true, electUncleanly: request.ElectionType == Unclean);
+        var changes = context.Changes(image, mayLead: _ => true, electUncleanly: request.ElectionType == Unclean);
         var records = new Dictionary<(string, int), IMessage>();
         var response = new ElectLeadersResponse();
-        foreach (var partitionsStruct in wanted)
+        foreach (var requestedTopic in requestedTopics)
         {
-            var results = partitionsStruct.Partitions
+            var results = requestedTopic.Partitions
                 .Select(index =>
                     ElectPartitionLeader(
-                        image.FindTopic(partitionsStruct.Topic),
-                        partitionsStruct.Topic,
+                        image.FindTopic(requestedTopic.Topic),
+                        requestedTopic.Topic,
                         index,
                         request.ElectionType,
                         changes,
                         records))
-                .Where(result => !all || result.ErrorCode != ErrorCode.ElectionNotNeeded)
+                .Where(result => !isForAllPartitions || result.ErrorCode != ErrorCode.ElectionNotNeeded)
                 .ToList();
             if (results.Count > 0)
             {
                 response.ReplicaElectionResults.Add(
-                    new() { Topic = partitionsStruct.Topic, PartitionResult = results });
+                    new() { Topic = requestedTopic.Topic, PartitionResult = results });
             }
         }
 
@@ -243,7 +243,7 @@ public static class ElectLeadersDecision
             : partition.Leader == PartitionRegistration.NoLeader;
         if (!isNeeded)
         {
-            return CreatePartitionResult(index, ErrorCode.ElectionNotNeeded, null);
+            return CreatePartitionResult(index, ErrorCode.ElectionNotNeeded, message: null);
         }
 
         var change = type == Preferred
@@ -254,11 +254,11 @@ public static class ElectLeadersDecision
             return CreatePartitionResult(
                 index,
                 type == Preferred ? ErrorCode.PreferredLeaderNotAvailable : ErrorCode.EligibleLeadersNotAvailable,
-                null);
+                message: null);
         }
 
         records[(name, index)] = change;
-        return CreatePartitionResult(index, ErrorCode.None, null);
+        return CreatePartitionResult(index, ErrorCode.None, message: null);
     }
 
     private static PartitionChangeRecord? ElectUncleanly(

@@ -6,7 +6,7 @@ using Milena.Security.Quotas;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Sets and removes quotas (KIP-546): for each entity all of its changes or none.</summary>
+/// <summary>Sets and removes quotas (KIP-546). The changes to one entity are applied atomically.</summary>
 public static class AlterClientQuotasDecision
 {
     public static Decision Decide(MetadataImage image, AlterClientQuotasRequest request)

@@ -15,22 +15,22 @@ public static class Reassignment
     /// <summary>
     /// The partition with a reassignment to <paramref name="target"/> started. Replaces a running reassignment.
     /// </summary>
-    /// <param name="target">At least one broker, none twice; the first is the preferred leader.</param>
+    /// <param name="target">One or more distinct broker ids. The first is the preferred leader.</param>
     public static PartitionRegistration Begin(PartitionRegistration partition, ImmutableArray<int> target)
     {
-        ImmutableArray<int> settled = [.. partition.Replicas.Except(partition.AddingReplicas)];
+        ImmutableArray<int> originalReplicas = [.. partition.Replicas.Except(partition.AddingReplicas)];
         ImmutableArray<int> removing = [.. partition.Replicas.Except(target).Order()];
         return partition with
         {
             // Replicas that are being removed come last, so that an election prefers a replica that stays.
             Replicas = [.. target, .. removing],
-            AddingReplicas = [.. target.Except(settled)],
+            AddingReplicas = [.. target.Except(originalReplicas)],
             RemovingReplicas = removing,
         };
     }
 
     /// <summary>The partition as it was before the reassignment that is under way.</summary>
-    /// <returns>Null where none of its old replicas is in sync any more: going back would lose records.</returns>
+    /// <returns>Null if none of the original replicas is in sync, because cancelling would then lose records.</returns>
     public static PartitionRegistration? Cancel(PartitionRegistration partition)
     {
         ImmutableArray<int> isr = [.. partition.Isr.Except(partition.AddingReplicas)];

@@ -23,7 +23,7 @@ public static class AlterPartitionReassignmentsDecision
             return Decision.Reject(response);
         }
 
-        var changes = context.Changes(image, _ => true);
+        var changes = context.Changes(image, mayLead: _ => true);
         var records = new Dictionary<(string, int), PartitionChangeRecord>();
         foreach (var topic in request.Topics)
         {
@@ -50,7 +50,7 @@ public static class AlterPartitionReassignmentsDecision
     private static (ErrorCode Error, string? Message)? ReassignPartition(
         MetadataImage image,
         string name,
-        AlterPartitionReassignmentsRequest.ReassignablePartition wanted,
+        AlterPartitionReassignmentsRequest.ReassignablePartition requested,
         bool mayChangeFactor,
         PartitionChanges changes,
         Dictionary<(string, int), PartitionChangeRecord> records)
@@ -60,18 +60,20 @@ public static class AlterPartitionReassignmentsDecision
             return (ErrorCode.UnknownTopicOrPartition, $"The topic '{name}' does not exist.");
         }
 
-        if (topic.Find(wanted.PartitionIndex) is not { } partition)
+        if (topic.Find(requested.PartitionIndex) is not { } partition)
         {
-            return (ErrorCode.UnknownTopicOrPartition, $"The topic '{name}' has no partition {wanted.PartitionIndex}.");
+            return (ErrorCode.UnknownTopicOrPartition,
+                $"The topic '{name}' has no partition {requested.PartitionIndex}.");
         }
 
-        var (error, moved) = wanted.Replicas is { } target
+        var (error, moved) = requested.Replicas is { } target
             ? StartReassignment(image, partition, target, mayChangeFactor)
-            : CancelReassignment(partition, name, wanted.PartitionIndex);
-        if (moved is not null && changes.ChangePartition(topic, wanted.PartitionIndex, partition, moved) is { } change)
+            : CancelReassignment(partition, name, requested.PartitionIndex);
+        if (moved is not null
+            && changes.ChangePartition(topic, requested.PartitionIndex, partition, moved) is { } change)
         {
             // If a request names a partition twice, the last entry wins.
-            records[(name, wanted.PartitionIndex)] = change;
+            records[(name, requested.PartitionIndex)] = change;
         }
 
         return error;

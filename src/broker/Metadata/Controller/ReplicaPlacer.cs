@@ -3,48 +3,51 @@ using Milena.Metadata.Image;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Chooses the brokers of new partitions: leaders in turn, followers spread over racks and brokers.</summary>
+/// <summary>
+/// Chooses the brokers of new partitions. Leaders are assigned round-robin; followers are spread over racks and
+/// brokers.
+/// </summary>
 public static class ReplicaPlacer
 {
     /// <summary>
-    /// One list of broker ids per partition, the preferred leader first. Each next partition starts one broker further,
-    /// each replica of a partition on another broker, and on another rack while there is one that has none of its
-    /// replicas.
+    /// Returns one list of broker ids per partition, with the preferred leader first. The brokers form a ring, and each
+    /// partition's leader is the next broker in it. A partition's replicas are on distinct brokers, and on distinct
+    /// racks as long as an unused rack remains.
     /// </summary>
     /// <param name="start">
-    /// Where in the circle of brokers the first partition begins, so that topics do not all begin with the same one.
+    /// The ring position of the first partition's leader. It varies so that topics do not all start on the same broker.
     /// </param>
     public static ImmutableArray<ImmutableArray<int>> Place(
         IReadOnlyList<BrokerRegistration> brokers, int partitions, int replicationFactor, int start)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(replicationFactor, brokers.Count);
-        var circle = AlternateRacks(brokers);
+        var ring = AlternateRacks(brokers);
         var placed = ImmutableArray.CreateBuilder<ImmutableArray<int>>(partitions);
         for (var partition = 0; partition < partitions; partition++)
         {
-            var leader = (start + partition) % circle.Count;
-            // Followers are shifted further each time round the circle, so that the load of a lost broker spreads over
-            // all others.
-            var shift = (start + partition) / circle.Count;
-            placed.Add(ChooseReplicas(circle, leader, shift, replicationFactor));
+            var leader = (start + partition) % ring.Count;
+            // Followers are shifted further on each pass around the ring, so that the load of a failed broker spreads
+            // over all other brokers.
+            var shift = (start + partition) / ring.Count;
+            placed.Add(ChooseReplicas(ring, leader, shift, replicationFactor));
         }
 
         return placed.ToImmutable();
     }
 
     private static ImmutableArray<int> ChooseReplicas(
-        List<BrokerRegistration> circle, int leader, int shift, int replicationFactor)
+        List<BrokerRegistration> ring, int leaderIndex, int shift, int replicationFactor)
     {
-        var others = Enumerable.Range(0, circle.Count - 1)
-            .Select(step => circle[(leader + 1 + ((step + shift) % (circle.Count - 1))) % circle.Count])
+        var candidates = Enumerable.Range(0, ring.Count - 1)
+            .Select(step => ring[(leaderIndex + 1 + ((step + shift) % (ring.Count - 1))) % ring.Count])
             .ToList();
-        var chosen = new List<BrokerRegistration>(replicationFactor) { circle[leader] };
+        var chosen = new List<BrokerRegistration>(replicationFactor) { ring[leaderIndex] };
         while (chosen.Count < replicationFactor)
         {
-            var next = others.FirstOrDefault(broker => chosen.All(registration => registration.Rack != broker.Rack))
-                ?? others[0];
+            var next = candidates.FirstOrDefault(broker => chosen.All(registration => registration.Rack != broker.Rack))
+                ?? candidates[0];
             chosen.Add(next);
-            others.Remove(next);
+            candidates.Remove(next);
         }
 
         return [.. chosen.Select(broker => broker.Id)];

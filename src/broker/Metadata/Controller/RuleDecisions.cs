@@ -6,7 +6,7 @@ using Milena.Security.Rules;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Adds access rules. A rule that already exists is no error and keeps its id.</summary>
+/// <summary>Adds access rules. Adding an existing rule succeeds, and the rule keeps its id.</summary>
 public static class CreateAclsDecision
 {
     /// <summary>
@@ -63,11 +63,11 @@ public static class DeleteAclsDecision
     {
         var removed = new HashSet<Guid>();
         var response = new DeleteAclsResponse();
-        foreach (var asked in request.Filters)
+        foreach (var aclFilter in request.Filters)
         {
             var filter = new RuleFilter(
-                asked.ResourceTypeFilter, asked.ResourceNameFilter, asked.PatternTypeFilter, asked.PrincipalFilter,
-                asked.HostFilter, asked.Operation, asked.PermissionType);
+                aclFilter.ResourceTypeFilter, aclFilter.ResourceNameFilter, aclFilter.PatternTypeFilter,
+                aclFilter.PrincipalFilter, aclFilter.HostFilter, aclFilter.Operation, aclFilter.PermissionType);
             if (filter.Check() is { } problem)
             {
                 response.FilterResults.Add(new() { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = problem });

@@ -11,7 +11,7 @@ namespace Milena.Metadata.Controller;
 /// </summary>
 public static class AlterUserScramCredentialsDecision
 {
-    /// <summary>Longer salts are of no use, and every login sends them.</summary>
+    /// <summary>Limited because a longer salt has no benefit, and the salt is sent on every login.</summary>
     private const int MaxSaltBytes = 256;
 
     public static Decision Decide(MetadataImage image, AlterUserScramCredentialsRequest request)
@@ -79,7 +79,7 @@ public static class AlterUserScramCredentialsDecision
             return (ErrorCode.UnacceptableCredential, "The two keys of a credential have the same length.");
         }
 
-        // A key is as long as a salted password.
+        // A key has the same length as a salted password, so the validation of an upsertion can be reused.
         return ValidateUpsertion(new AlterUserScramCredentialsRequest.ScramCredentialUpsertion
         {
             Name = request.Name,

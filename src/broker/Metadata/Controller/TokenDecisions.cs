@@ -8,17 +8,17 @@ using Milena.Security.Authentication;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Creates, renews and ends delegation tokens.</summary>
+/// <summary>Creates, renews and expires delegation tokens.</summary>
 /// <remarks>
-/// The broker has checked the client's rights, and the controller sees no secret. Kafka's requests have no field for
-/// what it needs instead: so the first renewer of a new token is its requester, and a request's <c>Hmac</c> has the
-/// token's id.
+/// The broker has already authorized the client, and the controller never sees a secret. Kafka's requests lack fields
+/// for two values that the controller needs, so the broker reuses other fields: the first renewer of a new token is
+/// the requester, and <c>Hmac</c> holds the token's id.
 /// </remarks>
 public static class TokenDecisions
 {
     /// <summary>
-    /// A broker that has the key for tokens registers this feature. It has no level in the cluster, and clients do not
-    /// see it.
+    /// The feature that a broker registers if it has the secret key for tokens. The feature has no cluster-wide level
+    /// and is hidden from clients.
     /// </summary>
     public const string Feature = "milena.delegation.tokens";
 
@@ -29,8 +29,8 @@ public static class TokenDecisions
 
     public static Decision Create(MetadataImage image, CreateDelegationTokenRequest request, ControllerContext context)
     {
-        // A broker of an earlier version would end at the record, and one without the key would refuse the token's
-        // logins.
+        // A broker of an earlier version would stop when it reads the token record, and a broker without the secret key
+        // would reject logins with the token.
         if (image.FindBrokerWithout(Feature) is not null)
         {
             return Decision.Reject(
@@ -43,17 +43,18 @@ public static class TokenDecisions
         }
 
         var now = GetNowMs(context);
-        var max = AddPeriod(
+        var maxExpiryMs = AddPeriod(
             now, LimitPeriod(request.MaxLifetimeMs, context.Settings.GetLong("delegation.token.max.lifetime.ms")));
-        var names = request.Renewers.ConvertAll(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}");
+        var requesterAndRenewers =
+            request.Renewers.ConvertAll(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}");
         var token = new IssuedToken(
             Base64Url.EncodeToString(context.NewId().ToByteArray(bigEndian: true)),
             $"{request.OwnerPrincipalType}:{request.OwnerPrincipalName}",
-            names[0],
-            names[1..],
+            requesterAndRenewers[0],
+            requesterAndRenewers[1..],
             now,
-            Math.Min(max, AddPeriod(now, GetRenewalPeriodMs(context))),
-            max);
+            Math.Min(maxExpiryMs, AddPeriod(now, GetRenewalPeriodMs(context))),
+            maxExpiryMs);
         return new Decision(
             [AccessRecords.Of(token)],
             new CreateDelegationTokenResponse
@@ -61,7 +62,7 @@ public static class TokenDecisions
                 TokenId = token.Id,
                 IssueTimestampMs = now,
                 ExpiryTimestampMs = token.ExpiryMs,
-                MaxTimestampMs = max,
+                MaxTimestampMs = maxExpiryMs,
             });
     }
 
@@ -102,8 +103,8 @@ public static class TokenDecisions
             return ([], token is null ? ErrorCode.DelegationTokenNotFound : ErrorCode.DelegationTokenExpired, -1);
         }
 
-        var moved = token with { ExpiryMs = Math.Min(token.MaxMs, AddPeriod(now, periodMs)) };
-        return ([AccessRecords.Of(moved)], ErrorCode.None, moved.ExpiryMs);
+        var updated = token with { ExpiryMs = Math.Min(token.MaxMs, AddPeriod(now, periodMs)) };
+        return ([AccessRecords.Of(updated)], ErrorCode.None, updated.ExpiryMs);
     }
 
     private static IssuedToken? FindToken(MetadataImage image, ReadOnlyMemory<byte> id) =>
@@ -114,10 +115,10 @@ public static class TokenDecisions
     private static long GetRenewalPeriodMs(ControllerContext context) =>
         context.Settings.GetLong("delegation.token.expiry.time.ms");
 
-    /// <summary>A client that asks for no positive time gets the most.</summary>
+    /// <summary>Caps the requested period. A period of zero or less selects the maximum.</summary>
     private static long LimitPeriod(long askedMs, long maxMs) => askedMs > 0 ? Math.Min(askedMs, maxMs) : maxMs;
 
-    /// <summary>Ends in the year 9999 at the latest, which clients can still show.</summary>
+    /// <summary>Adds a period to a timestamp. The result is capped at the year 9999, which clients can show.</summary>
     private static long AddPeriod(long now, long periodMs) =>
         now + Math.Min(periodMs, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() - now);
 }

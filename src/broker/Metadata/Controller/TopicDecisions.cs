@@ -8,8 +8,8 @@ using Milena.Settings;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Creates topics: names, counts, assignments and settings are checked as Kafka checks them, then ids, leaders and
-/// epochs are given.
+/// Creates topics. Validates names, counts, assignments and settings as Kafka does, then assigns ids, leaders and
+/// epochs.
 /// </summary>
 /// <remarks>
 /// Pure: reads the image, writes nothing. If one topic of a request is refused, the others are still created.
@@ -47,14 +47,14 @@ public static class CreateTopicsDecision
         MetadataImage image,
         CreateTopicsRequest.CreatableTopic topic,
         ControllerContext context,
-        Lazy<ILookup<string, string>> existing,
-        Dictionary<string, string> created,
+        Lazy<ILookup<string, string>> existingByCollisionKey,
+        Dictionary<string, string> createdByCollisionKey,
         int partitionsBefore,
         List<IMessage> records)
     {
-        if (!TopicNames.TryValidate(topic.Name, out var wrongName))
+        if (!TopicNames.TryValidate(topic.Name, out var nameError))
         {
-            return CreateRejection(topic.Name, ErrorCode.InvalidTopicException, wrongName);
+            return CreateRejection(topic.Name, ErrorCode.InvalidTopicException, nameError);
         }
 
         if (image.FindTopic(topic.Name) is not null)
@@ -63,17 +63,17 @@ public static class CreateTopicsDecision
         }
 
         var key = TopicNames.CollisionKey(topic.Name);
-        var rivals = key.Contains('_') ? existing.Value[key] : [];
-        if ((rivals.FirstOrDefault() ?? created.GetValueOrDefault(key)) is { } rival)
+        var collidingNames = key.Contains('_') ? existingByCollisionKey.Value[key] : [];
+        if ((collidingNames.FirstOrDefault() ?? createdByCollisionKey.GetValueOrDefault(key)) is { } rival)
         {
             return CreateRejection(topic.Name, ErrorCode.InvalidTopicException,
                 $"The name '{topic.Name}' collides with the topic {rival}: metrics do not tell '.' from '_'. Choose another name.");
         }
 
         if ((CheckConfigs(image, topic, context) ?? ScheduleTopics.CheckNew(image, topic, context.ServiceTopics))
-            is { } wrongConfig)
+            is { } configError)
         {
-            return CreateRejection(topic.Name, ErrorCode.InvalidConfig, wrongConfig);
+            return CreateRejection(topic.Name, ErrorCode.InvalidConfig, configError);
         }
 
         var (error, message) = AssignReplicas(image, topic, context, partitionsBefore, out var assignment);
@@ -83,7 +83,7 @@ public static class CreateTopicsDecision
         }
 
         var id = context.NewId();
-        created[key] = topic.Name;
+        createdByCollisionKey[key] = topic.Name;
         records.Add(new TopicRecord { Name = topic.Name, TopicId = id });
         records.AddRange(topic.Configs.Select(config => new ConfigRecord
         {
@@ -131,6 +131,7 @@ public static class CreateTopicsDecision
         out ImmutableArray<ImmutableArray<int>> assignment)
     {
         assignment = [];
+        // In the request, -1 means that the replication factor or the number of partitions is not specified.
         if (topic.Assignments.Count > 0)
         {
             if (topic.ReplicationFactor != -1)
@@ -187,31 +188,33 @@ public static class CreateTopicsDecision
 /// </summary>
 public static class DeleteTopicsDecision
 {
-    /// <param name="request">In the form of version 6: one state per topic, a name or an id in each.</param>
+    /// <param name="request">The request in version 6 format: one entry per topic, with a name or an id.</param>
     public static Decision Decide(MetadataImage image, DeleteTopicsRequest request)
     {
         var records = new List<IMessage>();
         var response = new DeleteTopicsResponse();
         var removed = new HashSet<Guid>();
-        foreach (var same in request.Topics.GroupBy(wanted => (wanted.Name, wanted.TopicId)))
+        foreach (var entriesForTopic in request.Topics.GroupBy(wanted => (wanted.Name, wanted.TopicId)))
         {
-            var wanted = same.First();
-            if (same.Count() > 1)
+            var requested = entriesForTopic.First();
+            if (entriesForTopic.Count() > 1)
             {
                 response.Responses.Add(new()
                 {
-                    Name = wanted.Name,
-                    TopicId = wanted.TopicId,
+                    Name = requested.Name,
+                    TopicId = requested.TopicId,
                     ErrorCode = ErrorCode.InvalidRequest,
                     ErrorMessage = "Duplicate topic."
                 });
                 continue;
             }
 
-            var topic = wanted.Name is not null ? image.FindTopic(wanted.Name) : image.FindTopic(wanted.TopicId);
+            var topic = requested.Name is not null
+                ? image.FindTopic(requested.Name)
+                : image.FindTopic(requested.TopicId);
             if (topic is null)
             {
-                response.Responses.Add(Unknown(wanted));
+                response.Responses.Add(Unknown(requested));
                 continue;
             }
 
@@ -249,10 +252,10 @@ public static class DeleteTopicsDecision
     }
 }
 
-/// <summary>Adds partitions to topics; a count never goes down.</summary>
+/// <summary>Adds partitions to topics. The number of partitions can never decrease.</summary>
 public static class CreatePartitionsDecision
 {
-    /// <param name="isOfMirror">Whether a mirror asks, because its source has more partitions.</param>
+    /// <param name="isOfMirror">True if the request comes from a mirror whose source topic has more partitions.</param>
     public static Decision Decide(
         MetadataImage image, CreatePartitionsRequest request, ControllerContext context, bool isOfMirror = false)
     {

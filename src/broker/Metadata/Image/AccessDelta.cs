@@ -15,8 +15,8 @@ internal sealed class AccessDelta(AccessImage image)
     private readonly ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Builder _quotas = image.Quotas.ToBuilder();
     private readonly ImmutableDictionary<string, IssuedToken>.Builder _tokens = image.Tokens.ToBuilder();
 
-    /// <returns>False for a record of another kind.</returns>
-    /// <exception cref="InvalidDataException">The record does not fit what the records before it say.</exception>
+    /// <returns>False if the record is not about users, rules, quotas or delegation tokens.</returns>
+    /// <exception cref="InvalidDataException">The record is inconsistent with the earlier records.</exception>
     public bool Replay(IMessage record)
     {
         switch (record)
@@ -30,7 +30,7 @@ internal sealed class AccessDelta(AccessImage image)
                     credential.Iterations));
                 return true;
             case RemoveUserScramCredentialRecord removed:
-                SetCredential(removed.Name, removed.Mechanism, null);
+                SetCredential(removed.Name, removed.Mechanism, credential: null);
                 return true;
             case AccessControlEntryRecord rule:
                 _rules[rule.Id] = new AccessRule(
@@ -68,7 +68,7 @@ internal sealed class AccessDelta(AccessImage image)
         }
     }
 
-    /// <summary>The parts that no record has touched are the same objects as before.</summary>
+    /// <summary>Returns the updated image. Collections that no record has changed keep their instances.</summary>
     public AccessImage Apply()
     {
         var users = _users.ToImmutable();

@@ -13,7 +13,7 @@ public sealed record AccessImage(
     ImmutableDictionary<Guid, AccessRule> Rules,
     ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> Quotas)
 {
-    /// <summary>Delegation tokens by id, also expired ones that the controller has not removed yet.</summary>
+    /// <summary>Delegation tokens by id, including expired ones that the controller has not removed yet.</summary>
     public ImmutableDictionary<string, IssuedToken> Tokens { get; init; } =
         ImmutableDictionary<string, IssuedToken>.Empty;
 
@@ -23,10 +23,10 @@ public sealed record AccessImage(
         ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>.Empty);
 }
 
-/// <summary>A user's SCRAM credentials; null for a hash without one.</summary>
+/// <summary>A user's SCRAM credential for each hash algorithm, or null if the user has none for it.</summary>
 public sealed record UserCredentials(ScramCredential? Sha256, ScramCredential? Sha512)
 {
-    public static UserCredentials None { get; } = new(null, null);
+    public static UserCredentials None { get; } = new(Sha256: null, Sha512: null);
 
     public ScramCredential? this[ScramHash hash] => hash == ScramHash.Sha512 ? Sha512 : Sha256;
 

@@ -35,7 +35,7 @@ public sealed class MetadataDelta(MetadataImage image)
     public IReadOnlyCollection<ConfigResource> ChangedConfigs => _changedConfigs;
 
     /// <summary>Applies the next record of the metadata log.</summary>
-    /// <exception cref="InvalidDataException">The record does not fit what the records before it say.</exception>
+    /// <exception cref="InvalidDataException">The record is inconsistent with the earlier records.</exception>
     public void Replay(IMessage record)
     {
         switch (record)
@@ -62,6 +62,7 @@ public sealed class MetadataDelta(MetadataImage image)
                 Replay(change);
                 break;
             case UnregisterBrokerRecord unregistered:
+                // Throws if the broker is not registered.
                 GetRegisteredBroker(unregistered.BrokerId);
                 _brokers.Remove(unregistered.BrokerId);
                 break;
@@ -155,8 +156,8 @@ public sealed class MetadataDelta(MetadataImage image)
 
     private void Replay(TopicRecord record)
     {
-        var taken = image.FindTopic(record.TopicId) ?? image.FindTopic(record.Name);
-        if ((taken is not null && !_deletedTopics.ContainsKey(taken.Id))
+        var conflicting = image.FindTopic(record.TopicId) ?? image.FindTopic(record.Name);
+        if ((conflicting is not null && !_deletedTopics.ContainsKey(conflicting.Id))
             || !_newNames.Add(record.Name)
             || _changedTopics.ContainsKey(record.TopicId))
         {
@@ -202,7 +203,7 @@ public sealed class MetadataDelta(MetadataImage image)
 
     private void Replay(PartitionChangeRecord record)
     {
-        const int unchanged = -2;
+        const int noLeaderChange = -2;
         var partitions = GetTopicForUpdate(record.TopicId).Partitions;
         if (record.PartitionId < 0 || record.PartitionId >= partitions.Count)
         {
@@ -217,7 +218,7 @@ public sealed class MetadataDelta(MetadataImage image)
         var recoveryState = record.LeaderRecoveryState < 0 ? old.LeaderRecoveryState : record.LeaderRecoveryState;
         var leader = old.Leader;
         var leaderEpoch = old.LeaderEpoch;
-        if (record.Leader != unchanged)
+        if (record.Leader != noLeaderChange)
         {
             // Naming a leader starts a new leader epoch, even if the leader stays the same.
             leader = record.Leader;
@@ -315,8 +316,8 @@ public sealed class MetadataDelta(MetadataImage image)
 }
 
 /// <summary>
-/// Lets equal ISR and directory lists share one array, which halves an image. Most partitions are fully in sync and use
-/// the same directories as others of their topic.
+/// Lets equal ISR and directory lists share one array, which halves the memory of an image. Most partitions are fully
+/// in sync and use the same directories as other partitions of their topic.
 /// </summary>
 internal static class ArrayInterner
 {
@@ -340,8 +341,8 @@ internal static class ArrayInterner
             : [.. isr];
 
     /// <summary>
-    /// One directory for each replica; a list of another length was not meant for these replicas, so they are
-    /// unassigned.
+    /// Returns one directory id per replica. If the list's length differs from the number of replicas, the list belongs
+    /// to another replica set, so all directories are returned as unassigned.
     /// </summary>
     /// <param name="others">The topic's partitions so far.</param>
     public static ImmutableArray<Guid> Directories(

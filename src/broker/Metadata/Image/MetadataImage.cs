@@ -4,10 +4,10 @@ using Milena.Protocol;
 namespace Milena.Metadata.Image;
 
 /// <summary>
-/// Everything the cluster has decided, as of one committed offset of the metadata log. Immutable: readers keep the one
-/// they have.
+/// The cluster's metadata as of one committed offset of the metadata log. An image is immutable, so a reader can keep
+/// using it while newer images are published.
 /// </summary>
-/// <param name="Offset">The offset of the last metadata record that is part of it, -1 before the first.</param>
+/// <param name="Offset">The offset of the last metadata record in the image; -1 for an empty image.</param>
 /// <param name="Epoch">The controller epoch that wrote that record.</param>
 /// <param name="NextProducerId">The first producer id that no broker has been given yet.</param>
 public sealed record MetadataImage(
@@ -21,18 +21,18 @@ public sealed record MetadataImage(
     long NextProducerId)
 {
     public static MetadataImage Empty { get; } = new(
-        -1,
-        0,
+        Offset: -1,
+        Epoch: 0,
         ImmutableSortedDictionary<int, BrokerRegistration>.Empty,
         ImmutableDictionary<string, TopicImage>.Empty,
         ImmutableDictionary<Guid, TopicImage>.Empty,
         ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>>.Empty,
         ImmutableSortedDictionary<string, short>.Empty,
-        0);
+        NextProducerId: 0);
 
     public AccessImage Access { get; init; } = AccessImage.Empty;
 
-    /// <summary>What <see cref="Configs"/> says about mirrors.</summary>
+    /// <summary>The mirrors, parsed from the entries of <see cref="Configs"/> in which they are stored.</summary>
     public MirrorsImage Mirrors { get; init; } = MirrorsImage.Empty;
 
     public TopicImage? FindTopic(string name) => TopicsByName.GetValueOrDefault(name);
@@ -48,7 +48,7 @@ public sealed record MetadataImage(
         Brokers.TryGetValue(brokerId, out var broker) && broker.IsOnline(partition.DirectoryOf(brokerId));
 
     /// <summary>A preview of the image with these records applied. Offset and epoch stay the same.</summary>
-    /// <exception cref="InvalidDataException">A record does not fit.</exception>
+    /// <exception cref="InvalidDataException">A record is inconsistent with the image.</exception>
     public MetadataImage With(IReadOnlyCollection<IMessage> records)
     {
         var delta = new MetadataDelta(this);
@@ -93,12 +93,12 @@ public sealed record PartitionRegistration(
 {
     public const int NoLeader = -1;
 
-    /// <summary>Kafka's number: 1 while a leader that was elected uncleanly recovers, else 0.</summary>
+    /// <summary>Kafka's code: 1 while a leader that was elected uncleanly is recovering, otherwise 0.</summary>
     public sbyte LeaderRecoveryState { get; init; }
 
     /// <summary>
-    /// The replicas that hold all committed records: the ISR and the eligible replicas. Without any, the last known
-    /// leader, which may lack some.
+    /// The replicas that hold all committed records: the ISR and the eligible leader replicas. If both are empty, this
+    /// is the last known leader, which may lack some records.
     /// </summary>
     public ImmutableArray<int> Holders
     {
@@ -110,7 +110,7 @@ public sealed record PartitionRegistration(
     }
 
     /// <summary>
-    /// The directory that holds a broker's replica; unassigned where it is not known, or the broker has none.
+    /// The directory that holds a broker's replica; unassigned if it is unknown or the broker has no replica.
     /// </summary>
     public Guid DirectoryOf(int brokerId)
     {

@@ -99,10 +99,10 @@ public sealed class MetadataStore
         lock (_waitingLock)
         {
             _published = offset;
-            while (_waiting.TryPeek(out var next, out var wanted) && wanted <= offset)
+            while (_waiting.TryPeek(out var waiter, out var awaitedOffset) && awaitedOffset <= offset)
             {
                 _waiting.Dequeue();
-                next.SetResult();
+                waiter.SetResult();
             }
         }
     }

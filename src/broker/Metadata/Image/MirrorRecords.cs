@@ -9,8 +9,8 @@ using AllConfigs = System.Collections.Immutable.ImmutableDictionary<
 namespace Milena.Metadata.Image;
 
 /// <summary>
-/// How mirrors are stored: as the settings of broker resources that no request can name. Nodes of all versions read
-/// such records.
+/// Reads and writes the metadata records of mirrors. Mirrors are stored as settings of synthetic broker resources that
+/// requests cannot address, because nodes of all versions can read such config records.
 /// </summary>
 internal static class MirrorRecords
 {
@@ -22,7 +22,7 @@ internal static class MirrorRecords
     private const string MarkPrefix = "mark.";
     private const string OffsetsPrefix = "offsets.";
 
-    /// <summary>A value has at most 32,767 bytes.</summary>
+    /// <summary>Offset lists are split into chunks, because a config value is limited to 32,767 bytes.</summary>
     private const int OffsetsPerValue = 1000;
 
     /// <summary>The mirrors after a change of some resources.</summary>
@@ -36,7 +36,7 @@ internal static class MirrorRecords
 
         var mirrors = before.ByName;
         var topics = before.Topics;
-        var stale = FindNamesWithPrefix(changed, TopicPrefix).Select(Guid.Parse).ToHashSet();
+        var topicsToReload = FindNamesWithPrefix(changed, TopicPrefix).Select(Guid.Parse).ToHashSet();
         foreach (var name in FindNamesWithPrefix(changed, MirrorPrefix))
         {
             var old = mirrors.GetValueOrDefault(name);
@@ -47,11 +47,11 @@ internal static class MirrorRecords
             if (old?.IsPaused != mirror?.IsPaused)
             {
                 // Topics inherit the pause of their mirror.
-                stale.UnionWith(before.TopicsOf(name).Select(topic => topic.Id));
+                topicsToReload.UnionWith(before.TopicsOf(name).Select(topic => topic.Id));
             }
         }
 
-        foreach (var id in stale)
+        foreach (var id in topicsToReload)
         {
             topics = configs.TryGetValue(GetTopicResource(id), out var values)
                 ? topics.SetItem(id, ReadTopic(id, values, mirrors))
@@ -84,7 +84,8 @@ internal static class MirrorRecords
     /// <see cref="MirrorsImage.FirstEpochs"/>.
     /// </summary>
     /// <remarks>
-    /// A follower copies nothing of an epoch before it knows that epoch, and so knows in time whose batches it gets.
+    /// A follower replicates no batch of an epoch before it has learned of that epoch. It therefore always knows
+    /// whether a batch comes from the source cluster's producers or from this cluster's.
     /// </remarks>
     /// <param name="minEpoch">
     /// The leader epoch to which earlier records of the same append have raised the partitions.
@@ -104,7 +105,8 @@ internal static class MirrorRecords
         CreateChangeRecords(image, GetEpochsResource(topicId), []);
 
     /// <summary>
-    /// The record that adds a forced switch to the topic's own settings, where it outlives the mirror.
+    /// Creates the record that notes where the topic diverged from its source in a forced cutover. This is stored in
+    /// the topic's own settings, so that it remains after the mirror is deleted.
     /// </summary>
     public static IMessage Fork(MetadataImage image, string topic, DateTimeOffset time, IEnumerable<long> startOffsets)
     {
@@ -120,11 +122,14 @@ internal static class MirrorRecords
             ("cluster", mirror.SourceClusterId),
             ("paused", FormatFlag(mirror.IsPaused)),
             .. mirror.Settings.All.Select(setting => (SettingPrefix + setting.Key, (string?)setting.Value)),
-            .. mirror.Deleted.Select(topic => (DeletedPrefix + topic, FormatFlag(true))),
+            .. mirror.Deleted.Select(topic => (DeletedPrefix + topic, FormatFlag(isSet: true))),
             .. mirror.Marks.Select(mark => (MarkPrefix + mark.Key, (string?)mark.Value)),
         ]);
 
-    /// <summary>The record that sets or removes one mark of a mirror, which may have thousands.</summary>
+    /// <summary>
+    /// Creates the record that sets or removes one entry of <see cref="MirrorImage.Marks"/>, without processing the
+    /// other entries, of which there may be thousands.
+    /// </summary>
     public static IMessage Mark(MirrorImage mirror, string name, string? value) =>
         CreateConfigRecord(GetMirrorResource(mirror.Name), MarkPrefix + name, value);
 
@@ -160,7 +165,7 @@ internal static class MirrorRecords
     private static ConfigResource GetEpochsResource(Guid id) =>
         new(ConfigResourceType.Broker, EpochsPrefix + id.ToString("N"));
 
-    /// <summary>A number for each partition.</summary>
+    /// <summary>Encodes one number per partition as config entries with comma-separated values.</summary>
     private static IEnumerable<(string Name, string? Value)> WriteList(IEnumerable<long> numbers) =>
         numbers.Chunk(OffsetsPerValue)
             .Select(

@@ -6,7 +6,7 @@ namespace Milena.Metadata.Image;
 /// <summary>
 /// The mirrors of other clusters, and their topics. An image keeps this instance until something in it changes.
 /// </summary>
-/// <param name="Topics">By their ids in this cluster.</param>
+/// <param name="Topics">The mirrored topics, keyed by their ids in this cluster.</param>
 public sealed record MirrorsImage(
     ImmutableDictionary<string, MirrorImage> ByName, ImmutableDictionary<Guid, MirroredTopic> Topics)
 {
@@ -22,16 +22,16 @@ public sealed record MirrorsImage(
     public MirroredTopic? Find(Guid topicId) => Topics.IsEmpty ? null : Topics.GetValueOrDefault(topicId);
 
     /// <summary>
-    /// By topic id and partition, the leader epoch with which a topic last changed hands: at a switch, or when it was
-    /// handed back. Kept as long as the topic, also without its mirror, because its logs still hold batches of the
-    /// source's producers.
+    /// The leader epoch that began at a topic's last cutover or failback, by topic id and partition. An entry is kept
+    /// as long as the topic exists, even after the mirror is deleted, because the topic's logs still hold batches from
+    /// the source's producers.
     /// </summary>
     public ImmutableDictionary<Guid, ImmutableArray<int>> FirstEpochs { get; init; } = [];
 
-    /// <summary>Whether a resource holds mirrors, and no settings of a broker.</summary>
+    /// <summary>Whether a config resource stores mirror state rather than the settings of a real broker.</summary>
     public static bool IsStoredIn(ConfigResource resource) => MirrorRecords.IsOfMirrors(resource);
 
-    /// <returns>0 for a partition that has never changed hands.</returns>
+    /// <returns>0 for a partition that has had no cutover or failback.</returns>
     public int FirstEpochOf(Guid topicId, int partition) =>
         FirstEpochs.TryGetValue(topicId, out var epochs) && partition < epochs.Length ? epochs[partition] : 0;
 
@@ -45,14 +45,14 @@ public sealed record MirrorImage(string Name, MirrorSettings Settings, string So
     /// <summary>The mirrored topics that were deleted in this cluster. The mirror does not create them again.</summary>
     public ImmutableSortedSet<string> Deleted { get; init; } = [];
 
-    /// <summary>Small facts that outlive a supervisor.</summary>
+    /// <summary>Key-value pairs in which the mirror's supervisor keeps state that must survive its restart.</summary>
     public ImmutableDictionary<string, string> Marks { get; init; } = [];
 }
 
 /// <param name="SourceTopicId">Empty if the source has no topic ids.</param>
 /// <param name="Epoch">Grows by one with each change of <paramref name="State"/>.</param>
-/// <param name="IsForced">Whether its switch does not ask the source.</param>
-/// <param name="IsPaused">Whether it or its mirror is paused.</param>
+/// <param name="IsForced">Whether the topic's cutover proceeds without contacting the source cluster.</param>
+/// <param name="IsPaused">Whether the topic or its mirror is paused.</param>
 public sealed record MirroredTopic(
     Guid Id, string Mirror, Guid SourceTopicId, MirrorState State, int Epoch, bool IsForced, bool IsPaused)
 {
@@ -61,13 +61,13 @@ public sealed record MirroredTopic(
     /// <summary>When the state began.</summary>
     public DateTimeOffset Since { get; init; }
 
-    /// <summary>What people should know about the state, such as why the last switch was refused.</summary>
+    /// <summary>A message for operators about the state, such as why the last cutover was rejected.</summary>
     public string? Note { get; init; }
 
-    /// <summary>The end offsets at the last switch, by partition.</summary>
+    /// <summary>The end offsets at the last cutover, by partition.</summary>
     public ImmutableArray<long> SwitchOffsets { get; init; } = [];
 
-    /// <summary>Small facts that outlive a supervisor.</summary>
+    /// <summary>Key-value pairs in which the mirror's supervisor keeps state that must survive its restart.</summary>
     public ImmutableDictionary<string, string> Marks { get; init; } = [];
 
     public bool IsReadOnly => State is not (MirrorState.Switched or MirrorState.Returning);
@@ -75,7 +75,7 @@ public sealed record MirroredTopic(
     public bool IsFetching => State is MirrorState.Following or MirrorState.CatchingUp && !IsPaused;
 }
 
-/// <summary>How far the mirrored partitions are that this broker leads. Any thread may ask.</summary>
+/// <summary>The replication progress of the mirrored partitions that this broker leads. Thread-safe.</summary>
 public interface IMirrorProgress
 {
     /// <returns>Null if the partition is not led here, or nothing is known yet.</returns>
@@ -83,12 +83,13 @@ public interface IMirrorProgress
 }
 
 /// <param name="SourceEndOffset">The source's high watermark at its last response; -1 if unknown.</param>
-/// <param name="EndOffset">The high watermark here.</param>
-/// <param name="HeardAgo">Since the source last responded for the partition without an error; null for never.</param>
-/// <param name="CaughtUpAgo">Since the partition last had all that the source had; null for never.</param>
-/// <param name="Error">Why the partition does not follow, in one sentence without secrets.</param>
+/// <param name="EndOffset">The high watermark in this cluster.</param>
+/// <param name="HeardAgo">The time since the source's last successful response; null if there was none.</param>
+/// <param name="CaughtUpAgo">The time since the partition was last caught up with the source; null if never.</param>
+/// <param name="Error">Why the partition is not being mirrored, in one sentence without secrets.</param>
 /// <param name="SealedEpoch">
-/// The <see cref="MirroredTopic.Epoch"/> of the sealing in which the end became final and committed; else -1.
+/// The <see cref="MirroredTopic.Epoch"/> in which the partition was sealed, meaning that its end offset became final
+/// and committed; otherwise -1.
 /// </param>
 public sealed record PartitionProgress(
     long SourceEndOffset,
@@ -100,8 +101,7 @@ public sealed record PartitionProgress(
     int SealedEpoch)
 {
     /// <summary>
-    /// The last thing that this leader has found worth knowing, such as records that the source deleted before they
-    /// were copied.
+    /// This leader's latest notice for operators, for example that the source deleted records before they were copied.
     /// </summary>
     public string? Notice { get; init; }
 }

@@ -23,7 +23,7 @@ public interface IMetadataLog : IAsyncDisposable
 
     /// <summary>Appends records as one batch: all of them are committed or none.</summary>
     /// <returns>
-    /// The offset of the last record; it is committed when the listener has been given it, never before.
+    /// The offset of the last record. The batch counts as committed only once it has been passed to the listener.
     /// </returns>
     /// <exception cref="NotControllerException">
     /// This node does not lead the quorum in <paramref name="epoch"/>.
@@ -50,7 +50,7 @@ public interface IMetadataLogListener
     /// Committed records, up to and including <paramref name="lastOffset"/>. The list is empty for the quorum's control
     /// batches.
     /// </summary>
-    /// <param name="isSnapshot">The records are a whole image, which replaces what was there.</param>
+    /// <param name="isSnapshot">True if the records form a complete image that replaces the current one.</param>
     void Committed(IReadOnlyList<IMessage> records, long lastOffset, int epoch, bool isSnapshot);
 
     /// <summary>
@@ -58,7 +58,7 @@ public interface IMetadataLogListener
     /// </summary>
     void BecameLeader(int epoch);
 
-    /// <summary>This node no longer leads, or cannot write: nothing that is not committed yet will be.</summary>
+    /// <summary>This node no longer leads, or cannot write. It will not commit its pending records.</summary>
     void LostLeadership(Exception? cause);
 }
 

@@ -10,7 +10,7 @@ namespace Milena.Metadata.Log;
 /// A metadata quorum of one: the log is this node's alone, and a record is committed when it has reached the disk.
 /// </summary>
 /// <remarks>
-/// It leads from its start, in an epoch one above the last one that its log or its newest snapshot knows.
+/// The node becomes leader at startup. Its epoch is one higher than the last epoch in the log or the newest snapshot.
 /// </remarks>
 public sealed class LocalMetadataLog : IMetadataLog
 {
@@ -54,7 +54,7 @@ public sealed class LocalMetadataLog : IMetadataLog
     /// <param name="directory">
     /// The log directory that holds <c>__cluster_metadata-0</c>. The folder is created if missing.
     /// </param>
-    /// <exception cref="LogIOException">The disk refused.</exception>
+    /// <exception cref="LogIOException">A disk operation failed.</exception>
     public static LocalMetadataLog Open(
         LogDirectory directory, LogEnvironment environment, MetadataLogSettings settings)
     {
@@ -62,7 +62,7 @@ public sealed class LocalMetadataLog : IMetadataLog
         return new LocalMetadataLog(history.Log, environment, history);
     }
 
-    /// <exception cref="LogIOException">The disk refused.</exception>
+    /// <exception cref="LogIOException">A disk operation failed.</exception>
     /// <exception cref="InvalidDataException">
     /// The log cannot be read to its end, or part of the history is missing. The message says which.
     /// </exception>
@@ -199,7 +199,7 @@ public sealed class LocalMetadataLog : IMetadataLog
     }
 
     /// <summary>
-    /// One flush commits all that was appended before it. On a thread of its own, because it waits for the disk.
+    /// Commits appends in groups, with one flush per group. Runs on a dedicated thread, because flushing blocks.
     /// </summary>
     private void RunCommitLoop(IMetadataLogListener listener)
     {
@@ -220,7 +220,7 @@ public sealed class LocalMetadataLog : IMetadataLog
     }
 
     /// <summary>Waits for appends, and takes all of them.</summary>
-    /// <returns>None when the log has ended.</returns>
+    /// <returns>An empty array once the log accepts no more appends and the queue is drained.</returns>
     private Appended[] TakeAppended()
     {
         lock (_gate)
@@ -239,14 +239,14 @@ public sealed class LocalMetadataLog : IMetadataLog
     /// <summary>Passes the records to the listener in their original batches.</summary>
     private void ReplayLog(IMetadataLogListener listener, long from)
     {
-        var decided = new List<IMessage>();
+        var records = new List<IMessage>();
         var current = default(RecordBatchHeader);
         void NotifyListener()
         {
-            if (decided.Count > 0)
+            if (records.Count > 0)
             {
-                listener.Committed([.. decided], current.LastOffset, current.LeaderEpoch, isSnapshot: false);
-                decided.Clear();
+                listener.Committed([.. records], current.LastOffset, current.LeaderEpoch, isSnapshot: false);
+                records.Clear();
             }
         }
 
@@ -268,7 +268,7 @@ public sealed class LocalMetadataLog : IMetadataLog
                         $"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read.");
                 }
 
-                decided.Add(decoded);
+                records.Add(decoded);
             });
         NotifyListener();
         _epoch = Math.Max(_epoch, _log.LeaderEpochs.Latest ?? 0);

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Metadata.Log;
 
-/// <summary>What the metadata log writes to the program's log.</summary>
+/// <summary>The diagnostic log messages about the metadata log.</summary>
 internal static partial class MetadataEvents
 {
     [LoggerMessage(

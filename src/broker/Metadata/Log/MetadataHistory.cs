@@ -39,7 +39,7 @@ internal sealed class MetadataHistory
     /// <param name="directory">
     /// The log directory that holds <c>__cluster_metadata-0</c>. The folder is created if missing.
     /// </param>
-    /// <exception cref="LogIOException">The disk refused.</exception>
+    /// <exception cref="LogIOException">A disk operation failed.</exception>
     public static MetadataHistory Open(
         string directory, bool wasCleanShutdown, LogEnvironment environment, MetadataLogSettings settings)
     {
@@ -62,7 +62,7 @@ internal sealed class MetadataHistory
     /// Returns the newest intact snapshot and makes the log continue from it. Null if there is none and the log is the
     /// whole history.
     /// </summary>
-    /// <exception cref="LogIOException">The disk refused.</exception>
+    /// <exception cref="LogIOException">A disk operation failed.</exception>
     /// <exception cref="InvalidDataException">
     /// Records between the snapshot and the log's start are missing, or a later version wrote the snapshot.
     /// </exception>
@@ -114,7 +114,7 @@ internal sealed class MetadataHistory
     }
 
     /// <param name="voters">The voters at the image's last record; null without a replicated quorum.</param>
-    /// <returns>The snapshot that was written; null where the image is in a snapshot already.</returns>
+    /// <returns>The snapshot that was written; null if an existing snapshot already covers the image.</returns>
     public SnapshotId? Write(MetadataImage image, VotersRecord? voters = null)
     {
         var id = new SnapshotId(image.Offset + 1, image.Epoch);
@@ -144,24 +144,24 @@ internal sealed class MetadataHistory
     }
 
     /// <summary>One step of <see cref="Retain"/>. Call <see cref="SyncDropped"/> before the next step.</summary>
-    /// <returns>False where nothing is to be dropped.</returns>
+    /// <returns>False if there is nothing to delete.</returns>
     public bool TryDropOldest()
     {
-        var all = _snapshots.All();
-        var wholeLog = Log.LogStartOffset == 0;
+        var snapshots = _snapshots.All();
+        var logStartsAtZero = Log.LogStartOffset == 0;
         // The history starts at offset 0 or at the oldest snapshot. The snapshot after that becomes its new start.
-        var newStart = wholeLog ? 0 : 1;
-        if (all.Count <= newStart || !ExceedsRetention(all, next: all[newStart]))
+        var newStart = logStartsAtZero ? 0 : 1;
+        if (snapshots.Count <= newStart || !ExceedsRetention(snapshots, next: snapshots[newStart]))
         {
             return false;
         }
 
-        if (!wholeLog)
+        if (!logStartsAtZero)
         {
-            _snapshots.Delete(all[0]);
+            _snapshots.Delete(snapshots[0]);
         }
 
-        Log.AdvanceLogStartOffset(all[newStart].EndOffset);
+        Log.AdvanceLogStartOffset(snapshots[newStart].EndOffset);
         Log.DeleteFilesDue();
         MetadataEvents.HistoryDropped(_environment.Logger, Log.LogStartOffset);
         return true;
@@ -213,9 +213,9 @@ internal sealed class MetadataHistory
     }
 
     /// <param name="next">The snapshot with which the history would begin afterwards.</param>
-    private bool ExceedsRetention(IReadOnlyList<SnapshotId> all, SnapshotId next)
+    private bool ExceedsRetention(IReadOnlyList<SnapshotId> snapshots, SnapshotId next)
     {
-        var bytes = Log.SizeInBytes + all.Sum(_snapshots.LengthOf);
+        var bytes = Log.SizeInBytes + snapshots.Sum(_snapshots.LengthOf);
         if (_settings.MaxRetentionBytes >= 0 && bytes > _settings.MaxRetentionBytes)
         {
             return true;

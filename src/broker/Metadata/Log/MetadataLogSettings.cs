@@ -4,8 +4,7 @@ using Milena.Settings;
 namespace Milena.Metadata.Log;
 
 /// <summary>
-/// How the metadata log is cut into files, when it is snapshotted, and how much history it keeps. Kafka's names and
-/// defaults.
+/// The segment, snapshot and retention settings of the metadata log. The names and defaults are the same as Kafka's.
 /// </summary>
 public sealed record MetadataLogSettings
 {
@@ -18,13 +17,13 @@ public sealed record MetadataLogSettings
     /// <summary><c>metadata.log.max.record.bytes.between.snapshots</c>.</summary>
     public long MaxBytesBetweenSnapshots { get; init; } = 20 << 20;
 
-    /// <summary><c>metadata.log.max.snapshot.interval.ms</c>; zero is never.</summary>
+    /// <summary><c>metadata.log.max.snapshot.interval.ms</c>; zero disables time-based snapshots.</summary>
     public TimeSpan MaxSnapshotInterval { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary><c>metadata.max.retention.bytes</c> of log and snapshots together; negative is without limit.</summary>
+    /// <summary><c>metadata.max.retention.bytes</c> of log and snapshots together; negative means no limit.</summary>
     public long MaxRetentionBytes { get; init; } = 100 << 20;
 
-    /// <summary><c>metadata.max.retention.ms</c>; negative is without limit.</summary>
+    /// <summary><c>metadata.max.retention.ms</c>; negative means no limit.</summary>
     public long MaxRetentionMs { get; init; } = 7 * 24 * 3_600_000L;
 
     public static MetadataLogSettings From(StaticSettings settings) => new()

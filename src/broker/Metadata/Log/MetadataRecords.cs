@@ -17,7 +17,7 @@ public static class MetadataRecords
         using var builder = new RecordBatchBuilder();
         foreach (var record in records)
         {
-            builder.Add(nowMs, null, Encode(record));
+            builder.Add(nowMs, key: null, Encode(record));
         }
 
         return builder.Build();
@@ -50,7 +50,7 @@ public static class MetadataRecords
         record = type <= (uint)short.MaxValue && version <= (uint)short.MaxValue
             ? TryReadRecordBody((short)type, (short)version, ref reader)
             : null;
-        // A later version may have given the same bytes another meaning.
+        // Reject a newer record version even if it parses, because it may give the same bytes another meaning.
         return record is not null && reader.IsAtEnd && version <= GetTypeAndVersion(record).Version;
     }
 

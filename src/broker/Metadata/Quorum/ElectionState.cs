@@ -6,8 +6,8 @@ namespace Milena.Metadata.Quorum;
 /// <param name="LeaderId">
 /// Null when unknown. Stored only for tools: a starting replica always discovers the leader again.
 /// </param>
-/// <param name="Voted">Null while it has not voted in the epoch.</param>
+/// <param name="Voted">The candidate that the replica voted for; null if it has not voted in this epoch.</param>
 public sealed record ElectionState(int Epoch, int? LeaderId, ReplicaKey? Voted)
 {
-    public static ElectionState Initial { get; } = new(0, null, null);
+    public static ElectionState Initial { get; } = new(Epoch: 0, LeaderId: null, Voted: null);
 }

@@ -9,7 +9,7 @@ public static class FetchedBatches
     /// Counts the bytes of the whole batches that continue from <paramref name="endOffset"/> without a gap. A partial
     /// last batch is left out.
     /// </summary>
-    /// <param name="leaderEpoch">No batch can be of a later epoch than its leader's.</param>
+    /// <param name="leaderEpoch">The epoch of the leader that sent the batches. No batch may have a later one.</param>
     /// <returns>False if the bytes cannot come from a valid leader's log. None of them may be used then.</returns>
     public static bool TryCheck(
         ReadOnlySpan<byte> bytes, long endOffset, int lastEpoch, int leaderEpoch, out int wholeBytes)

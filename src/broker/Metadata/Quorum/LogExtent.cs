@@ -3,16 +3,17 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>What a replica's flushed log holds, and so what the replica may have acknowledged.</summary>
+/// <summary>Describes a replica's flushed log: the records that the replica may have acknowledged.</summary>
 /// <param name="End">The epoch of the last record, and the offset after it.</param>
 /// <param name="Epochs">
-/// Where epochs begin, ascending. A batch's CRC does not cover its epoch, so only this list shows a damaged one.
+/// The start offset of each epoch, ascending. A batch's CRC does not cover its epoch field, so only this list can
+/// reveal that the field is corrupt.
 /// </param>
-/// <param name="IsSoleVoter">No other replica can become a leader from which this one could copy.</param>
+/// <param name="IsSoleVoter">True if there is no other voter from which lost records could be copied.</param>
 public sealed record LogExtent(EpochEnd End, ImmutableArray<EpochStart> Epochs, bool IsSoleVoter)
 {
     /// <summary>
-    /// Whether a log that ends at (epoch, offset) is at least as up to date, by the rule of elections.
+    /// Whether a log that ends at (epoch, offset) is at least as up to date as this one, by Raft's election rule.
     /// </summary>
     public bool IsCoveredBy(int epoch, long endOffset) => (epoch, endOffset).CompareTo((End.Epoch, End.EndOffset)) >= 0;
 

@@ -5,10 +5,11 @@ using Milena.Storage;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
-/// What the quorum has to know of its log without reading it: offsets, epochs, the voter sets that it declares, and the
-/// newest snapshot.
+/// An in-memory summary of the quorum's log: its offsets, epochs, voter sets and newest snapshot.
 /// </summary>
-/// <remarks>Follows every append and truncation at once; <see cref="FlushedOffset"/> follows the disk.</remarks>
+/// <remarks>
+/// Appends and truncations are reflected immediately. <see cref="FlushedOffset"/> advances only after a flush.
+/// </remarks>
 public sealed class LogOutline
 {
     private readonly VoterSet _configured;
@@ -28,7 +29,7 @@ public sealed class LogOutline
 
     public long EndOffset { get; private set; }
 
-    /// <summary>Everything below is on the disk, in the log or in a snapshot.</summary>
+    /// <summary>All records below this offset are on disk, either in the log or in a snapshot.</summary>
     public long FlushedOffset { get; private set; }
 
     /// <summary>The epoch of the last record below <see cref="FlushedOffset"/>; 0 when there is none.</summary>
@@ -38,7 +39,7 @@ public sealed class LogOutline
     public SnapshotId? Snapshot { get; private set; }
 
     /// <summary>
-    /// Counts truncations, so that a flush that began before one does not vouch for what was written after it.
+    /// Counts truncations, so that a flush that began before a truncation does not mark later records as flushed.
     /// </summary>
     public int Generation { get; private set; }
 
@@ -57,8 +58,8 @@ public sealed class LogOutline
     public long VotersOffset => _voterSets is [.., var last] ? last.Offset : -1;
 
     /// <summary>
-    /// What this log held before it was damaged; null if it lost nothing, or once it is as up to date again on the
-    /// disk.
+    /// The extent of this log before it was damaged. Null if no records were lost, or once the flushed log has caught
+    /// up with that extent.
     /// </summary>
     public LogExtent? Lost { get; private set; }
 
@@ -70,8 +71,8 @@ public sealed class LogOutline
     }
 
     /// <summary>
-    /// What to remember, durably, before the log counts as flushed up to its end. During a repair, that is what was
-    /// lost.
+    /// Returns the extent that must be stored durably before the log counts as flushed up to its end. While lost
+    /// records are still being fetched again, this is the extent from before the loss.
     /// </summary>
     public LogExtent ExtentOf(ReplicaKey self)
     {
@@ -210,13 +211,15 @@ public sealed class LogOutline
     /// Whether a log that ends at (epoch, offset) is at least as up to date as this one, and so holds all of its
     /// committed records.
     /// </summary>
-    /// <remarks>Lost records count, because a leader may have committed them on this replica's word.</remarks>
+    /// <remarks>
+    /// Lost records are included, because a leader may have committed them based on this replica's acknowledgement.
+    /// </remarks>
     public bool IsCoveredBy(int epoch, long endOffset) =>
         (epoch > LastEpoch || (epoch == LastEpoch && endOffset >= EndOffset))
-        && Lost?.IsCoveredBy(epoch, endOffset) != false;
+        && (Lost is null || Lost.IsCoveredBy(epoch, endOffset));
 
-    // A record of a later epoch is enough: its leader had all committed records of earlier epochs, and they lie before
-    // it.
+    // The loss is also repaired once the log has a record of a later epoch. That epoch's leader had all committed
+    // records of earlier epochs, and those precede its own records in the log.
     private void ForgetRepairedLoss()
     {
         if (Lost is { } lost && lost.IsCoveredBy(FlushedEpoch, FlushedOffset))

@@ -4,16 +4,16 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>A replica's promises: its vote, and the records that it may have acknowledged.</summary>
+/// <summary>The state that a replica must not lose: its vote, and which records it may have acknowledged.</summary>
 internal sealed record QuorumCheckpoint(ElectionState Election, LogExtent Log);
 
 /// <summary>
-/// The file <c>milena-quorum-checkpoint</c>. It shows what the metadata log or <c>quorum-state</c> have lost, and lies
-/// beside their folder so that it outlives that too.
+/// The file <c>milena-quorum-checkpoint</c>, used to detect data loss in the metadata log or <c>quorum-state</c>. It is
+/// stored outside their folder, so that it survives even the loss of the whole folder.
 /// </summary>
 /// <remarks>
-/// Two slots are overwritten in turns, so a write needs one fsync and a torn write leaves the slot before it. One
-/// writer.
+/// The file has two slots that are overwritten alternately, so a write needs one fsync and a torn write leaves the
+/// other slot intact. Supports only one writer.
 /// <code>
 /// A slot, little-endian:
 /// byte  type      field
@@ -39,7 +39,7 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
     private const int GuidBytes = 16;
     private const int NoVote = -1;
 
-    /// <summary>The newest epochs that fit into a slot.</summary>
+    /// <summary>Only this many of the newest epochs are stored, so that they fit into a slot.</summary>
     private const int MaxEpochs = 2048;
 
     private long _sequence;
@@ -75,7 +75,7 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
             return;
         }
 
-        // A failed write keeps the sequence, so that the next one spares the intact slot.
+        // The sequence advances only on success, so that a retry writes the same slot and leaves the intact one alone.
         var next = _sequence + 1;
         using var file = disk.Open(Path, FileOpenMode.Existing);
         file.Write(next % 2 * SlotBytes, EncodeSlot(checkpoint, next));
@@ -127,7 +127,7 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
         var isSoleVoter = reader.ReadBoolean();
         var epochs = Enumerable.Range(0, reader.ReadInt32())
             .Select(_ => new EpochStart(reader.ReadInt32(), reader.ReadInt64()));
-        var election = new ElectionState(epoch, null, voted.Id == NoVote ? null : voted);
+        var election = new ElectionState(epoch, LeaderId: null, voted.Id == NoVote ? null : voted);
         return (sequence, new QuorumCheckpoint(election, new LogExtent(end, [.. epochs], isSoleVoter)));
     }
 }

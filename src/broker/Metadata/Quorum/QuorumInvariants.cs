@@ -1,7 +1,7 @@
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
-/// The state of a <see cref="QuorumMachine"/> between two inputs, as far as its invariants concern it.
+/// The part of a <see cref="QuorumMachine"/>'s state that the invariants check, captured between two inputs.
 /// </summary>
 /// <param name="HasRequestsForLeader">Whether a fetch or a voter change waits for its response.</param>
 /// <param name="EpochStartOffset">
@@ -72,7 +72,8 @@ internal static class QuorumInvariants
         check(isLeader == (state.LeaderId == state.Self.Id));
         check(state.Role != QuorumRole.Follower || state.LeaderId is not null);
 
-        // Nothing would ever complete these requests.
+        // Only a leader holds requests, and responses are held only until the election state is durable. Otherwise they
+        // would never complete.
         check(isLeader || !state.HasRequestsForLeader);
         check(!state.IsElectionStateDurable || !state.HasParkedResponses);
 

@@ -14,7 +14,7 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
 
     public sealed class Replica
     {
-        /// <summary>A fetch from here says that all below is on the replica's disk.</summary>
+        /// <summary>The replica's highest fetch offset. All records below it are on the replica's disk.</summary>
         public long FetchOffset { get; set; }
 
         public long LastFetchMs { get; set; }
@@ -27,6 +27,7 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
         /// </summary>
         public long EndOffsetAtLastFetch { get; set; } = long.MaxValue;
 
+        /// <summary>Tracks the BeginQuorumEpoch request to this replica.</summary>
         public RequestSlot Begin { get; } = new();
 
         /// <summary>The replica knows the leader, although its log may still diverge from the leader's.</summary>
@@ -38,7 +39,8 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
     public int Epoch => epoch;
 
     /// <summary>
-    /// The offset of the epoch's first record. Records of earlier leaders are committed once a record from here on is.
+    /// The offset of the epoch's first record. Records of earlier leaders count as committed once a record at or after
+    /// this offset is committed.
     /// </summary>
     public long EpochStart => epochStart;
 

@@ -19,7 +19,7 @@ public sealed class QuorumLog : IDisposable
 {
     private const int ChunkBytes = 1 << 20;
 
-    /// <summary>For the indexes and the small files that a flush replaces.</summary>
+    /// <summary>The free space needed beyond an append, for indexes and small files that a flush replaces.</summary>
     private const int SpareBytes = 64 << 10;
 
     private readonly Storage.Log _log;
@@ -54,8 +54,8 @@ public sealed class QuorumLog : IDisposable
 
     internal bool IsUsable => _log.Failure is null;
 
-    /// <param name="directory">The log directory that holds the folder, which is made where it is missing.</param>
-    /// <exception cref="LogIOException">The disk refused.</exception>
+    /// <param name="directory">The log directory that holds the folder. The folder is created if missing.</param>
+    /// <exception cref="LogIOException">A disk operation failed.</exception>
     /// <exception cref="InvalidDataException">
     /// Records are lost that no leader can replace, or a later version wrote the newest snapshot.
     /// </exception>
@@ -156,13 +156,13 @@ public sealed class QuorumLog : IDisposable
     {
         var stored = _election.Read();
         return _log.LeaderEpochs.Latest is { } latest && latest > stored.Epoch
-            ? new ElectionState(latest, null, null)
+            ? new ElectionState(latest, LeaderId: null, Voted: null)
             : stored;
     }
 
     /// <summary>
-    /// Stores the vote and the extent of the log as they are now. Call it before the replica joins the quorum: from
-    /// then on, a loss is noticed.
+    /// Stores the current vote and log extent, so that any later data loss can be detected. Call this method before the
+    /// replica joins the quorum.
     /// </summary>
     public void BeginCheckpoints(LogExtent extent)
     {
@@ -171,11 +171,11 @@ public sealed class QuorumLog : IDisposable
         _checkpoint = checkpoint;
     }
 
-    /// <summary>Durable on return. Not concurrently with <see cref="WriteExtent"/>.</summary>
+    /// <summary>Durably stores the election state. Must not run concurrently with <see cref="WriteExtent"/>.</summary>
     public void WriteElectionState(ElectionState state) => WriteReportingDiskErrors(() =>
     {
-        // The checkpoint comes first, so that quorum-state is ahead of it only after a version without checkpoints has
-        // run.
+        // Write the checkpoint first. Then quorum-state can be newer than the checkpoint only if an older broker
+        // version, which writes no checkpoints, has run.
         if (_checkpoint is { } checkpoint
             && (checkpoint.Election.Epoch != state.Epoch || checkpoint.Election.Voted != state.Voted))
         {
@@ -186,7 +186,7 @@ public sealed class QuorumLog : IDisposable
     });
 
     /// <summary>
-    /// Remembers what a <see cref="Flush"/> has made durable, before it is acknowledged. Durable on return.
+    /// Durably stores the log's extent after a <see cref="Flush"/>. Call it before the records are acknowledged.
     /// </summary>
     public void WriteExtent(LogExtent extent) => WriteReportingDiskErrors(() =>
     {
@@ -196,7 +196,7 @@ public sealed class QuorumLog : IDisposable
         }
     });
 
-    /// <summary>False also if the disk has failed: the append then reports that.</summary>
+    /// <summary>Whether the disk is too full for an append. False on a disk error, which the append reports.</summary>
     internal bool LacksSpaceFor(int bytes)
     {
         try
@@ -211,7 +211,7 @@ public sealed class QuorumLog : IDisposable
         }
     }
 
-    /// <summary>Appends whole batches at the end, offsets and epochs as they are stamped.</summary>
+    /// <summary>Appends whole batches, keeping the offsets and epochs in their headers.</summary>
     public void Append(ReadOnlySpan<byte> batches)
     {
         var result = _log.AppendAsFollower(batches);
@@ -223,7 +223,7 @@ public sealed class QuorumLog : IDisposable
 
     public void TruncateTo(long offset) => _log.TruncateTo(offset);
 
-    /// <summary>Empties the log and restarts it at the end of a frozen snapshot.</summary>
+    /// <summary>Empties the log and restarts it at the end of a complete, durable snapshot.</summary>
     public void ResetTo(SnapshotId snapshot) => _history.ResetTo(snapshot);
 
     /// <inheritdoc cref="MetadataHistory.Write"/>
@@ -264,7 +264,7 @@ public sealed class QuorumLog : IDisposable
 
         if (!_history.Snapshots.IsIntact(snapshot, out var problem))
         {
-            // This frees its name for a new snapshot of the image in memory.
+            // Setting the file aside frees its name, so that the snapshot can be rewritten from the in-memory image.
             _history.Snapshots.MarkDamaged(snapshot);
             throw new MetadataDamagedException($"The metadata snapshot '{path}' is damaged. {problem}");
         }
@@ -330,8 +330,8 @@ public sealed class QuorumLog : IDisposable
     public void Dispose() => _log.Dispose();
 
     /// <summary>
-    /// Counts the bytes of the leading batches that are whole and as they were written, also in the fields outside the
-    /// CRC.
+    /// Counts the bytes of the leading batches that are complete and undamaged. Also checks the base offset and the
+    /// leader epoch, which the CRC does not cover.
     /// </summary>
     private int CountIntactBytes(ReadOnlySpan<byte> bytes, long from)
     {
@@ -364,18 +364,19 @@ public sealed class QuorumLog : IDisposable
     }
 
     /// <summary>
-    /// Tells a read from the middle of a batch from a damaged base offset, which would also move the batch's end.
+    /// Whether the offset is a batch boundary. Used to distinguish a read that starts inside a batch from a corrupt
+    /// base offset: with a corrupt base offset, the batch's computed end is shifted too.
     /// </summary>
     private bool BatchBeginsAt(long offset)
     {
-        using var slice = _log.Read(offset, long.MaxValue, 1, atLeastOneBatch: true, out var info);
+        using var slice = _log.Read(offset, long.MaxValue, maxBytes: 1, atLeastOneBatch: true, out var info);
         return offset == _log.LogEndOffset || (slice is not null && info.Start.Offset == offset);
     }
 
     private void WriteCheckpoint(QuorumCheckpoint checkpoint)
     {
         _checkpointFile.Write(checkpoint);
-        // Only now, so that a call that is repeated after a shortage writes again.
+        // Update the field only after the write succeeds, so that a retry after a resource shortage writes again.
         _checkpoint = checkpoint;
     }
 

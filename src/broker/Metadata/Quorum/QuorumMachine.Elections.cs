@@ -20,21 +20,22 @@ public sealed partial class QuorumMachine
 
         // A leader of a later epoch with this replica's own id is this node with a former, lost disk. It cannot be
         // followed.
-        var other = leader is { } named && named.Id != _self.Key.Id ? leader : null;
+        var leaderToFollow = leader is { } named && named.Id != _self.Key.Id ? leader : null;
         if (epoch > Epoch)
         {
             EndLeadership();
-            SetElectionState(new ElectionState(epoch, other?.Id, null));
-            if (other is { } first)
+            SetElectionState(new ElectionState(epoch, leaderToFollow?.Id, Voted: null));
+            if (leaderToFollow is { } newLeader)
             {
-                EnterFollower(first);
+                EnterFollower(newLeader);
             }
             else
             {
                 EnterUnattached();
             }
         }
-        else if (other is { } found && Role is QuorumRole.Unattached or QuorumRole.Prospective or QuorumRole.Candidate)
+        else if (leaderToFollow is { } found
+            && Role is QuorumRole.Unattached or QuorumRole.Prospective or QuorumRole.Candidate)
         {
             SetElectionState(_election with { LeaderId = found.Id });
             EnterFollower(found);
@@ -107,7 +108,7 @@ public sealed partial class QuorumMachine
 
     private void EnterCandidate()
     {
-        SetElectionState(new ElectionState(Epoch + 1, null, _self.Key));
+        SetElectionState(new ElectionState(Epoch + 1, LeaderId: null, Voted: _self.Key));
         Role = QuorumRole.Candidate;
         _tally = new VoteTally();
         _tally.Record(_self.Key, granted: true);
@@ -198,7 +199,7 @@ public sealed partial class QuorumMachine
         var granted = false;
         if (error == ErrorCode.None)
         {
-            AdoptEpochAndLeader(partitionRequest.ReplicaEpoch, null);
+            AdoptEpochAndLeader(partitionRequest.ReplicaEpoch, leader: null);
             error = partitionRequest.ReplicaEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
             granted = error == ErrorCode.None && TryGrantVote(partitionRequest);
         }
@@ -216,9 +217,9 @@ public sealed partial class QuorumMachine
             return ErrorCode.InconsistentClusterId;
         }
 
-        var isMine = (voterId < 0 || voterId == _self.Key.Id)
+        var isForThisReplica = (voterId < 0 || voterId == _self.Key.Id)
             && (voterDirectoryId == Guid.Empty || voterDirectoryId == _self.Key.DirectoryId);
-        return isMine ? ErrorCode.None : ErrorCode.InvalidVoterKey;
+        return isForThisReplica ? ErrorCode.None : ErrorCode.InvalidVoterKey;
     }
 
     /// <summary>Only a wrong cluster id fails a whole request. Other errors are reported for the partition.</summary>
@@ -288,9 +289,9 @@ public sealed partial class QuorumMachine
             : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
         var leader = result.VoteGranted ? null : ResolveLeaderAddress(result.LeaderId, reportedLeader);
         AdoptEpochAndLeader(result.LeaderEpoch, leader);
-        var isCampaign = Role == (partitionRequest.PreVote ? QuorumRole.Prospective : QuorumRole.Candidate)
+        var isForCurrentElection = Role == (partitionRequest.PreVote ? QuorumRole.Prospective : QuorumRole.Candidate)
             && partitionRequest.ReplicaEpoch == Epoch;
-        if (!isCurrent || !isCampaign || result.ErrorCode != ErrorCode.None)
+        if (!isCurrent || !isForCurrentElection || result.ErrorCode != ErrorCode.None)
         {
             return;
         }

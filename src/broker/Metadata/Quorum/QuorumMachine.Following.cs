@@ -16,15 +16,18 @@ public sealed partial class QuorumMachine
     private long? _caughtUpMs;
 
     /// <summary>
-    /// A time at which nothing beyond this replica's <see cref="HighWatermark"/> was committed; null if it knows of
-    /// none.
+    /// The latest known time at which this replica was caught up, meaning that no record beyond its
+    /// <see cref="HighWatermark"/> was committed. Null if no such time is known.
     /// </summary>
     public long? CaughtUpMs(long nowMs) =>
         Role == QuorumRole.Leader && HasCommittedInEpoch
             ? _leadership!.MajorityFetchMs(_log.Voters, _self.Key, nowMs)
             : _caughtUpMs;
 
-    /// <summary>Before that, a new leader's high watermark may lag behind its predecessor's.</summary>
+    /// <summary>
+    /// Whether a record of the current epoch is committed. Until then, a new leader's high watermark may lag behind its
+    /// predecessor's.
+    /// </summary>
     private bool HasCommittedInEpoch => _log.StartEpoch == Epoch || HighWatermark > _log.EndOf(Epoch - 1).EndOffset;
 
     private void EnterFollower(QuorumPeer leader)
@@ -97,12 +100,12 @@ public sealed partial class QuorumMachine
         if (Role == QuorumRole.Follower && _leader == peer)
         {
             _hasFetchedFromLeader = false;
-            // All followers notice at about the same moment. Voters stand in the order of their ids, so that they do
-            // not split the vote.
-            var turnMs = _settings.ElectionBackoffMaxMs / 2;
-            var place = OtherVoters.Count(voter => voter.Key.Id != peer.Id && voter.Key.Id < _self.Key.Id);
+            // All followers notice at about the same moment. Voters start their elections in the order of their ids, so
+            // that they do not split the vote.
+            var staggerMs = _settings.ElectionBackoffMaxMs / 2;
+            var rank = OtherVoters.Count(voter => voter.Key.Id != peer.Id && voter.Key.Id < _self.Key.Id);
             // Even the first one waits a little: a voter that has not noticed yet would refuse its pre-vote.
-            var waitMs = IsVoter ? (turnMs / 10) + (place * turnMs) : _random.Next(turnMs);
+            var waitMs = IsVoter ? (staggerMs / 10) + (rank * staggerMs) : _random.Next(staggerMs);
             _roleEndsMs = Math.Min(_roleEndsMs, _now + waitMs);
         }
 
@@ -225,8 +228,10 @@ public sealed partial class QuorumMachine
     /// <summary>Truncates the records that cannot be in the leader's log (KIP-595, KIP-320).</summary>
     private void TruncateToCommonPoint(FetchResponse.EpochEndOffset diverging)
     {
-        var own = _log.EndOf(diverging.Epoch);
-        var offset = own.Epoch == diverging.Epoch ? Math.Min(own.EndOffset, diverging.EndOffset) : own.EndOffset;
+        var localEnd = _log.EndOf(diverging.Epoch);
+        var offset = localEnd.Epoch == diverging.Epoch
+            ? Math.Min(localEnd.EndOffset, diverging.EndOffset)
+            : localEnd.EndOffset;
         if (offset < HighWatermark)
         {
             throw new InvalidDataException(
@@ -308,10 +313,10 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        var error = CheckSender(request.ClusterId, -1, Guid.Empty);
+        var error = CheckSender(request.ClusterId, voterId: -1, voterDirectoryId: Guid.Empty);
         if (error == ErrorCode.None)
         {
-            AdoptEpochAndLeader(partitionRequest.LeaderEpoch, null);
+            AdoptEpochAndLeader(partitionRequest.LeaderEpoch, leader: null);
             error = partitionRequest.LeaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
         }
 

@@ -13,7 +13,7 @@ namespace Milena.Metadata.Controller.Remote;
 /// </remarks>
 public sealed class ControllerGateway : ReceiveActor
 {
-    /// <summary>Its name below <c>/user</c>, the same on every node.</summary>
+    /// <summary>The actor's name under <c>/user</c>. It is the same on every node.</summary>
     public const string Name = "controller-gateway";
 
     private readonly ControllerClient _controller;
@@ -84,5 +84,5 @@ public sealed class ControllerGateway : ReceiveActor
 
     private static ControllerResponse CreateRejection(
         ControllerRequest request, ControllerOutcome outcome, string reason) =>
-        new(request.Id, outcome, -1, default, reason);
+        new(request.Id, outcome, Offset: -1, Body: default, reason);
 }

@@ -19,11 +19,13 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
     public sealed record Ask(IRequestMessage Request, TaskCompletionSource<IResponseMessage> Reply)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>The controller is at this address now; null where it is not known.</summary>
+    /// <summary>Announces the controller's current address, which is null if no controller is known.</summary>
     public sealed record ControllerAt(Address? Address) : INoSerializationVerificationNeeded;
 
+    /// <summary>A timer message: fail the requests that have timed out.</summary>
     private sealed record ForgetLate : INoSerializationVerificationNeeded;
 
+    /// <summary>A request that was sent and has no response yet.</summary>
     private sealed record Waiting(
         short ApiKey, short ApiVersion, TaskCompletionSource<IResponseMessage> Reply, long AskedAt);
 

@@ -24,7 +24,7 @@ public enum ControllerOutcome : byte
     /// </summary>
     NotController = 1,
 
-    /// <summary>The node asked cannot read the request, or its decision failed.</summary>
+    /// <summary>The receiving node cannot decode the request, or failed while processing it.</summary>
     Failed = 2,
 }
 
