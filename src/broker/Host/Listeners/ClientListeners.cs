@@ -184,7 +184,7 @@ internal sealed class ClientListeners : IAsyncDisposable
     /// <summary>
     /// Checks whether the listener settings in an image could be applied, without applying them.
     /// </summary>
-    /// <param name="askedAt">The listener that received the request. The change must not close it.</param>
+    /// <param name="requestListener">The listener that received the request. The change must not close it.</param>
     /// <returns>An error message, or null if the settings are valid.</returns>
     public string? Validate(MetadataImage image, string requestListener)
     {
