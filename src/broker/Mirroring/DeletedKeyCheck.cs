@@ -23,7 +23,7 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     private const uint PassGrowthFactor = 4;
 
     /// <summary>
-    /// A result holds this many times as long as the check took, so that checks take a small part of the time.
+    /// A result stays valid for this multiple of the check's duration, which limits the share of time spent checking.
     /// </summary>
     private const int ResultLifetimeFactor = 10;
 
@@ -39,11 +39,11 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     private readonly long _localEndOffset = partition.Replica.Log.LogEndOffset;
 
     /// <summary>
-    /// The hashes of the keys whose value here was not seen at the source yet, with offset and hash of that value.
+    /// The keys whose local value has not been found at the source yet: key hash to offset and value hash.
     /// </summary>
     private readonly Dictionary<ulong, (long Offset, ulong Value)> _unmatchedKeys = [];
 
-    /// <summary>The transactions that are open here, by producer id.</summary>
+    /// <summary>The transactions that are open in the local log, by producer id.</summary>
     private readonly Dictionary<long, ProducerDescription> _openTransactions =
         partition.Replica.Log.DescribeProducers().Where(producer => producer.TransactionFirstOffset >= 0)
             .ToDictionary(producer => producer.ProducerId);
@@ -59,7 +59,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     private long _sourceStartOffset;
 
     /// <summary>
-    /// Gives the partition back to its source, to be followed or stopped. After an exception the caller must do that.
+    /// Runs the check, then returns the partition to its <see cref="MirrorSource"/>, which resumes or stops mirroring.
+    /// If this method throws, the caller must return the partition.
     /// </summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -145,8 +146,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         !_isContinuedAtSource.GetValueOrDefault(producer.ProducerId)
         && source.Time.GetUtcNow().ToUnixTimeMilliseconds() - producer.LastTimestamp >= _log.Settings.DeleteRetentionMs;
 
-    /// <summary>Reads one share of the keys whose last committed record here has a value.</summary>
-    /// <returns>False if the share is too large.</returns>
+    /// <summary>Collects this pass's share of the keys whose last committed local record is not a tombstone.</summary>
+    /// <returns>False if the share exceeds <see cref="MaxKeys"/>.</returns>
     private bool TryReadLocalKeys(uint pass, uint passes, CancellationToken cancellation)
     {
         var start = _log.LogStartOffset;
@@ -205,8 +206,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     }
 
     /// <summary>
-    /// Reads the source up to its end at the last response, because its cleaner may meanwhile replace a record by a
-    /// later one.
+    /// Matches the collected keys against the source's log. Reads up to the high watermark of the latest response,
+    /// because the source's cleaner may meanwhile remove a record in favor of a newer one.
     /// </summary>
     private async Task MatchAgainstSourceAsync(CancellationToken cancellation)
     {
@@ -250,7 +251,7 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
             }
         }
 
-        // The log here drops what the source's retention has deleted, as soon as it follows again.
+        // Ignore records that the source's retention has deleted: the local log drops them too when mirroring resumes.
         foreach (var (key, _) in _unmatchedKeys.Where(key => key.Value.Offset < _sourceStartOffset).ToList())
         {
             _unmatchedKeys.Remove(key);
@@ -301,8 +302,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
             }
         }
 
-        // A marker stays as long as a record of its transaction. A record beyond the end here may belong to the
-        // producer's next one.
+        // Compaction keeps a transaction's marker while any record of the transaction remains. A record beyond the local
+        // log end proves nothing, because it may belong to the producer's next transaction.
         TrackTransaction(header, isContinued: header.BaseOffset < _localEndOffset);
     }
 

@@ -3,15 +3,15 @@ using Milena.Model;
 namespace Milena.Mirroring;
 
 /// <summary>A summary of the batch headers in one partition's part of a fetch response. No record is decoded.</summary>
-/// <param name="Bytes">The size of the whole batches at the start. A source cuts the last batch to fit.</param>
-/// <param name="First">Null if there is no whole batch.</param>
-/// <param name="HasGaps">Whether compaction has removed records from the offsets that are new here.</param>
+/// <param name="Bytes">The total size of the complete batches. The source may truncate the last batch to fit.</param>
+/// <param name="First">The header of the first batch; null if there is no complete batch.</param>
+/// <param name="HasGaps">Whether compaction has removed records at offsets that the local log does not have yet.</param>
 /// <param name="Fault">
-/// Why the bytes after the whole batches are no batch; null if they may be the start of one.
+/// Why the bytes after the complete batches are invalid; null if they may be a truncated batch.
 /// </param>
 internal readonly record struct FetchedBatches(int Bytes, RecordBatchHeader? First, bool HasGaps, string? Fault)
 {
-    /// <param name="nextOffset">The first offset that is new here.</param>
+    /// <param name="nextOffset">The first offset that the local log does not have yet.</param>
     public static FetchedBatches ScanHeaders(ReadOnlySpan<byte> bytes, long nextOffset)
     {
         var summary = default(FetchedBatches);

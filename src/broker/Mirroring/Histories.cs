@@ -16,11 +16,12 @@ internal static class Histories
 {
     /// <param name="sourceBatch">A batch of the source that ends within the log.</param>
     /// <param name="firstEpoch">
-    /// Batches with an earlier leader epoch may have been copied from here to the source, under other producer ids.
+    /// Batches with an earlier leader epoch may have been copied from this cluster to the source, with different
+    /// producer ids.
     /// </param>
     /// <returns>
-    /// False if the log holds something else where that batch ends. True also if retention or compaction has removed
-    /// that here.
+    /// False if the local log has different data at the source batch's last offset. True if the data matches, or if
+    /// local retention or compaction has removed it.
     /// </returns>
     /// <exception cref="InvalidDataException">One of the batches is damaged.</exception>
     public static bool Agree(Log log, ReadOnlySpan<byte> sourceBatch, int firstEpoch)

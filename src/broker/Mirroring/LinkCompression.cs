@@ -40,7 +40,8 @@ internal sealed class LinkCompression(TimeProvider time)
     }
 
     /// <summary>
-    /// Measures the link by a response that follows a full one: any other may have waited for records.
+    /// Measures the link's speed. Only consecutive full responses count, because any other response may have been slow
+    /// from waiting for new records.
     /// </summary>
     public void RecordResponse(long bytes, bool isFull, TimeSpan elapsed)
     {

@@ -6,14 +6,13 @@ using Milena.Replication;
 
 namespace Milena.Mirroring;
 
-/// <summary>Lets each mirrored partition that this broker leads follow its source, and reports how far it is.</summary>
-/// <remarks>Nothing runs before the metadata has a mirror.</remarks>
+/// <summary>Replicates the mirrored partitions that this broker leads from their sources, and reports progress.</summary>
+/// <remarks>The background loop starts only once the metadata contains a mirror.</remarks>
 public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata, ILoggerFactory logs)
     : IMirrorProgress, IAsyncDisposable
 {
     /// <summary>
-    /// Thousands of leaders change at once when a broker fails. This pause lets one pass over the partitions take many
-    /// of them.
+    /// Thousands of leaders change at once when a broker fails. This delay batches many changes into one pass.
     /// </summary>
     private static readonly TimeSpan PassInterval = TimeSpan.FromMilliseconds(20);
 
@@ -66,7 +65,8 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
     }
 
     /// <summary>
-    /// A pause lets a stopped partition try again. It may be over before the next pass, so each image is looked at.
+    /// Ends the partitions of paused topics, so that pausing and resuming restarts a stopped partition. Called for every
+    /// image, because a short pause could be over before the next reconcile pass.
     /// </summary>
     private void EndPausedPartitions(MirrorsImage mirrors)
     {

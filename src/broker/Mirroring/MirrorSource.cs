@@ -15,7 +15,7 @@ namespace Milena.Mirroring;
 internal sealed class MirrorSource : IAsyncDisposable
 {
     /// <summary>
-    /// A leader change causes a few failures, which are not reported. This many take about 3 seconds.
+    /// A leader change causes a few failures, which are not reported. With backoff, seven failures take about 3 seconds.
     /// </summary>
     private const int FailuresBeforeReport = 7;
 
@@ -59,7 +59,7 @@ internal sealed class MirrorSource : IAsyncDisposable
     public bool MatchesMirror(MirrorImage mirror) =>
         mirror.Settings.Equals(_mirror.Settings) && mirror.SourceClusterId == _mirror.SourceClusterId;
 
-    /// <summary>Takes a partition over, and looks for its leader after a pause.</summary>
+    /// <summary>Takes ownership of a partition, and looks up its source leader after the pause.</summary>
     public void ScheduleLeaderLookup(MirroredPartition partition, TimeSpan pause)
     {
         lock (_gate)
@@ -84,7 +84,7 @@ internal sealed class MirrorSource : IAsyncDisposable
         ScheduleLeaderLookup(partition, pause < MaxBackoff ? pause : MaxBackoff);
     }
 
-    /// <summary>Reports why a partition is blocked. The report stays until it has applied its next response.</summary>
+    /// <summary>Reports why a partition is blocked. The error is cleared by the next successful fetch.</summary>
     public void ReportBlocked(MirroredPartition partition, string reason)
     {
         reason = _mirror.Settings.Hide(reason);
@@ -103,7 +103,7 @@ internal sealed class MirrorSource : IAsyncDisposable
         MirroringEvents.HeldUp(Logger, _mirror.Name, partition.Replica.TopicPartition, reason);
     }
 
-    /// <summary>Gives a partition up: following it further would mix two histories, or leave records out.</summary>
+    /// <summary>Stops mirroring a partition, because continuing would mix diverged logs or skip records.</summary>
     public void StopFollowing(MirroredPartition partition, string reason)
     {
         var name = _mirror.Name;
@@ -114,7 +114,7 @@ internal sealed class MirrorSource : IAsyncDisposable
             Logger, partition.Replica.TopicPartition, name, partition.Replica.Log.LogEndOffset, reason);
     }
 
-    /// <summary>Reports something that operators should know of a partition that goes on.</summary>
+    /// <summary>Warns operators about a partition without stopping its mirroring.</summary>
     public void ReportNotice(MirroredPartition partition, string notice)
     {
         partition.SetNotice(notice);
@@ -241,8 +241,8 @@ internal sealed class MirrorSource : IAsyncDisposable
                 AllowTopicCreation = false,
                 Logs = _logs,
             }).Cluster;
-        // The client learns the brokers' addresses from this. It keeps no topics: it would ignore leader epochs that
-        // have gone back.
+        // The refresh gives the client the brokers' addresses. Topics are queried separately, because the client's
+        // cache would ignore a leader epoch that has decreased.
         await _cluster.RefreshAsync(_stopping.Token).ConfigureAwait(false);
         var topicNames = partitions.Select(partition => partition.Replica.TopicPartition.Topic).Distinct();
         var request = new MetadataRequest

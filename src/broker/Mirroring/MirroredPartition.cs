@@ -5,8 +5,8 @@ using Milena.Wire;
 namespace Milena.Mirroring;
 
 /// <summary>A partition's leader at the source, as the source's metadata names it.</summary>
-/// <param name="LeaderEpoch">-1 where the source does not say.</param>
-/// <param name="TopicId">Empty where the source has none.</param>
+/// <param name="LeaderEpoch">-1 if the source does not report leader epochs.</param>
+/// <param name="TopicId">Empty if the source has no topic ids.</param>
 internal readonly record struct SourceLeader(int Broker, int LeaderEpoch, Guid TopicId);
 
 /// <summary>
@@ -17,10 +17,10 @@ internal readonly record struct SourceLeader(int Broker, int LeaderEpoch, Guid T
 /// a <see cref="DeletedKeyCheck"/>. Any thread may ask for <see cref="GetProgress"/>.
 /// </remarks>
 /// <param name="firstEpoch">
-/// Batches with an earlier leader epoch were here before the topic was handed back to the source.
+/// Batches with an earlier leader epoch were already in the local log before the topic's failback to the source.
 /// </param>
 /// <param name="source">Null while the topic is paused or sealed.</param>
-/// <param name="earlier">What this one replaces in the same leadership; null at first.</param>
+/// <param name="earlier">The instance that this one replaces in the same leadership; null for the first.</param>
 internal sealed class MirroredPartition(
     Replica replica,
     int leaderEpoch,
@@ -43,7 +43,8 @@ internal sealed class MirroredPartition(
     private volatile bool _isEnded;
 
     /// <param name="CompleteAt">
-    /// The end offset at which the log holds the records that replace those that compaction at the source has removed.
+    /// Compaction at the source has removed records in favor of newer ones. The local log has those newer records once
+    /// it reaches this end offset.
     /// </param>
     private sealed record Report(
         long SourceEnd, long? HeardAt, long? CaughtUpAt, string? Error, string? Notice = null, long CompleteAt = 0)
@@ -69,21 +70,20 @@ internal sealed class MirroredPartition(
     public SourceLeader Leader { get; private set; }
 
     /// <summary>
-    /// The log end offset up to which the log is known to continue in that of <see cref="Leader"/>; -1 before the
-    /// check.
+    /// The offset up to which the local log is known to match the log of <see cref="Leader"/>; -1 until verified.
     /// </summary>
     public long VerifiedEnd { get; set; } = -1;
 
     /// <summary>The log end offset at which a <see cref="DeletedKeyCheck"/> last passed; -1 for none.</summary>
     public long CheckedEnd { get; set; } = -1;
 
-    /// <summary>The source's log start offset, noted if it is beyond the end here.</summary>
+    /// <summary>The source's log start offset, recorded if it is beyond the local log end offset.</summary>
     public long SourceStart { get; set; }
 
     /// <summary>Failures since the last response that was applied.</summary>
     public int Failures { get; set; }
 
-    /// <summary>Responses in a row in which the source's log ended before this one.</summary>
+    /// <summary>The number of consecutive responses in which the source's log was shorter than the local log.</summary>
     public int ShortResponses { get; set; }
 
     /// <summary>
@@ -92,8 +92,8 @@ internal sealed class MirroredPartition(
     public long ServedAt { get; private set; }
 
     /// <summary>
-    /// Since that timestamp and for that long, the source cannot have removed a tombstone that this log needs; null if
-    /// unknown.
+    /// The period (start timestamp and duration) in which the source cannot have removed a tombstone that the local log
+    /// still needs; null if unknown.
     /// </summary>
     /// <remarks>
     /// Unknown after a pause, in which the source may have lowered its <c>delete.retention.ms</c> unseen.
@@ -121,7 +121,8 @@ internal sealed class MirroredPartition(
     public void SetNotice(string notice) => _report = _report with { Notice = notice };
 
     /// <summary>
-    /// Call it before batches with gaps are appended, so that no report has their end without the notice.
+    /// Records that the source has compacted records away. Call this before appending the batches with offset gaps, so
+    /// that no progress report includes those batches without the compaction notice.
     /// </summary>
     public void RecordCompaction(long sourceEnd) =>
         _report = _report with { SourceEnd = sourceEnd, CompleteAt = sourceEnd };
@@ -136,7 +137,7 @@ internal sealed class MirroredPartition(
         return _uncommittedBytes > MaxUncommittedBytes;
     }
 
-    /// <summary>Notes a response of the source whose records, if any, are in the log.</summary>
+    /// <summary>Updates the progress after the records of a fetch response, if any, have been appended.</summary>
     /// <param name="receivedAt">The timestamp of the response.</param>
     public void RecordFetch(int bytes, long sourceEnd, long receivedAt)
     {
@@ -181,14 +182,15 @@ internal sealed class MirroredPartition(
 
     public PartitionProgress GetProgress()
     {
-        // In this order, the high watermark is at least the sealed end, and includes the marker of a transaction that
-        // no longer shows as open.
+        // Read the high watermark last. It is then at least the sealed end offset, and covers the marker of any
+        // transaction that no longer shows as open.
         var sealedEpoch = replica.SealedEpoch;
         var hasOpenTransaction = replica.Log.FirstUnstableOffset is not null;
         var end = replica.HighWatermark;
         var report = _report;
 
-        // Positions are released once a leader has caught up, so the followers must have those records too.
+        // Consumer positions are released once the leader reports that it has caught up. Report that only when the
+        // followers have the records too.
         var isFirstEndCommitted = report.FirstSourceEnd is { } firstSourceEnd && end >= firstSourceEnd;
         var caughtUpAgo = isFirstEndCommitted ? GetTimeSince(report.CaughtUpAt) : null;
         return new PartitionProgress(

@@ -19,8 +19,8 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
     private const long EarliestTimestamp = -2;
 
     /// <summary>
-    /// Responses grow while they take less than this, and shrink otherwise, so that none reaches the timeout on a slow
-    /// link.
+    /// The fetch size grows while responses are faster than this, and shrinks otherwise, so that fetches do not time
+    /// out on a slow link.
     /// </summary>
     private static readonly TimeSpan SlowResponse = TimeSpan.FromSeconds(3);
 
@@ -43,7 +43,8 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
     }
 
     /// <param name="wanted">
-    /// In the order in which the source fills its response. Only the first with records may exceed the limits.
+    /// The partitions, in the order in which the source fills its response. Only the first partition that has records
+    /// may exceed the size limits.
     /// </param>
     public async Task<Answer<FetchResponse>> FetchAsync(
         IEnumerable<(MirroredPartition Partition, long Offset)> wanted,
@@ -73,6 +74,7 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
     private FetchRequest CreateFetchRequest(
         IEnumerable<(MirroredPartition Partition, long Offset)> wanted, TimeSpan maxWait)
     {
+        // One fetch uses at most a quarter of a second's quota.
         var limit = (int)Math.Clamp(source.Quota.BytesPerSecond / 4, 1, _fetchLimit);
         var request = new FetchRequest
         {
@@ -173,8 +175,8 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
     }
 
     /// <summary>
-    /// Buffers come in powers of two. This leaves space for the rest of the response, which would else double its
-    /// buffer.
+    /// Leaves room for the response's fields other than records. Buffer sizes are powers of two, so a response slightly
+    /// over the limit would need a buffer twice as large.
     /// </summary>
     private static int SubtractHeadroom(int bytes) => bytes - (bytes / 64);
 

@@ -16,12 +16,15 @@ namespace Milena.Mirroring;
 /// </remarks>
 internal sealed class SourceFetcher : IAsyncDisposable
 {
-    /// <summary>A new leader at the source may need a moment until it serves all of its log.</summary>
+    /// <summary>
+    /// Mirroring stops after this many consecutive responses in which the source's log is shorter than the local log.
+    /// A few are tolerated, because a new source leader may not serve its whole log at once.
+    /// </summary>
     private const int ShortResponsesBeforeStop = 5;
 
     /// <summary>
-    /// The source responds as soon as it has a record. This only delays a partition that is added, and a move of the
-    /// log start.
+    /// The maximum wait of a fetch. The source responds as soon as it has a record, so this wait delays only newly added
+    /// partitions and changes of the log start offset.
     /// </summary>
     private static readonly TimeSpan LongPoll = TimeSpan.FromMilliseconds(400);
 
@@ -50,9 +53,10 @@ internal sealed class SourceFetcher : IAsyncDisposable
     }
 
     /// <summary>One partition's part of a fetch.</summary>
-    /// <param name="End">The log end offset here.</param>
+    /// <param name="End">The local log end offset.</param>
     /// <param name="Offset">
-    /// Below <paramref name="End"/> to get the last batch once more, above it if the source starts later.
+    /// The fetch offset. It is below <paramref name="End"/> to fetch the last batch again for verification, and above
+    /// it if the source's log starts later.
     /// </param>
     private sealed record PartitionRequest(MirroredPartition Partition, long End, long Offset);
 
@@ -66,7 +70,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         _partitionAdded.Notify();
     }
 
-    /// <summary>Gives all partitions back.</summary>
+    /// <summary>Stops fetching and returns all partitions to the <see cref="MirrorSource"/>.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
@@ -171,7 +175,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         return new PartitionRequest(partition, end, fetchOffset);
     }
 
-    /// <summary>Responses of old sources name topics, and those of new sources give their ids.</summary>
+    /// <summary>Needed because newer Fetch versions identify topics by id, while older ones use names.</summary>
     private static Dictionary<Guid, string> MapTopicIdsToNames(List<PartitionRequest> requests)
     {
         var names = new Dictionary<Guid, string>();
@@ -260,7 +264,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
         if (start.Offset == end && request.Offset < end)
         {
-            // The source has deleted exactly what is copied, so nothing is left to compare.
+            // The source's log starts exactly where the local log ends, so no batch is left to compare.
             partition.VerifiedEnd = end;
             return;
         }
@@ -324,7 +328,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
             return;
         }
 
-        // A source that starts within a batch sends all of it, so nothing is missing if that batch is the next one.
+        // If the source's log start offset is inside a batch, the source still sends the whole batch. There is then no
+        // gap as long as that batch continues the local log.
         var start = Math.Min(request.Offset, batches.First?.BaseOffset ?? long.MaxValue);
         if (start > end)
         {
@@ -338,7 +343,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
         if (request.End == 0 || request.End != end)
         {
-            // No earlier value of a key is here, so no tombstone can be missed.
+            // The local log is empty, so it has no value whose tombstone could be missed.
             partition.KeysAreSafe = (receivedAt, partition.DeleteRetention + DeletedKeyCheck.ShortestTrust);
         }
 
@@ -388,7 +393,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         var partition = request.Partition;
         var startsAfterLocalLog = batches.First is { } first && first.BaseOffset >= end;
         var lacksLastBatch = request.Offset < end && startsAfterLocalLog && partition.CheckedEnd != end;
-        // The gap shows compaction, whatever cleanup.policy says here: settings arrive later than records.
+        // An offset gap proves compaction even if the local cleanup.policy differs: configs are mirrored after records.
         // A tiered log is never compacted.
         var mayLackTombstones = batches.HasGaps
             && !log.Settings.RemoteStorageEnable
@@ -398,9 +403,9 @@ internal sealed class SourceFetcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// Lets the log begin at the source's start. It drops only records that the source has deleted too.
+    /// Restarts the local log at the source's log start offset. This drops only records that the source has deleted too.
     /// </summary>
-    /// <returns>False if the partition is given back.</returns>
+    /// <returns>False if the partition was returned to the <see cref="MirrorSource"/>.</returns>
     private async Task<bool> TryRestartLogAtAsync(MirroredPartition partition, long end, long start)
     {
         var notice = $"The source has deleted the offsets {end} to {start - 1} before they were copied.";
@@ -423,9 +428,9 @@ internal sealed class SourceFetcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// The response lacks the batch that shows how the source's log joins this one. Either other partitions have filled
-    /// it, or the source's high watermark is below the end here: a new leader there raises it soon, and one that has
-    /// lost the batch shows that with its next record.
+    /// Handles a response that lacks the batch needed to compare the two logs. Either other partitions used up the
+    /// response's size limit, or the source's high watermark is below the local log end offset. Both cases are retried:
+    /// a new source leader soon raises its high watermark, and a lost batch is detected at the source's next record.
     /// </summary>
     private void HandleMissingFirstBatch(PartitionRequest request, long sourceEnd)
     {
@@ -437,7 +442,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         }
     }
 
-    /// <returns>False if the replica has refused. The partition is given back then.</returns>
+    /// <returns>False if the replica rejected the message; the partition is then scheduled for a retry.</returns>
     private async Task<bool> TrySendToReplicaAsync(
         MirroredPartition partition, Func<TaskCompletionSource<AppendOutcome>, object> createMessage)
     {

@@ -18,9 +18,10 @@ public sealed class ByteBudget(long capacity)
     private long _heldBytes;
     private bool _isOverdrawn;
 
-    /// <summary>Null until the first wait, so that requests pay nothing for it.</summary>
+    /// <summary>Created by the first <see cref="NextChange"/>, so that requests otherwise skip the notification.</summary>
     private ChangeSignal? _changed;
 
+    /// <summary>The number of bytes currently granted.</summary>
     public long Held => Interlocked.Read(ref _heldBytes);
 
     /// <summary>Whether a request waits for memory.</summary>

@@ -128,8 +128,8 @@ internal sealed class ClientSocket : IClientSocket
         }
     }
 
-    // TCP_CORK holds back partial packets. Waking the client for a response's first bytes and again for its last costs
-    // more than the bytes do.
+    // TCP_CORK holds back partial packets. Without it the client would be woken twice for one response, which costs
+    // more than transferring the bytes.
     private void SetTcpCork(bool corked)
     {
         if (corked != _isCorked && CanSendFiles)

@@ -69,7 +69,10 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
     }
 
     /// <param name="isBroker">The connection came in on a listener that only brokers use.</param>
-    /// <returns>Null when the connection may come in (and <see cref="Leave"/> must follow), else why not.</returns>
+    /// <returns>
+    /// Null if the connection is admitted; the caller must then call <see cref="Leave"/> when it closes. Otherwise the
+    /// reason for the rejection.
+    /// </returns>
     public string? TryEnter(string address, bool isBroker)
     {
         if (!isBroker && takeOfAddress is not null)

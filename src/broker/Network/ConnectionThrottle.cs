@@ -16,8 +16,8 @@ public sealed class ConnectionThrottle(TimeProvider time)
     public bool WasPaused => _pauseEnds is not null;
 
     /// <summary>
-    /// Starts a pause, unless a longer one is running. It holds even if the client ignores the throttle time in its
-    /// response.
+    /// Starts a pause, unless a longer one is running. The broker enforces the pause even if the client ignores the
+    /// throttle time in the response.
     /// </summary>
     /// <param name="apiKey">The API of the request that has exceeded the quota.</param>
     public void Pause(short apiKey, TimeSpan duration)
@@ -36,7 +36,7 @@ public sealed class ConnectionThrottle(TimeProvider time)
     }
 
     /// <summary>
-    /// The rest of the pause, rounded up to the milliseconds that timers count; zero if there is none.
+    /// The remaining pause, rounded up to whole milliseconds, the resolution of timers. Zero if there is no pause.
     /// </summary>
     /// <param name="apiKey">Null for the longest pause of all APIs.</param>
     public TimeSpan GetTimeLeft(short? apiKey = null)

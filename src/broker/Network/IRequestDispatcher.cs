@@ -11,8 +11,8 @@ public interface IRequestDispatcher
     bool Serves(short apiKey, short apiVersion);
 
     /// <summary>
-    /// Whether a request may start while earlier requests of its connection, all with the earlier key, are pending.
-    /// Otherwise it waits.
+    /// Whether a request for <paramref name="laterApiKey"/> may start while requests for
+    /// <paramref name="earlierApiKey"/> are pending on the same connection. If not, it waits for them.
     /// </summary>
     bool MayOverlap(short earlierApiKey, short laterApiKey);
 
@@ -29,10 +29,10 @@ public interface IRequestDispatcher
     IResponseMessage UnsupportedApiVersions();
 }
 
-/// <summary>Adds up the times of requests.</summary>
+/// <summary>Collects request latency metrics.</summary>
 public interface IRequestMeter
 {
-    /// <param name="endedAt">The timestamp at which the response has left.</param>
+    /// <param name="endedAt">The timestamp at which the response was sent.</param>
     void Add(RequestContext request, long endedAt);
 }
 
@@ -46,11 +46,11 @@ public sealed class RequestContext
     private int _released;
 
     /// <summary>
-    /// A request that came some other way than over a connection: its bytes are not counted against shared memory.
+    /// Creates the context of a request that has no network frame. It does not count against the shared memory budget.
     /// </summary>
     public RequestContext(
         ClientConnection connection, short apiKey, short apiVersion, int correlationId, string? clientId)
-        : this(connection, apiKey, apiVersion, correlationId, clientId, null)
+        : this(connection, apiKey, apiVersion, correlationId, clientId, frame: null)
     {
     }
 

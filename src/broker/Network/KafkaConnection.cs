@@ -260,9 +260,9 @@ internal sealed class KafkaConnection : IDisposable
                     return reason;
                 }
 
-                if (_client.Login?.GetRejectionReason(context.ApiKey) is { } rejected)
+                if (_client.Login?.GetRejectionReason(context.ApiKey) is { } rejectionReason)
                 {
-                    return rejected;
+                    return rejectionReason;
                 }
 
                 if (context.ApiKey != (short)ApiKey.Fetch)
@@ -360,7 +360,8 @@ internal sealed class KafkaConnection : IDisposable
             return null;
         }
 
-        var context = new RequestContext(_client, (short)ApiKey.SaslAuthenticate, ClientLogin.BareVersion, 0, null);
+        var context = new RequestContext(
+            _client, (short)ApiKey.SaslAuthenticate, ClientLogin.BareVersion, correlationId: 0, clientId: null);
         var response = await login.ContinueAsync(context, frame.Bytes);
         if (response.ErrorCode != ErrorCode.None)
         {
@@ -374,7 +375,7 @@ internal sealed class KafkaConnection : IDisposable
         return null;
     }
 
-    /// <returns>The timestamp, so that measuring a request takes no further read of the clock.</returns>
+    /// <returns>The current timestamp, which request metrics reuse to avoid reading the clock again.</returns>
     private long RecordActivity()
     {
         var now = _time.GetTimestamp();

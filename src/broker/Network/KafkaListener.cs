@@ -22,7 +22,7 @@ public sealed class KafkaListener : IAsyncDisposable
     private static readonly TimeSpan AcceptRetryInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// How long a client may leave a request unfinished while others wait for the memory that it takes.
+    /// How long a client may stall in the middle of a request while other requests are waiting for memory.
     /// </summary>
     private static readonly TimeSpan StalledRequestTimeout = TimeSpan.FromSeconds(10);
 

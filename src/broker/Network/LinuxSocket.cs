@@ -30,13 +30,15 @@ internal enum SendFileResult
 /// <remarks>Only for 64-bit Linux, where the C library's file offsets are 64 bits wide.</remarks>
 internal static partial class LinuxSocket
 {
+    // The errno values EINTR and EAGAIN.
     private const int Interrupted = 4;
     private const int WouldBlock = 11;
 
+    /// <summary>The socket option TCP_CORK.</summary>
     public const int CorkOption = 3;
 
     /// <summary>Sends as much of a file range as the socket accepts now.</summary>
-    /// <param name="sent">Bytes taken.</param>
+    /// <param name="sent">The number of bytes that the socket accepted.</param>
     public static SendFileResult SendFile(
         SafeSocketHandle socket, SafeFileHandle file, long position, int length, out int sent)
     {

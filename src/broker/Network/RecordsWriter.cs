@@ -9,8 +9,8 @@ namespace Milena.Network;
 /// from the page cache.
 /// </summary>
 /// <remarks>
-/// Requests run on one thread per processor. Old records come from the disk, and a few consumers that blocked these
-/// threads on it would stall the whole node.
+/// Requests run on one thread per processor. Old records must be read from the disk, and if those reads blocked the
+/// request threads, a few consumers could stall the whole node.
 /// </remarks>
 internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Func<Action, Task> onDiskThread)
 {
@@ -55,7 +55,7 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
         }
     }
 
-    /// <returns>Bytes sent; fewer than all where the system cannot send that file.</returns>
+    /// <returns>The number of bytes sent; less than the source's length if sendfile cannot be used.</returns>
     private async ValueTask<int> SendFromFileAsync(IRecordsSource source)
     {
         if (!socket.CanSendFiles)

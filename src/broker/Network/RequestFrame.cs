@@ -46,7 +46,7 @@ internal sealed class RequestFrame(
     /// <summary>The space for the next bytes; never more than the frame still needs.</summary>
     public Memory<byte> Free => _array.AsMemory(_receivedBytes, _reservedBytes - _receivedBytes);
 
-    /// <summary>So many bytes have been put into <see cref="Free"/>.</summary>
+    /// <summary>Records that this many bytes were written to <see cref="Free"/>.</summary>
     public void Advance(int bytes) => _receivedBytes += bytes;
 
     /// <summary>

@@ -11,14 +11,15 @@ namespace Milena.Network;
 internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, Action onProgress)
 {
     /// <summary>Space for a few small requests. This is the only buffer of an idle connection.</summary>
-    /// <remarks>A frame's first array must take all of it.</remarks>
+    /// <remarks>Must not exceed a frame's smallest buffer, because the bytes are copied there in one step.</remarks>
     public const int AheadBytes = RequestFrame.SmallestSize;
 
     private readonly byte[] _readAheadBuffer = new byte[AheadBytes];
     private int _bufferStart;
     private int _bufferEnd;
 
-    /// <returns>True when that many bytes, a few at most, are buffered; false if the client closed first.</returns>
+    /// <summary>Reads ahead until the given small number of bytes is buffered.</summary>
+    /// <returns>False if the client closed the connection first.</returns>
     public ValueTask<bool> TryBufferAsync(int bytes) =>
         _bufferEnd - _bufferStart >= bytes ? ValueTask.FromResult(true) : ReadAheadAsync(bytes);
 

@@ -8,6 +8,7 @@ namespace Milena.Network;
 /// <summary>The rules for accepting and decoding requests, shared by all transports.</summary>
 internal static class RequestRules
 {
+    /// <summary>The API key (2 bytes), API version (2) and correlation id (4) that start every request.</summary>
     private const int MinFrameBytes = 8;
 
     /// <summary>
@@ -88,7 +89,7 @@ internal static class RequestRules
                 return false;
             }
 
-            context = new RequestContext(client, apiKey, 0, correlationId, null, frame);
+            context = new RequestContext(client, apiKey, apiVersion: 0, correlationId, clientId: null, frame);
             return true;
         }
 

@@ -32,7 +32,7 @@ internal sealed class ResponseWriter(
         using var buffer = _buffer;
         while (true)
         {
-            // Not ReadAllAsync, which leaves the event loop for each wait.
+            // ReadAllAsync is avoided because it would resume outside the event loop after each wait.
             if (!responses.TryRead(out var pending))
             {
                 if (await responses.WaitToReadAsync())
@@ -46,7 +46,8 @@ internal sealed class ResponseWriter(
             _awaitedApiKey = pending.Context.ApiKey;
             if (pending.Response.IsCompleted)
             {
-                // A response that this loop has to wait for is taken as soon as it is ready, which needs no timestamp.
+                // Only a response that is already complete has spent time in the queue. A response that this loop
+                // awaits is sent as soon as it completes, and needs no timestamp.
                 pending.Context.SendingAt = client.Time.GetTimestamp();
             }
 
@@ -70,14 +71,15 @@ internal sealed class ResponseWriter(
                     }
                 }
 
-                // The next responses may be in the loop's queue already. Letting them complete saves a send for each.
+                // Work that completes the next responses may already be queued on the event loop. Yield to let it run,
+                // so that those responses go out in the same send.
                 if (!_isClosed && EventLoop.OfThread is not null && IsNextResponsePending(responses))
                 {
                     await Task.Yield();
                 }
 
-                // Check this after a request without a response too: earlier responses may still be buffered because of
-                // it.
+                // Flush even if this request has no response: earlier responses may have stayed in the buffer to be
+                // sent together with it.
                 if (!_isClosed && ShouldFlush(pending, responses))
                 {
                     await _buffer.FlushAsync();

@@ -36,7 +36,7 @@ internal sealed class SendBuffer(IClientSocket socket) : IDisposable
 
     public void Advance(int bytes) => Count += bytes;
 
-    /// <param name="more">More follows at once.</param>
+    /// <param name="more">True if more bytes follow immediately, so that a partial packet may be held back.</param>
     public async ValueTask FlushAsync(bool more = false)
     {
         // Send even an empty buffer: this uncorks the socket and releases a partial packet.

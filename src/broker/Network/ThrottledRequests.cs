@@ -13,7 +13,7 @@ namespace Milena.Network;
 /// <param name="start">
 /// Starts a request, and must not throw. When the connection closes, it is called for all requests that still wait.
 /// </param>
-/// <param name="fail">Gets a held request that an error has kept from starting.</param>
+/// <param name="fail">Called for a delayed request that could not be started because of an error.</param>
 internal sealed class ThrottledRequests<TRequest>(
     ClientConnection client, Action<TRequest> start, Action<TRequest, Exception> fail)
 {

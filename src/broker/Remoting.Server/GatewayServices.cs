@@ -23,8 +23,8 @@ public sealed record GatewayServices(
     ILogger Log)
 {
     /// <summary>
-    /// Why all sessions are refused; null if they are accepted. A session has no login, and the client's address is not
-    /// verified.
+    /// Returns why all sessions must be rejected, or null if they are accepted. Note that sessions are not
+    /// authenticated, and the client's address is not verified.
     /// </summary>
     public Func<string?> Closed { get; init; } = () => null;
 
@@ -32,8 +32,8 @@ public sealed record GatewayServices(
     public int MaxSessions { get; init; } = 1000;
 
     /// <summary>
-    /// The most requests of one client in progress at once. All its consumers share one session, and each may be
-    /// waiting for records and for its group.
+    /// The maximum number of concurrent requests per client. All of a client's consumers share one session, and each
+    /// may have both a fetch and a group request waiting.
     /// </summary>
     public int MaxRequests { get; init; } = 1024;
 

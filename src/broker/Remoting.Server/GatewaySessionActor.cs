@@ -5,13 +5,13 @@ using Milena.Remoting;
 namespace Milena.Remoting.Server;
 
 /// <summary>
-/// The node's end of one session: passes bytes on, grants credit, and detects a lost client.
+/// The server side of one session: forwards bytes, grants flow-control credit, and detects a lost client.
 /// <see cref="RequestSession"/> handles the requests.
 /// </summary>
 internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
 {
     /// <summary>
-    /// How long a client may leave a request unfinished while others wait for the memory that it takes.
+    /// How long a client may stall in the middle of a request while other requests are waiting for memory.
     /// </summary>
     private static readonly TimeSpan WithholdingTimeout = TimeSpan.FromSeconds(10);
 
@@ -71,12 +71,14 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         Receive<ISessionMessage>(_ => { });
     }
 
+    /// <summary>The timer message that triggers a heartbeat and the timeout checks.</summary>
     private sealed class Check : INoSerializationVerificationNeeded
     {
         public static Check Instance { get; } = new();
     }
 
-    /// <param name="Reason">As <see cref="RequestSession.RunAsync"/> returns it.</param>
+    /// <summary><see cref="RequestSession.RunAsync"/> has completed.</summary>
+    /// <param name="Reason">Why the session must end; null if the stream of requests ended normally.</param>
     private sealed record Served(string? Reason) : INoSerializationVerificationNeeded;
 
     public ITimerScheduler Timers { get; set; } = null!;

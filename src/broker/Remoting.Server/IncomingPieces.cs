@@ -4,8 +4,8 @@ using Milena.Remoting;
 namespace Milena.Remoting.Server;
 
 /// <summary>
-/// The bytes that come from a client, to be read as from a socket. What is not read yet is bounded by the session's
-/// window.
+/// Presents the chunks received from a client as a byte stream, like a socket. The session's flow-control window bounds
+/// the number of unread bytes.
 /// </summary>
 /// <param name="taken">Called with the number of bytes consumed, which frees that much of the window.</param>
 internal sealed class IncomingPieces(Action<int> taken)
@@ -19,8 +19,8 @@ internal sealed class IncomingPieces(Action<int> taken)
     /// <summary>Ends the stream after the bytes that have already arrived.</summary>
     public void Complete() => _pieces.Writer.TryComplete();
 
-    /// <summary>One reader at a time.</summary>
-    /// <returns>0 at the end.</returns>
+    /// <summary>Reads the next bytes. Must not be called concurrently.</summary>
+    /// <returns>The number of bytes read; 0 at the end of the stream.</returns>
     public ValueTask<int> ReceiveAsync(Memory<byte> destination)
     {
         if (_unreadBytes.IsEmpty && !TryMoveToNextPiece())

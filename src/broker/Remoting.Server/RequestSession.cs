@@ -62,7 +62,7 @@ internal sealed class RequestSession
     }
 
     /// <summary>
-    /// Runs until no more requests come, and those that were started are served; or until one of them ends the session.
+    /// Runs until the request stream ends and all started requests are answered, or until a request ends the session.
     /// </summary>
     /// <returns>
     /// Why the session must end; null if the client or the node ended the stream of requests normally.
@@ -202,6 +202,7 @@ internal sealed class RequestSession
         }
     }
 
+    /// <summary>Acquires all request slots. A request holds its slot until its response is written.</summary>
     private async Task WaitForAllResponsesAsync()
     {
         for (var slot = 0; slot < _services.MaxRequests; slot++)

@@ -19,14 +19,17 @@ public readonly record struct AppendOutcome(
     /// </summary>
     public bool MayBeWritten { get; private init; }
 
+    /// <summary>The outcome of a batch that was appended, but whose commit the leader no longer waits for.</summary>
     public static AppendOutcome GivenUp(ErrorCode reason) => Failed(reason) with { MayBeWritten = true };
 
-    public static AppendOutcome Failed(ErrorCode error, string? message = null) => new(error, -1, -1, -1, message);
+    public static AppendOutcome Failed(ErrorCode error, string? message = null) =>
+        new(error, BaseOffset: -1, LogStartOffset: -1, LogAppendTimeMs: -1, message);
 }
 
 /// <summary>The response to one append, which the replica completes once.</summary>
 /// <remarks>
-/// An Ask would allocate 1.4 KB. A pool would cost more than it saves, because all processors would share it.
+/// Used instead of Akka's Ask, which would allocate 1.4 KB per append. Instances are not pooled, because contention
+/// between processors would cost more than the pool saves.
 /// </remarks>
 public sealed class AppendCompletion : IValueTaskSource<AppendOutcome>
 {

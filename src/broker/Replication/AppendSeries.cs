@@ -8,6 +8,6 @@ namespace Milena.Replication;
 /// </summary>
 public sealed class AppendSeries
 {
-    /// <summary>Only the replica's actor uses it.</summary>
+    /// <summary>The error of the first rejected append. Accessed only by the replica's actor.</summary>
     internal ErrorCode FirstError { get; set; }
 }

@@ -17,7 +17,8 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     private const long Never = long.MinValue;
 
     /// <summary>
-    /// A second by default: the time in which new metadata arrives. A stall that short never costs a leadership.
+    /// The time within which new metadata is expected to arrive; one second by default. A broker never loses a
+    /// leadership because of a shorter stall.
     /// </summary>
     private readonly TimeSpan _window =
         TimeSpan.FromTicks(Math.Min(timeouts.QuorumRequest.Ticks, timeouts.ControllerContact.Ticks));
@@ -28,7 +29,7 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     private long _lastContactAt = Never;
     private volatile Committed? _committed;
 
-    /// <summary>The report before the last, which counts while the broker applies newer metadata.</summary>
+    /// <summary>The previous report. It is used while the broker is still applying the latest report's metadata.</summary>
     private volatile Committed? _earlierCommitted;
 
     public ControllerContact(TimeProvider time)
@@ -48,10 +49,12 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
         _committed = report;
     }
 
-    /// <summary>Whether the metadata below an offset holds all that was committed a <see cref="Window"/> ago.</summary>
+    /// <summary>
+    /// Whether the metadata applied up to <paramref name="appliedEnd"/> includes everything that was committed one
+    /// <see cref="Window"/> ago.
+    /// </summary>
     /// <remarks>
-    /// It needs <see cref="IsRecent"/> too, because a quorum leader that has stalled reports its own old state as
-    /// current.
+    /// Also requires <see cref="IsRecent"/>, because a stalled quorum leader reports its outdated state as current.
     /// </remarks>
     internal bool IsCurrent(long appliedEnd)
     {
@@ -101,8 +104,8 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     }
 
     /// <summary>
-    /// Whether contact with the quorum's leader has lasted for a whole window, and the last contact is within one. If
-    /// so, no other broker has led this broker's partitions for longer than that without its knowledge.
+    /// Whether contact with the quorum's leader has lasted for a whole <see cref="Window"/>, and the last contact is at
+    /// most one window old. If so, this broker knows of every leadership that it lost more than one window ago.
     /// </summary>
     /// <remarks>
     /// Also false while the process stalls, and for a window after a stall or a loss of contact (but not after the
@@ -125,6 +128,7 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
         }
     }
 
+    /// <summary>Whether contact has been missing for longer than the controller contact timeout.</summary>
     public bool IsLost
     {
         get

@@ -42,7 +42,8 @@ public sealed class FetchWaiters
     /// </summary>
     public void Wake()
     {
-        // The change must be visible before this read, or a first waiter could miss both the change and its wake.
+        // Publish the caller's change before reading _hasWaiters. Otherwise a waiter that is just registering could
+        // neither see the change nor be woken.
         Interlocked.MemoryBarrier();
         if (!_hasWaiters)
         {

@@ -9,12 +9,12 @@ namespace Milena.Replication;
 /// <param name="IsForced">The cutover does not wait for the source.</param>
 public sealed record MirrorRole(MirrorState State, int Epoch, bool IsForced)
 {
-    /// <summary>Whether the leader appends the source's records. If not, it makes its end final.</summary>
+    /// <summary>Whether the leader appends the source's records. If not, the leader seals the log at its end.</summary>
     public bool Follows => State is MirrorState.Following or MirrorState.CatchingUp;
 
     public bool AbortsTransactions => State == MirrorState.Sealing && IsForced;
 
-    /// <returns>Null for a topic that takes writes.</returns>
+    /// <returns>Null for a writable topic.</returns>
     public static MirrorRole? Of(MirroredTopic? topic) =>
         topic is { IsReadOnly: true } ? new(topic.State, topic.Epoch, topic.IsForced) : null;
 

@@ -39,13 +39,13 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
-    /// The actor's persistent state, by which it truncates and deletes, and by which requests about leader epochs are
-    /// served.
+    /// The actor's persistent state: the leader epochs and the log start offset. It is used for truncation, deletion
+    /// and leader epoch requests.
     /// </summary>
     /// <remarks>
-    /// The log also writes to the journal's files, together with its records: when a fetched batch begins an epoch, and
-    /// at a truncation, retention, a repair or a move. The state then continues from the journal's head, as from a
-    /// snapshot. Every read checks that, so the state cannot lag.
+    /// The log also updates the journal's files directly: when a fetched batch starts an epoch, and on truncation,
+    /// retention, repair or a move. Each read therefore checks whether the journal has changed since the actor published
+    /// its state, and if so returns the journal's current content instead.
     /// </remarks>
     public ReplicaHistory History
     {
@@ -112,8 +112,8 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
-    /// The <see cref="MirrorRole.Epoch"/> in which this leader takes no more records and all in-sync replicas end where
-    /// it does; else <see cref="NotSealed"/>.
+    /// The <see cref="MirrorRole.Epoch"/> in which the partition was sealed, or <see cref="NotSealed"/>. Sealed means
+    /// that this leader accepts no more records and all in-sync replicas have reached its log end.
     /// </summary>
     public int SealedEpoch
     {
@@ -122,13 +122,13 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
-    /// Consumers may read below it. Exclusive; never moves back while this broker leads. On a follower it is the
+    /// Consumers may read below this offset. It never decreases while this broker leads. On a follower it is the
     /// leader's high watermark, limited to the follower's log end offset.
     /// </summary>
     public long HighWatermark => Log.HighWatermark;
 
     /// <summary>
-    /// Consumers of committed data may read below it: the high watermark, or the first record of the earliest open
+    /// Read-committed consumers may read below this offset: the high watermark, or the first record of the earliest open
     /// transaction.
     /// </summary>
     public long LastStableOffset => Log.LastStableOffset(HighWatermark);
@@ -207,7 +207,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     /// </summary>
     public EpochEnd EndOffsetForEpoch(int epoch)
     {
-        // The end first: an end that is read later may lie in an epoch that the history does not have yet.
+        // Read the log end offset first. If read after the history, it could belong to an epoch that the history lacks.
         var logEndOffset = Log.LogEndOffset;
         return History.Epochs.EndOf(epoch, logEndOffset);
     }
@@ -347,5 +347,6 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
 /// <summary>A replica's current role, and the partition's leader.</summary>
 public sealed record Leadership(int Leader, int Epoch, bool IsLeader, bool IsOffline)
 {
-    public static Leadership None { get; } = new(PartitionRegistration.NoLeader, -1, false, false);
+    public static Leadership None { get; } =
+        new(PartitionRegistration.NoLeader, Epoch: -1, IsLeader: false, IsOffline: false);
 }

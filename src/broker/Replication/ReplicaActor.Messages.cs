@@ -11,7 +11,7 @@ public sealed partial class ReplicaActor
     // Roles and life cycle
 
     /// <summary>Take the role that the committed metadata assigns: leader in this epoch, or follower.</summary>
-    /// <param name="Mirror">Null for a topic that takes writes.</param>
+    /// <param name="Mirror">Null for a writable topic.</param>
     public sealed record Assign(
         PartitionRegistration Registration, LogSettings Settings, int MinInSyncReplicas, MirrorRole? Mirror = null)
         : INoSerializationVerificationNeeded;
@@ -45,13 +45,13 @@ public sealed partial class ReplicaActor
     /// The base offset and leader epoch are written into it. It must not change until the reply releases it.
     /// </param>
     /// <param name="Acks">
-    /// 0: when it is in the log; 1: when it is also flushed as <c>flush.messages</c> demands; -1: when it is below the
-    /// high watermark.
+    /// When to reply. 0: once the batch is in the log. 1: once it is also flushed as <c>flush.messages</c> requires.
+    /// -1: once it is below the high watermark.
     /// </param>
     /// <param name="TimeoutMs">How long the append may wait to be flushed or committed.</param>
     /// <param name="LeaderEpoch">
-    /// Append only in this leader epoch, because the state that the batch is based on may not hold in a later one. Any
-    /// epoch for clients.
+    /// Append only in this leader epoch, because the batch may be based on state that is invalid in a later epoch.
+    /// Appends from clients use <see cref="Append.AnyEpoch"/>.
     /// </param>
     /// <param name="Origin">The kind of sender, which decides what the log checks.</param>
     /// <param name="Entry">As for <see cref="Log.Append"/>.</param>
@@ -69,7 +69,7 @@ public sealed partial class ReplicaActor
         public const long AnyTransaction = Storage.Log.AnyTransaction;
 
         /// <summary>
-        /// The log end offset that the batch must continue, unless the log already has it. Null for any.
+        /// The log end offset at which the batch must be appended, unless the batch is a duplicate. Null for any offset.
         /// </summary>
         public long? AtOffset { get; init; }
 
@@ -133,7 +133,7 @@ public sealed partial class ReplicaActor
         TaskCompletionSource<AppendOutcome> Reply)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>Drop all records and begin where the source's log does, which is beyond the end of this one.</summary>
+    /// <summary>Drop all records and restart at the source's log start offset, which is beyond the local log end.</summary>
     public sealed record BeginMirrored(int LeaderEpoch, long Offset, TaskCompletionSource<AppendOutcome> Reply)
         : INoSerializationVerificationNeeded
     {
@@ -220,7 +220,9 @@ public sealed partial class ReplicaActor
     }
 
     /// <summary>Change the log and flush it, while nothing else is written.</summary>
-    /// <param name="TakeoverEpoch">Only while this replica waits to lead in that epoch; null in any role.</param>
+    /// <param name="TakeoverEpoch">
+    /// If set, the change is made only while this replica waits to lead in that epoch. If null, it is made in any role.
+    /// </param>
     /// <param name="Reply">False if nothing was done, or the disk failed.</param>
     internal sealed record ChangeLog(Log Log, Action<Log> Change, int? TakeoverEpoch, TaskCompletionSource<bool> Reply)
         : INoSerializationVerificationNeeded;

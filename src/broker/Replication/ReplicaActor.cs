@@ -68,7 +68,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
 
     public ITimerScheduler? Timers { get; set; }
 
-    /// <summary>There are no snapshots: the facts are few.</summary>
+    /// <summary>Recovers without snapshots, because a replica persists only a few events.</summary>
     public override Recovery Recovery => new(SnapshotSelectionCriteria.None);
 
     private string DirectoryPath => Path.GetDirectoryName(_replica.Log.Folder)!;
@@ -89,7 +89,8 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     }
 
     /// <remarks>
-    /// A switch, because Akka would build a table of handlers for each replica. The most frequent messages are first.
+    /// Uses a switch instead of <c>Command</c> handlers, for which Akka would build a table per replica. The most
+    /// frequent messages come first. Cases that return check the invariants in <see cref="RunSuspended"/>.
     /// </remarks>
     protected override void OnCommand(object message)
     {
@@ -190,13 +191,14 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     }
 
     /// <summary>
-    /// The controller does not replace a replica whose directory works, so it must not go offline. If the replica is
-    /// still needed, a new actor starts with the current log.
+    /// Stops the actor without taking the replica offline, because the controller would never replace a replica whose
+    /// directory works. If the replica is still needed, a new actor starts with the current log.
     /// </summary>
     private void StopForRestart()
     {
         Context.Stop(Self);
-        // The manager waits for the first role before it reopens the log, or deletes it for a new topic with this name.
+        // Report a stop before the first role. The manager would otherwise keep waiting for that role, and could
+        // neither reopen the log nor delete it for a new topic with the same name.
         if (_replica.Leadership == Leadership.None)
         {
             _host.Directory.AnnounceStartFailed(_replica.Id);
@@ -404,7 +406,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         }
     });
 
-    /// <summary>What holds after each message. The log checks its own invariants.</summary>
+    /// <summary>Checks the invariants that must hold after each message. The log checks its own.</summary>
     private void CheckInvariants()
     {
         _role.CheckInvariants();
@@ -420,7 +422,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
             log.LogStartOffset <= _replica.LastStableOffset || log.LogStartOffset == _repairs.RepairedStartOffset);
     }
 
-    /// <summary>Akka's own factory searches for the constructor by reflection, for each actor.</summary>
+    /// <summary>Replaces Akka's default factory, which looks up the constructor by reflection for every actor.</summary>
     private sealed class Factory(ReplicaHost host, ReplicaId id) : IIndirectActorProducer
     {
         public Type ActorType => typeof(ReplicaActor);

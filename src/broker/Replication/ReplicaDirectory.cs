@@ -50,7 +50,7 @@ public sealed class ReplicaDirectory
         IReadOnlyCollection<(Guid TopicId, int Partition)> partitions, TimeSpan timeout, TimeProvider time)
     {
         using var timedOut = new CancellationTokenSource(timeout, time);
-        // Replicas start in order, so few are left to wait for after the last one.
+        // Wait for the last partition first. Replicas start in order, so most of the others are then already leading.
         foreach (var partition in partitions.Reverse())
         {
             var isLeading = await _leaderWaiters.WaitAsync(partition, timedOut.Token).ConfigureAwait(false);

@@ -208,8 +208,8 @@ public sealed class ReplicaHost : IDisposable
         Logs.Load(threads);
         foreach (var id in Lost.Find())
         {
-            // The heartbeat reports a failed directory. The assignment must stay: it tells a move's source from its
-            // target.
+            // Do not report a replica in a failed directory as lost; the heartbeat reports that directory. The
+            // assignment must stay, because it distinguishes a move's source from its target.
             var assigned = Metadata.RegistrationOf(id)!.DirectoryOf(BrokerId);
             var hasFailed = LogDirectories.Offline.Any(directory => directory.Identity.DirectoryId == assigned);
             if (!hasFailed && BrokerOf(BrokerId) is { } self && self.IsOnline(assigned))
@@ -226,7 +226,7 @@ public sealed class ReplicaHost : IDisposable
     }
 
     /// <summary>
-    /// Asks the controller to go on without a replica that cannot write for now, if others are in sync.
+    /// Asks the controller to remove a replica that temporarily cannot write from the ISR, if other replicas are in sync.
     /// </summary>
     internal void StepDown(ReplicaId id)
     {
@@ -269,8 +269,8 @@ public sealed class ReplicaHost : IDisposable
     }
 
     /// <summary>
-    /// The directories that are below their reserve, or can take no file. Blocks on the disk once a shortage has
-    /// occurred.
+    /// The directories whose free space is below the reserve, or that are too full to create a file. Once a resource
+    /// shortage has occurred, this call probes the disks and blocks.
     /// </summary>
     public IEnumerable<string> FindFullDirectories()
     {

@@ -20,10 +20,10 @@ public sealed class TopicTraffic
     public Count Fetches { get; } = new();
     public Count FailedFetches { get; } = new();
 
-    /// <summary>What followers have read.</summary>
+    /// <summary>The bytes that followers have fetched from this broker.</summary>
     public Count BytesToFollowers { get; } = new();
 
-    /// <summary>What this broker has read as a follower.</summary>
+    /// <summary>The bytes that this broker has fetched as a follower.</summary>
     public Count BytesFromLeaders { get; } = new();
 }
 
@@ -36,6 +36,8 @@ public sealed class BrokerTraffic
 
     public IEnumerable<KeyValuePair<string, TopicTraffic>> Topics => _topics;
 
+    /// <summary>Counts one attempt to write to a partition.</summary>
+    /// <param name="isDone">Whether the write succeeded.</param>
     /// <param name="bytes">The size of the batch as it was received.</param>
     /// <param name="topic">Null for an unknown topic.</param>
     public void Produced(string? topic, bool isDone, int records, int bytes)
@@ -61,6 +63,8 @@ public sealed class BrokerTraffic
         }
     }
 
+    /// <summary>Counts one attempt to read from a partition.</summary>
+    /// <param name="isDone">Whether the read succeeded.</param>
     public void Fetched(string? topic, bool isDone, long bytes)
     {
         CountFetch(All);

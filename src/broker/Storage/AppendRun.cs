@@ -3,8 +3,8 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>
-/// Small batches of clients that a leader appends with one write. The log must not change otherwise until
-/// <see cref="Write"/>.
+/// Collects small client batches so that a leader can append them with one write. Nothing else may change the log
+/// until <see cref="Write"/> is called.
 /// </summary>
 /// <remarks>
 /// It takes only batches that <see cref="Log.Append"/> would append too, and leaves the log untouched until they are
@@ -32,7 +32,7 @@ public sealed class AppendRun : IDisposable
     }
 
     /// <param name="result">Valid once <see cref="Write"/> has returned.</param>
-    /// <returns>False if the batch needs <see cref="Log.Append"/>, after this run is written.</returns>
+    /// <returns>False if the batch cannot join. The caller then writes this run and uses <see cref="Log.Append"/>.</returns>
     public bool TryAdd(Span<byte> batch, out AppendResult result)
     {
         result = default;

@@ -8,7 +8,7 @@ namespace Milena.Storage;
 /// </remarks>
 internal ref struct BatchScanner(IDiskFile file, int position, int end, Span<byte> buffer)
 {
-    /// <summary>Covers the batches between two index entries in a read or two.</summary>
+    /// <summary>Large enough to scan the batches between two index entries with one or two reads.</summary>
     public const int BufferBytes = 4096;
 
     private readonly Span<byte> _buffer = buffer;

@@ -64,7 +64,7 @@ public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
             return EpochEnd.Unknown;
         }
 
-        // From the end, because followers ask for the latest epoch with every fetch.
+        // Search backwards, because followers ask for the latest epoch with every fetch.
         var endOffset = logEndOffset;
         for (var index = Starts.Length - 1; index >= 0; index--)
         {

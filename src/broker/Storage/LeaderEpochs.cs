@@ -61,7 +61,7 @@ public sealed class LeaderEpochs
     internal bool Assign(int epoch, long startOffset, bool write = true)
     {
         var isNew = UpdateHistory(History.Begin(epoch, startOffset), write: false);
-        // In place, because a start or a failover begins an epoch in thousands of logs.
+        // Overwrite in place, which is cheaper: a startup or a failover begins an epoch in thousands of logs.
         if (isNew && write)
         {
             Write(sync: false, inPlace: true);
@@ -158,7 +158,7 @@ public sealed class LeaderEpochs
         }
     }
 
-    /// <summary>Leaves a change to the next write or flush of the list, or to <see cref="WriteDeferred"/>.</summary>
+    /// <summary>Postpones writing the file until the next write, flush or <see cref="WriteDeferred"/>.</summary>
     internal void DeferWrite()
     {
         _isWriteDeferred = true;

@@ -4,7 +4,7 @@ namespace Milena.Storage;
 public sealed partial class Log
 {
     /// <summary>
-    /// A shortage has stopped a change halfway. The disk works and the files are as after a kill of the process, so
+    /// Whether a resource shortage stopped a change halfway. The disk works and the files look as after a crash, so
     /// <see cref="LogDirectory.ReopenLog"/> can replace this log.
     /// </summary>
     public bool IsInterrupted => _folder.IsInterrupted;
@@ -12,7 +12,7 @@ public sealed partial class Log
     public bool HasDiskFailed => _folder.HasDiskFailed;
 
     /// <summary>Opens a partition's folder, creates it when it is missing, and repairs what a crash left.</summary>
-    /// <param name="folder">With a name that <see cref="LogFiles.TryParseFolder"/> reads.</param>
+    /// <param name="folder">The folder's path. Its name must be valid for <see cref="LogFiles.TryParseFolder"/>.</param>
     /// <exception cref="LogIOException">A shortage, or a disk error that was reported to the error sink.</exception>
     public static Log Open(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery) =>
         Open(folder, settings, environment, recovery, replaced: null);
@@ -65,7 +65,7 @@ public sealed partial class Log
     /// Closes this interrupted log, and recovers its folder. After a shortage, it may be called again.
     /// </summary>
     /// <returns>
-    /// A durable log with the same records, and with offsets that are not below those that this log has afterwards.
+    /// A durable log with the same records. Its offsets are at least those that this instance reports after the call.
     /// </returns>
     internal Log Reopen()
     {

@@ -8,11 +8,11 @@ namespace Milena.Storage;
 /// Only one writer at a time (the replica's actor) may change the log. Concurrently, any thread may use
 /// <see cref="Read"/>, the lookups, offsets and sizes, <see cref="Flush"/> and slices. Bad requests get an
 /// <see cref="ErrorCode"/>. A disk error is reported to the environment's error sink; from then on the log throws
-/// <see cref="LogIOException"/> and must be opened again. A shortage throws it too, and fails only that call unless the
-/// log <see cref="IsInterrupted"/>.
+/// <see cref="LogIOException"/> and must be opened again. A resource shortage also throws that exception, but fails
+/// only the one call unless the log <see cref="IsInterrupted"/>.
 /// <para>
-/// This class is the contract. The classes that its constructor creates do the work; each uses only those that are
-/// created before it.
+/// This class is a facade. The components that its constructor creates do the work; each depends only on those created
+/// before it.
 /// </para>
 /// </remarks>
 public sealed partial class Log : IDisposable
@@ -190,7 +190,7 @@ public sealed partial class Log : IDisposable
             LeaderEpochs.Close();
             Segments.Close();
         }
-        // Outside the lock, for which the index may wait while it reads.
+        // Close the key index outside the lock, because the index may be waiting for that lock during a read.
         Volatile.Read(ref _keys)?.Close();
     }
 
@@ -213,7 +213,7 @@ public sealed partial class Log : IDisposable
     public long? FirstUnstableOffset => _offsets.FirstUnstable;
 
     /// <summary>
-    /// Everything below is committed, as far as this replica knows. Exclusive; never above the log end offset.
+    /// The offset below which all records are committed, as far as this replica knows. Never above the log end offset.
     /// </summary>
     public long HighWatermark => _offsets.HighWatermark;
 
@@ -298,6 +298,7 @@ public sealed partial class Log : IDisposable
         return result;
     }
 
+    /// <summary>Starts collecting small batches that will be appended with one write.</summary>
     public AppendRun BeginRun(int leaderEpoch) => new(_appender, leaderEpoch, CheckInvariants);
 
     /// <summary>
@@ -483,11 +484,11 @@ public sealed partial class Log : IDisposable
 
     // Flushing
 
-    /// <summary>Everything below is durable.</summary>
+    /// <summary>The offset below which records and indexes are durable.</summary>
     public long RecoveryPoint => _flusher.RecoveryPoint;
 
     /// <summary>
-    /// The records below it survive a power cut. Their indexes do only below <see cref="RecoveryPoint"/>.
+    /// The offset below which records are durable. Their indexes are durable only below <see cref="RecoveryPoint"/>.
     /// </summary>
     public long FlushedOffset => _flusher.FlushedOffset;
 
@@ -521,7 +522,7 @@ public sealed partial class Log : IDisposable
     // Truncation and retention
 
     /// <summary>
-    /// Drops every record from <paramref name="offset"/> on, as a follower does that diverged from its leader.
+    /// Drops every record from <paramref name="offset"/> on. Used by a follower that has diverged from its leader.
     /// </summary>
     /// <returns>True when anything was dropped.</returns>
     public bool TruncateTo(long offset)
@@ -537,8 +538,8 @@ public sealed partial class Log : IDisposable
     }
 
     /// <summary>
-    /// Drops all records and continues at <paramref name="offset"/>, as a follower does whose log is outside its
-    /// leader's range.
+    /// Drops all records and continues at <paramref name="offset"/>. Used by a follower whose log is outside its
+    /// leader's offset range.
     /// </summary>
     public void TruncateFullyAndStartAt(long offset)
     {
@@ -652,7 +653,7 @@ public sealed partial class Log : IDisposable
     /// <summary>The ranges that are known to be unreadable, in ascending order. Thread-safe.</summary>
     /// <remarks>
     /// A damaged batch stays in the log as such a range, and the records around it keep their offsets. So a damaged log
-    /// never makes another replica truncate, and never loses more than the damage took. <see cref="CheckSuspects"/>
+    /// never makes another replica truncate, and loses only the damaged records. <see cref="CheckSuspects"/>
     /// finds the ranges; a <see cref="LogRestore"/> repairs them.
     /// </remarks>
     public IEnumerable<DamagedRange> Damage => Segments.Damage;
@@ -668,8 +669,8 @@ public sealed partial class Log : IDisposable
     public bool HasLostFirstSegment => Segments.All is [{ Size: 0, IsDamaged: true }, _, ..];
 
     /// <summary>
-    /// Whether the list of leader epochs was made from the batches when the log was opened, and so confirms none of
-    /// them.
+    /// Whether the leader epochs were rebuilt from the batches when the log was opened. If so, they cannot be used to
+    /// validate the batches' epochs.
     /// </summary>
     public bool HasRebuiltEpochs { get; }
 
@@ -750,16 +751,16 @@ public sealed partial class Log : IDisposable
                 throw new InvalidOperationException(result.Message);
             }
         }
-        // New records get a file of their own, so that putting a copy of the old file back overwrites none of them.
+        // Start a new segment, so that restoring a backup of the old segment file cannot overwrite new records.
         Roll();
     }
 
     /// <summary>
-    /// What holds after each change by the log's writer. A failed log may have stopped in the middle of a change.
+    /// Checks the invariants that hold after each change. A failed log is skipped, because it may have stopped halfway.
     /// </summary>
     /// <remarks>
-    /// The owner decides whether the log start offset may pass the high watermark: the metadata log does not set the
-    /// latter.
+    /// The log start offset is not compared with the high watermark, because the metadata log never sets a high
+    /// watermark. The log's owner checks that if needed.
     /// </remarks>
     private void CheckInvariants()
     {

@@ -13,7 +13,7 @@ internal sealed class LogAppender(
     LogProducers producers,
     LogReader reader)
 {
-    /// <summary>A block or two for each index and each small file that a roll writes.</summary>
+    /// <summary>The disk space for a roll: one or two blocks for each index and each small file that it writes.</summary>
     private const int RollBytes = 32 << 10;
 
     private long _rollJitterMs = ChooseRollJitterMs(folder);
@@ -74,8 +74,8 @@ internal sealed class LogAppender(
     /// <param name="pendingRecords">Records that go before this batch, and are not written yet.</param>
     public RecordBatchHeader Stamp(Span<byte> batch, in RecordBatchHeader header, int leaderEpoch, long pendingRecords)
     {
-        // A log can have a later epoch than its leader by damage, or if its folder was copied. A batch with a
-        // descending epoch could not be read.
+        // The log's epoch can exceed the leader's after corruption, or if the folder was copied. Use the higher one,
+        // because readers reject a batch whose epoch is below that of its predecessor.
         var epoch = Math.Max(leaderEpoch, epochs.Latest ?? leaderEpoch);
         var stamped = header with { BaseOffset = offsets.End + pendingRecords, LeaderEpoch = epoch };
         RecordBatchHeader.SetBaseOffset(batch, stamped.BaseOffset);
@@ -110,7 +110,8 @@ internal sealed class LogAppender(
         var hasAppendTime = header.TimestampType == TimestampType.LogAppendTime;
         var appendTime = hasAppendTime ? header.MaxTimestamp : RecordBatchHeader.None;
         return new AppendResult(
-            ErrorCode.None, header.BaseOffset, header.LastOffset, offsets.Start, appendTime, IsDuplicate: false, null);
+            ErrorCode.None, header.BaseOffset, header.LastOffset, offsets.Start, appendTime, IsDuplicate: false,
+            Message: null);
     }
 
     /// <inheritdoc cref="Log.AppendAsFollower"/>
@@ -209,7 +210,7 @@ internal sealed class LogAppender(
         }
         return new(
             ErrorCode.None, original.FirstOffset, original.LastOffset, offsets.Start, original.Timestamp,
-            IsDuplicate: true, null);
+            IsDuplicate: true, Message: null);
     }
 
     // A running producer cannot be made to take a new id. If it got its id here before mirroring began, a producer of
@@ -357,7 +358,10 @@ internal sealed class LogAppender(
         segments.Publish(header.NextOffset, start + run.Length);
     }
 
-    /// <summary>No state in memory refers to the batches yet, so the log stays usable after a shortage.</summary>
+    /// <summary>
+    /// Writes batches to the segment file. No in-memory state refers to them yet, so the log stays usable if a resource
+    /// shortage fails the write.
+    /// </summary>
     private void WriteRecords(Segment active, ReadOnlySpan<byte> batches)
     {
         try

@@ -33,8 +33,8 @@ public sealed partial class LogDirectory : IDisposable
     private const int ClosingThreads = 16;
 
     /// <summary>
-    /// Fewer logs are synced one by one after a crash, because a sync of the volume also waits for other programs'
-    /// files.
+    /// After a crash, the whole volume is synced at once if there are at least this many logs. Fewer logs are synced
+    /// individually, because a volume sync also waits for other programs' files.
     /// </summary>
     internal const int MinLogsForVolumeSync = 200;
 
@@ -92,8 +92,8 @@ public sealed partial class LogDirectory : IDisposable
     public bool HasPostponedRemovals => _folders.HasPostponedRemovals;
 
     /// <summary>
-    /// The partitions that had a checkpoint and no folder when the logs were loaded. After a crash, some were just
-    /// deleted.
+    /// The partitions that had a checkpoint entry but no folder when the logs were loaded, with their checkpointed end
+    /// offsets. After a crash, this may include partitions that had just been deleted.
     /// </summary>
     public IReadOnlyDictionary<TopicPartition, long> MissingLogs { get; private set; } =
         ImmutableDictionary<TopicPartition, long>.Empty;
@@ -163,17 +163,18 @@ public sealed partial class LogDirectory : IDisposable
     });
 
     /// <summary>
-    /// Whether this directory was empty at a start that lacked the other one. It may be the mount point of that disk.
+    /// Whether this directory was empty at a startup at which the given directory was missing. This directory may then
+    /// be the mount point of the missing directory's unmounted disk.
     /// </summary>
     public bool MayStandInFor(Guid directoryId) => _environment.Disk.FileExists(GetStandInMarkerPath(directoryId));
 
     /// <summary>
-    /// Makes <see cref="MayStandInFor"/> true at later starts too, when this directory has logs of its own.
+    /// Writes a marker file, so that <see cref="MayStandInFor"/> stays true after this directory has received logs.
     /// </summary>
     public void MarkAsStandInFor(Guid directoryId) =>
         GuardDiskAccess(() => _environment.Disk.Replace(GetStandInMarkerPath(directoryId), [], sync: true));
 
-    /// <summary>Tries to write a file. A quota or a lack of inodes fills a disk that shows free bytes.</summary>
+    /// <summary>Tests by writing a file, because a disk with free bytes may still be out of quota or inodes.</summary>
     public bool IsTooFullForFile()
     {
         try
@@ -316,8 +317,8 @@ public sealed partial class LogDirectory : IDisposable
 
     /// <summary>The quick first half of <see cref="DeleteLog"/>: closes the log and renames its folder.</summary>
     /// <returns>
-    /// The folder to delete, which the next start does at the latest; null if there is no such log, or both are
-    /// postponed.
+    /// The renamed folder, which the caller or else the next startup deletes. Null if there is no such log, or if the
+    /// rename and the deletion are postponed.
     /// </returns>
     public string? MarkDeleted(TopicPartition topicPartition) =>
         CloseLogAndMarkFolder(topicPartition, _folders.MarkDeleted);
@@ -451,7 +452,7 @@ public sealed partial class LogDirectory : IDisposable
         }
         finally
         {
-            // Also after an error: the open logs count as durable, and the next checkpoint says so.
+            // Sync even after an error, because the next checkpoint records the opened logs as durable.
             volume?.Sync();
         }
         _topicIds.RestoreIds();

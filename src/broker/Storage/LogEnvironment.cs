@@ -5,7 +5,7 @@ using Milena.Platform;
 
 namespace Milena.Storage;
 
-/// <summary>Receives every disk error that is no shortage, and takes the log directory offline.</summary>
+/// <summary>Receives disk errors, except temporary resource shortages, and takes the log directory offline.</summary>
 public interface IDiskErrorSink
 {
     /// <summary>
@@ -94,8 +94,8 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
 }
 
 /// <summary>
-/// A shortage, or a disk error that was already reported to the error sink. <see cref="Log.Failure"/> tells whether a
-/// log goes on.
+/// A temporary resource shortage, or a disk error that was already reported to the error sink.
+/// <see cref="Log.Failure"/> shows whether the log is still usable.
 /// </summary>
 public sealed class LogIOException(string message, Exception inner) : IOException(message, inner)
 {

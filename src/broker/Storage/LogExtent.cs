@@ -30,7 +30,7 @@ public sealed record LogExtent
     /// <summary>The offset at <see cref="EndPosition"/>, if a batch's header has confirmed it.</summary>
     private long? EndOffset { get; init; }
 
-    /// <summary>The caller holds the segment.</summary>
+    /// <summary>Measures the batches between two offsets. The caller must have acquired the segment.</summary>
     /// <returns>Null if no batch is found at the offset.</returns>
     internal static LogExtent? Measure(in SegmentBounds bounds, long offset, long endOffset, LogExtent? previous)
     {

@@ -76,7 +76,7 @@ public static class LogFiles
         FutureFolder(topicPartition, Guid.Empty).Length <= MaxFolderName;
 
     /// <summary>
-    /// Another name for a folder whose own name the file system cannot give it, such as <c>1+ORDERS-0</c>.
+    /// An alternative folder name, such as <c>1+ORDERS-0</c>, for when the file system cannot use the plain name.
     /// </summary>
     internal static string NumberedFolder(string name, int number) => $"{number}{NumberSeparator}{name}";
 

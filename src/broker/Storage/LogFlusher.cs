@@ -9,8 +9,8 @@ internal sealed class LogFlusher(
     LogCompleteness completeness,
     long recoveryPoint)
 {
-    // Flushes take turns. The system reports a write error to only one of two concurrent syncs, and the other would
-    // count the records as durable.
+    // Serializes flushes. The system reports a write error to only one of two concurrent syncs, and the other would
+    // wrongly count the records as durable.
     private readonly Lock _flushLock = new();
     private readonly Lock _recoveryPointLock = new();
     private long _recoveryPoint = recoveryPoint;
@@ -96,7 +96,8 @@ internal sealed class LogFlusher(
     }
 
     /// <summary>
-    /// Syncs the log's end and the folder although no record is new: they may hold a truncation of an earlier log.
+    /// Syncs the active segment and the folder even without new records, because they may contain an unsynced
+    /// truncation by the instance that had the log open before.
     /// </summary>
     public void FlushInheritedChanges()
     {

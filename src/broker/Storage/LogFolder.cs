@@ -4,8 +4,8 @@ using Milena.Platform;
 namespace Milena.Storage;
 
 /// <summary>
-/// A log's folder and settings, and whether the log may still use it: until a disk error, an interruption or its
-/// closing.
+/// Holds a log's folder and settings, and tracks whether the log is usable. A log becomes unusable when its disk fails,
+/// when a resource shortage interrupts a change halfway, or when it is closed.
 /// </summary>
 internal sealed class LogFolder(
     string fullPath, TopicPartition topicPartition, LogSettings settings, LogEnvironment environment)
@@ -101,8 +101,8 @@ internal sealed class LogFolder(
     }
 
     /// <summary>
-    /// Call it before a change of several steps, so that a lasting shortage rejects the change and does not interrupt
-    /// the log.
+    /// Tests that a file can be written. Call this before a multi-step change, so that an ongoing resource shortage
+    /// rejects the change up front instead of interrupting it halfway.
     /// </summary>
     public void CheckResources(int bytes = 1)
     {

@@ -22,8 +22,7 @@ internal sealed record LoadedLog(
     public bool HasRebuiltEpochs { get; init; }
 
     /// <summary>
-    /// Recovery has rebuilt a transaction index with other entries than the <see cref="LogSummary"/> has a checksum
-    /// for.
+    /// Whether recovery rebuilt a transaction index that no longer matches its checksum in the <see cref="LogSummary"/>.
     /// </summary>
     public bool HasStaleSummary { get; init; }
 
@@ -59,8 +58,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private RecoveryReport _report = new();
 
     /// <summary>
-    /// A bad batch below this offset is damage, and no torn write. Without a recovery point, committed records count as
-    /// durable.
+    /// A bad batch below this offset is damage rather than a torn write. If the recovery point is lost, committed
+    /// records count as durable.
     /// </summary>
     private long DurableOffset => recovery switch
     {
@@ -165,7 +164,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     {
         var epochCheck = new LeaderEpochCheck(_epochs, _segments, logStartOffset, logEndOffset);
 
-        // After a crash, the list and the summary may agree and both be out of date.
+        // After a crash, the epoch list may match the summary's checksum although both are out of date.
         var trustsEpochs = areEpochsIntact && recovery.CleanShutdown && !hasRestoredFiles;
         var contradictsBatches = !_epochsDamaged && !trustsEpochs && !epochCheck.MatchesBatches();
         if (_epochsDamaged || contradictsBatches)
@@ -233,7 +232,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
         else if (epochsWithRecords.Length < _storedEpochs.Length)
         {
-            // The list of an idle leader ends with an epoch without records. Another crash would only drop it again.
+            // Only a last epoch without records was dropped, as is usual for an idle leader. The write can wait, because
+            // after another crash recovery would simply drop that epoch again.
             _epochs.DeferWrite();
         }
     }
@@ -249,8 +249,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
 
         var segments = _rebuiltSegments.Where(_segments.Contains).ToList();
-        // Until the caller's sync, a crash makes the next start check the active segment again. It would trust the
-        // files of a sealed one.
+        // Only the active segment's sync may be left to the caller: after a crash the next startup checks that segment
+        // again, but would trust the files of a sealed segment.
         if (DefersSync && segments is [var onlySegment] && onlySegment == _segments[^1])
         {
             onlySegment.WriteRebuiltIndexes();
@@ -320,8 +320,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <summary>
-    /// Finds the files that an operator has put back from a copy: they are longer than at the shutdown, or new. The
-    /// indexes and the list of epochs describe the log without their records.
+    /// Marks the segments that an operator has restored from a backup, which are new or longer than at the shutdown.
+    /// The indexes and the epoch list do not cover the restored records.
     /// </summary>
     private bool MarkRestoredSegmentsForRewrite()
     {
@@ -503,8 +503,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <returns>
-    /// False if all segments from here on must be replayed: aborted transactions follow from the batches of all
-    /// producers.
+    /// False if all segments from this one on must be replayed, because rebuilding a transaction index needs the state
+    /// of all producers.
     /// </returns>
     private bool TryOpenTransactionIndex(Segment segment, bool isLast)
     {
@@ -522,7 +522,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             return false;
         }
 
-        // A repair reads only this segment, and the start does not wait for it.
+        // Leave the index to a background repair, which reads only this segment and does not delay the startup.
         MarkTransactionIndexDamaged(segment);
         StorageEvents.Unreadable(environment.Logger, segment.Transactions.File.Path);
         return true;
@@ -547,7 +547,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         && FindSummary(segment) is { } summary
         && summary.TransactionsChecksum != segment.Transactions.Checksum;
 
-    /// <summary>A wrong timestamp would make retention delete the segment early, and then on all replicas.</summary>
+    /// <summary>
+    /// Checks a segment's indexes against the summary. A wrong largest timestamp would make retention delete the segment
+    /// too early, and the deletion would spread to all replicas.
+    /// </summary>
     private bool MatchesSummary(Segment segment)
     {
         if (FindSummary(segment) is not { } summary)
@@ -581,8 +584,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private void StartReplayAt(Segment segment, Segment? previous)
     {
         _epochsChanged |= _epochs.TruncateFromEnd(segment.BaseOffset, write: false);
-        // Neither the list nor a batch's epoch has a checksum. The lower of the two cannot make intact batches look
-        // like leftovers.
+        // Either the epoch list or the batch's epoch may be corrupt, as neither has a checksum. Use the lower value,
+        // because an epoch that is too high would make intact batches look like leftovers of a truncation.
         if (_epochs.Latest is { } listedEpoch
             && previous is not null
             && previous.TryLocate(segment.BaseOffset - 1, previous.Size, out _, out var lastBatch))
@@ -596,9 +599,9 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <summary>
-    /// The replay has missed batches, perhaps markers, and would now join transactions that had ended to later ones.
-    /// The snapshot from before the damage has the right state. Without one, the later transaction indexes are not
-    /// served until a repair has written them again.
+    /// Continues the replay after a damaged segment. The replay may have missed markers there, and would merge finished
+    /// transactions with later ones. A producer snapshot written before the damage occurred has the correct state.
+    /// Without one, the later transaction indexes are not served until a repair has rewritten them.
     /// </summary>
     private void ResumeReplayAt(Segment segment, Segment previous)
     {
@@ -737,9 +740,9 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// Builds both indexes from the batches; with <paramref name="replay"/> the transaction index and the producers
     /// too.
     /// </summary>
-    /// <param name="limit">The next segment's base offset; <c>long.MaxValue</c> for the last segment.</param>
+    /// <param name="nextBaseOffset">The next segment's base offset; <c>long.MaxValue</c> for the last segment.</param>
     /// <returns>False when the log ends in this segment, which was cut.</returns>
-    private bool RebuildSegment(Segment segment, bool replay, long limit, out long endOffset)
+    private bool RebuildSegment(Segment segment, bool replay, long nextBaseOffset, out long endOffset)
     {
         if (replay)
         {
@@ -758,10 +761,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
 
         // Writes reach the disk in any order, so a segment's tail may be missing although the next segment exists.
-        var isLast = limit == long.MaxValue;
+        var isLast = nextBaseOffset == long.MaxValue;
         var checksForGaps = replay || recovery.IsReplica;
-        var mayEndEarly = isLast || MayBeCompactedByKafka(limit) || !checksForGaps;
-        using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, limit, mayEndEarly), epochs: null)
+        var mayEndEarly = isLast || MayBeCompactedByKafka(nextBaseOffset) || !checksForGaps;
+        using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, nextBaseOffset, mayEndEarly), epochs: null)
         {
             FollowingEpoch = isLast ? null : FindEpochOfNextSegment(segment),
         };
@@ -834,8 +837,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <returns>
-    /// Null if the stored list confirms that the segment has a later epoch: the next one is then left over from a
-    /// truncation.
+    /// The leader epoch of the next segment's first batch. Null if it is unknown, or if the stored epoch list shows that
+    /// the next segment is left over from a truncation.
     /// </returns>
     private int? FindEpochOfNextSegment(Segment segment)
     {
@@ -857,7 +860,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return isLeftOverFromTruncation ? null : header.LeaderEpoch;
     }
 
-    /// <summary>No later batch can show that the offset or the epoch of the log's last batch is wrong.</summary>
+    /// <summary>Checks the offset and epoch of the log's last batch, which has no successor to check against.</summary>
     private string? FindFaultOfLastBatch(in RecordBatchHeader header, long expectedOffset)
     {
         if (!recovery.IsReplica || header.NextOffset == recovery.KnownEndOffset)
@@ -865,6 +868,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             return null;
         }
 
+        // A flush of only the records leaves the recovery point one below the log end offset.
         var isAtRecoveryPoint = header.NextOffset - recovery.RecoveryPoint is 0 or 1;
         if (header.BaseOffset > expectedOffset
             && !isAtRecoveryPoint

@@ -15,8 +15,8 @@ internal sealed class LogOffsets(long start, long highWatermark, long end)
     public long Start { get => Volatile.Read(ref _start); set => Volatile.Write(ref _start, value); }
     public long HighWatermark
     {
-        get => Volatile.Read(ref _highWatermark); set =>
-        Volatile.Write(ref _highWatermark, value);
+        get => Volatile.Read(ref _highWatermark);
+        set => Volatile.Write(ref _highWatermark, value);
     }
     public long End { get => Volatile.Read(ref _end); set => Volatile.Write(ref _end, value); }
 

@@ -18,7 +18,7 @@ internal sealed class LogReader(
     private const int MaxRetainedBufferBytes = 1 << 16;
 
     /// <summary>
-    /// The read-ahead of a read that ends after a number of records, mostly far below its limit of bytes.
+    /// The read-ahead for reads with a record limit. Such reads usually end far below their byte limit.
     /// </summary>
     private const int RecordLimitedBufferBytes = 1 << 15;
 
@@ -330,7 +330,7 @@ internal sealed class LogReader(
             Start = new(reader.Header.BaseOffset, segment.BaseOffset, start),
             FirstBatchBytes = reader.Header.SizeInBytes,
         };
-        // A consumer that gets only a piece of a partition's first batch takes the batch for unreadable, and fails.
+        // Never return part of the first batch: a consumer would treat that batch as unreadable, and fail.
         if (!range.AtLeastOneBatch && info.FirstBatchBytes > range.MaxBytes)
         {
             return null;

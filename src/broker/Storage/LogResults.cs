@@ -40,9 +40,9 @@ public readonly record struct TimestampOffset(long TimestampMs, long Offset, int
 /// clean-shutdown marker.
 /// </summary>
 /// <param name="CleanShutdown">The last process closed every log: nothing has to be checked.</param>
-/// <param name="RecoveryPoint">Everything below was made durable.</param>
-/// <param name="LogStartOffset">What DeleteRecords and retention had reached; 0 when nothing is known.</param>
-/// <param name="CleanedOffset">What compaction had reached; 0 when nothing is known.</param>
+/// <param name="RecoveryPoint">The offset below which the log was durable.</param>
+/// <param name="LogStartOffset">The checkpointed log start offset; 0 if unknown.</param>
+/// <param name="CleanedOffset">The offset below which the log was compacted; 0 if unknown.</param>
 /// <param name="CheckpointIsLost">
 /// The file of the recovery points is missing or damaged: any part of the log may have been durable.
 /// </param>

@@ -115,7 +115,7 @@ internal sealed class LogRetention(
             segments.All = segments.All[removedSegments.Length..];
         }
 
-        // Truncate the epochs before the files go: to recovery, an epoch before the first segment means a lost file.
+        // Truncate the epochs before deleting files: recovery treats an epoch before the first segment as a lost file.
         epochs.TruncateFromStart(offset);
         foreach (var segment in removedSegments)
         {

@@ -14,7 +14,7 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
 {
     private readonly List<(Segment Segment, long DueMs)> _markedForDeletion = [];
 
-    /// <summary>Segments without holders whose files a shortage has kept from being deleted.</summary>
+    /// <summary>Released segments whose files could not be deleted because of a resource shortage.</summary>
     private ImmutableStack<Segment> _postponedDeletions = [];
     private volatile Segment[] _segments = loaded;
     private int _truncations;
@@ -35,8 +35,7 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         _segments.SelectMany(segment => segment.Damage).Where(range => range.To > offsets.Start);
 
     /// <summary>
-    /// The number of truncations since the log was opened. What was read under an earlier number may have been
-    /// replaced.
+    /// The number of truncations since the log was opened. If it changes, data read before may have been replaced.
     /// </summary>
     public int Truncations => Volatile.Read(ref _truncations);
 

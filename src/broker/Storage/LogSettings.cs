@@ -18,7 +18,7 @@ public sealed record LogSettings
 {
     public const long Unlimited = -1;
 
-    /// <summary>As a local retention: use the value of the total retention.</summary>
+    /// <summary>A value for the local retention settings that means: use the total retention's value.</summary>
     public const long AsRetention = -2;
 
     public int SegmentBytes { get; init; } = 1 << 30;
@@ -74,7 +74,7 @@ public sealed record LogSettings
     public long MessageTimestampAfterMaxMs { get; init; } = 3_600_000;
     public int MaxMessageBytes { get; init; } = 1_048_588;
 
-    /// <summary>Null is <c>producer</c>: the sender's codec is kept.</summary>
+    /// <summary>Null stands for the value <c>producer</c>, which keeps the producer's codec.</summary>
     public CompressionCodec? CompressionType { get; init; }
 
     /// <summary>Null is the codec's default.</summary>
@@ -93,8 +93,9 @@ public sealed record LogSettings
     public long ProducerIdExpirationMs { get; init; } = 86_400_000;
 
     /// <summary>
-    /// Batches with an earlier leader epoch came from another cluster, whose producer ids mean nothing here: the log
-    /// remembers their producers only while a transaction is open. 0 for a partition that was never mirrored.
+    /// The first leader epoch written by this cluster's own producers; 0 for a partition that was never mirrored.
+    /// Earlier batches came from another cluster, whose producer ids are unrelated to local ones. The log tracks those
+    /// producers only while they have an open transaction.
     /// </summary>
     public int OwnFromEpoch { get; init; }
 

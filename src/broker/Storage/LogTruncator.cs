@@ -1,7 +1,7 @@
 namespace Milena.Storage;
 
 /// <summary>
-/// Removes the newest records of a log, and takes epochs, producer state and all offsets back with them.
+/// Removes the newest records of a log, and rolls back its leader epochs, producer state and offsets to match.
 /// </summary>
 internal sealed class LogTruncator(
     LogFolder folder,
@@ -73,7 +73,8 @@ internal sealed class LogTruncator(
         }
         catch
         {
-            // The log is opened again from these offsets, and must not take the removed records for lost ones.
+            // Lower the offsets from which the log is reopened, so that recovery does not report the removed records
+            // as lost.
             IsUnfinished = true;
             flusher.OnTruncated(untouchedBelow);
             offsets.HighWatermark = Math.Min(offsets.HighWatermark, untouchedBelow);

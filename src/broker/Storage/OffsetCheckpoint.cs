@@ -52,7 +52,7 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
     /// <summary>Replaces the file and syncs it. Blocks on the disk, so do not call it on an actor's thread.</summary>
     public void Write(IEnumerable<KeyValuePair<TopicPartition, long>> offsets)
     {
-        // No string per line: with many partitions they would outlive a garbage collection.
+        // Avoid a string per line: with many partitions, those strings would survive a garbage collection.
         var text = new StringBuilder();
         var count = 0;
         foreach (var (partition, offset) in offsets)

@@ -16,7 +16,7 @@ internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
 
     public void OnRead()
     {
-        // Readers on many threads would contend for a field that each of them writes.
+        // Check before writing, so that readers on many threads do not contend for the field's cache line.
         if (!_readSinceEviction)
         {
             _readSinceEviction = true;

@@ -6,9 +6,9 @@ namespace Milena.Storage;
 
 /// <summary>Names the folders of a log directory's partitions, and removes them. Thread-safe.</summary>
 /// <remarks>
-/// A folder has Kafka's name if the file system can give it. Otherwise it gets a <see cref="LogFiles.NumberedFolder"/>:
-/// where case is ignored and another topic has the name, or where the name is that of a device. A removal that meets a
-/// shortage is finished later.
+/// A folder normally has Kafka's name. It gets a <see cref="LogFiles.NumberedFolder"/> name if the file system ignores
+/// case and another topic already has the name, or if the name is reserved for a device. A removal that fails because
+/// of a resource shortage is finished later.
 /// </remarks>
 internal sealed class PartitionFolders(LogEnvironment environment, string directory)
 {
@@ -23,7 +23,7 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
     public bool HasPostponedRemovals => !_postponedRemovals.IsEmpty;
 
     /// <summary>
-    /// The path for a partition's log. No other partition has it, and no removed log. One caller at a time.
+    /// Chooses a path for a partition's log that no other partition or removed log uses. Must not be called concurrently.
     /// </summary>
     public string ChoosePath(TopicPartition partition)
     {

@@ -4,8 +4,8 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>
-/// The file <c>partition.metadata</c>, which binds a folder to its topic's id, so that a recreated topic never meets
-/// old records.
+/// The file <c>partition.metadata</c>, which binds a folder to its topic's id, so that a recreated topic never inherits
+/// the old topic's records.
 /// </summary>
 public static class PartitionMetadata
 {

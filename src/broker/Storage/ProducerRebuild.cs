@@ -10,7 +10,7 @@ namespace Milena.Storage;
 internal sealed class ProducerRebuild(
     LogEnvironment environment, string folder, IReadOnlyList<Segment> segments, ProducerStates producers)
 {
-    /// <summary>False if the caller knows that the folder has none, which saves listing it.</summary>
+    /// <summary>False if the caller knows that the folder has no snapshots, which saves listing its files.</summary>
     public bool MayHaveSnapshots { get; init; } = true;
 
     /// <param name="force">

@@ -73,7 +73,11 @@ internal static class ProducerSnapshot
     private static void WriteEntry(Span<byte> entry, ProducerState producer)
     {
         var lastBatch = producer.LastBatch
-            ?? new ProducerBatch(RecordBatchHeader.None, RecordBatchHeader.None, 0, RecordBatchHeader.None);
+            ?? new ProducerBatch(
+                LastSequence: RecordBatchHeader.None,
+                LastOffset: RecordBatchHeader.None,
+                OffsetDelta: 0,
+                Timestamp: RecordBatchHeader.None);
         BinaryPrimitives.WriteInt64BigEndian(entry, producer.ProducerId);
         BinaryPrimitives.WriteInt16BigEndian(entry[8..], producer.Epoch);
         BinaryPrimitives.WriteInt32BigEndian(entry[10..], lastBatch.LastSequence);

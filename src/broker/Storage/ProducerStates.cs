@@ -37,8 +37,9 @@ internal readonly record struct CompletedTransaction(long ProducerId, long First
 internal sealed class ProducerStates
 {
     /// <summary>
-    /// Expiration goes by the records' timestamps, which may be old, as in a replay. Such a producer must still be
-    /// fenced and deduplicated while it writes. Kafka keeps it until its next check, at most this long.
+    /// How long a producer is kept after its last append, whatever its timestamps. Expiration uses record timestamps,
+    /// which may be old, as in a replay, but an active producer must still be fenced and deduplicated. Kafka keeps such
+    /// a producer until its next expiration check, which is at most this far away.
     /// </summary>
     private static readonly TimeSpan MinIdleToExpire = TimeSpan.FromMinutes(10);
 

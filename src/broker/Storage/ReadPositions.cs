@@ -4,8 +4,8 @@ namespace Milena.Storage;
 /// Where recent reads of a segment have ended. Most reads continue there, and then need no index lookup. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A truncation replaces the whole table. A read takes the table first, so that it never adds a removed position to the
-/// new one.
+/// A truncation replaces the segment's instance. A read gets the instance before it starts, so that it never adds a
+/// truncated position to the new instance.
 /// </remarks>
 internal sealed class ReadPositions(long baseOffset)
 {

@@ -104,6 +104,7 @@ internal sealed class Segment
 
     public string GetFilePath(string suffix) => LogFiles.Path(Folder, BaseOffset, suffix);
 
+    /// <summary>Whether the offset fits the indexes, which store it as an int32 relative to the base offset.</summary>
     public bool CanHold(long offset) => offset - BaseOffset is >= 0 and <= int.MaxValue;
 
     /// <summary>Writes whole batches at the end. Readers do not see them before <see cref="Publish"/>.</summary>
@@ -164,7 +165,7 @@ internal sealed class Segment
     /// Finds a batch at or before an offset from which it is safe to scan: the index and the batch's own header agree
     /// on it.
     /// </summary>
-    /// <returns>False if an index entry disagrees with its batch. The result is right then too.</returns>
+    /// <returns>False if an index entry disagrees with its batch. The out values are valid in either case.</returns>
     [SkipLocalsInit]
     public bool TryFindStart(long offset, int end, out int position, out long baseOffset)
     {

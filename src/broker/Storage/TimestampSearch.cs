@@ -79,8 +79,8 @@ internal sealed class TimestampSearch(
     });
 
     /// <returns>
-    /// The offset of a damaged batch if the search meets one: the record may be there, and the client's fetch then gets
-    /// the error.
+    /// The first matching record. If the search hits a damaged batch, it returns that batch's offset, because the
+    /// record may be in it. The client's fetch then gets the error.
     /// </returns>
     private TimestampOffset FindInVerifiedBatches(Segment segment, long fromOffset, long timestampMs)
     {

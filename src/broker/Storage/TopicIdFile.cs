@@ -20,7 +20,7 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
 {
     public const string Name = "topic-ids";
 
-    /// <summary>With so many more lines than the directory has logs, the lines of deleted topics are removed.</summary>
+    /// <summary>The file is rewritten without deleted topics once it has this many more lines than there are logs.</summary>
     internal const int MaxExtraLines = 256;
 
     private readonly string _path = Path.Combine(directory, Name);
@@ -35,7 +35,7 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     /// </summary>
     private bool _mayAppend;
 
-    /// <summary>Reads the file, and writes the id of each loaded log that was in use and has lost its own.</summary>
+    /// <summary>Reads the file, and restores the topic id of each used log that has lost its id file.</summary>
     public void RestoreIds()
     {
         lock (_writeLock)
@@ -60,7 +60,7 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
             }
             foreach (var (partition, log) in logs)
             {
-                // An unused log may be newer than the line of its name.
+                // Skip unused logs: they may belong to a newer topic than the one recorded for that name.
                 var wasUsed = log.LogEndOffset > 0 || log.LeaderEpochs.Latest is not null;
                 if (log.TopicId is null && wasUsed && _ids.TryGetValue(partition.Topic, out var id))
                 {
@@ -72,8 +72,8 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     }
 
     /// <summary>
-    /// Completes a <see cref="Record"/> that the last process may have begun: its log has an id, which may be durable
-    /// nowhere.
+    /// Completes a <see cref="Record"/> call that a crash may have interrupted. The log's topic id may then be durable
+    /// neither in this file nor in its <c>partition.metadata</c>.
     /// </summary>
     public void SyncInterrupted()
     {
@@ -192,7 +192,7 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     {
         var topicsOnDisk = FolderScan.Take(disk, directory).Partitions.Keys.Select(partition => partition.Topic)
             .ToList();
-        // A folder that was just renamed for deletion must not return once its line is gone.
+        // Sync first, so that a crash cannot bring back a folder renamed for deletion after its line is removed.
         disk.SyncFolder(directory);
         foreach (var topic in _ids.Keys.Except(topicsOnDisk).ToList())
         {
@@ -205,7 +205,8 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     }
 
     /// <summary>
-    /// Folders of the earlier topic may still wait for their deletion, and can no longer rely on this file.
+    /// Makes the ids of a topic name's existing folders durable before the name's line is replaced. Folders of the
+    /// earlier topic may still await deletion, and this file will no longer supply their id.
     /// </summary>
     private void SyncPartitionMetadata(string topic)
     {

@@ -36,7 +36,7 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
     private readonly IndexFile _entries =
         new(disk, path, EntryBytes, keyBytes: sizeof(long), keyAt: LastOffsetAt, mayBeMissing: true);
 
-    // An element is written before its entry is counted.
+    // Each checksum is stored before the entry count is raised, so readers find a checksum for every entry.
     private volatile uint[] _checksums = [];
     private volatile bool _isDamaged;
 
@@ -55,8 +55,7 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
     }
 
     /// <summary>
-    /// A checksum of all entries. For a damaged index it matches no file, so that the damage is known after the next
-    /// start too.
+    /// A checksum of all entries. It is inverted for a damaged index, so that the next startup detects the damage too.
     /// </summary>
     public uint Checksum
     {

@@ -25,7 +25,7 @@ internal sealed class BusyPolling(Epoll epoll)
             return epoll.Wait(blocks: true);
         }
 
-        // An event that is there already says nothing about whether polling pays.
+        // Leave the backoff unchanged if an event is already waiting, because that does not show whether polling helps.
         var count = epoll.Wait(blocks: false);
         if (count > 0)
         {

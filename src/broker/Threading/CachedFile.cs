@@ -12,7 +12,7 @@ public static unsafe partial class CachedFile
     /// <summary>The flag RWF_NOWAIT of preadv2.</summary>
     private const int NoWait = 8;
 
-    private const int WouldBlock = 11;
+    private const int WouldBlock = 11; // EAGAIN
 
     /// <summary>The kernel reads ahead in blocks of this size, and evicts in larger ones.</summary>
     private const int ReadAheadBlockBytes = 128 * 1024;

@@ -9,16 +9,16 @@ namespace Milena.Threading;
 /// </summary>
 internal sealed partial class Epoll
 {
-    public const uint Readable = 0x1;
-    public const uint Writable = 0x4;
+    public const uint Readable = 0x1; // EPOLLIN
+    public const uint Writable = 0x4; // EPOLLOUT
 
     /// <summary>EPOLLERR, EPOLLHUP and EPOLLRDHUP.</summary>
     public const uint Ended = 0x8 | 0x10 | 0x2000;
 
-    private const uint EdgeTriggered = 0x8000_0000;
-    private const int CloseOnExec = 0x8_0000;
-    private const int AddOperation = 1;
-    private const int Interrupted = 4;
+    private const uint EdgeTriggered = 0x8000_0000; // EPOLLET
+    private const int CloseOnExec = 0x8_0000; // O_CLOEXEC
+    private const int AddOperation = 1; // EPOLL_CTL_ADD
+    private const int Interrupted = 4; // EINTR
     private const int MaxEvents = 256;
 
     /// <summary>
@@ -28,7 +28,10 @@ internal sealed partial class Epoll
 
     private readonly SafeFileHandle _instance = WrapDescriptor(Create(CloseOnExec));
 
-    /// <summary>An eventfd. It is never read: each write is an edge, and its counter has 64 bits.</summary>
+    /// <summary>
+    /// The eventfd for <see cref="Wake"/>. It need not be read: each write raises a new edge-triggered event, and the
+    /// 64-bit counter will not overflow.
+    /// </summary>
     private readonly SafeFileHandle _wakeCounter = WrapDescriptor(CreateCounter(0, CloseOnExec));
     private readonly byte[] _events = GC.AllocateArray<byte>(MaxEvents * EventBytes, pinned: true);
 

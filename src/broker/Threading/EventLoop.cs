@@ -10,7 +10,7 @@ namespace Milena.Threading;
 /// </summary>
 public sealed class EventLoop : SynchronizationContext
 {
-    /// <summary>Keeps work that queues more work from starving the sockets.</summary>
+    /// <summary>Sockets are polled at least this often, so that a steady stream of work cannot starve them.</summary>
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(1);
 
     private static readonly Lock CreationLock = new();
@@ -28,8 +28,8 @@ public sealed class EventLoop : SynchronizationContext
     private bool _isPolling;
 
     /// <summary>
-    /// Odd while a work item runs, and until the loop has its first thread. The thread that makes it even owns the
-    /// loop, so another thread can take over while a work item blocks.
+    /// Numbers the loop's turns: odd while a work item runs (and before the loop has a thread), even between items. The
+    /// thread that advances an odd number owns the loop, so another thread can take over while a work item blocks.
     /// </summary>
     private long _turnNumber = 1;
 
@@ -42,7 +42,7 @@ public sealed class EventLoop : SynchronizationContext
 
     internal Turn CurrentTurn => new(this, Volatile.Read(ref _turnNumber));
 
-    /// <summary>Returns the loops of the process in turn, and starts each at its first use.</summary>
+    /// <summary>Returns the process's loops round-robin, and starts each on first use.</summary>
     /// <exception cref="System.Net.Sockets.SocketException">No file descriptor is left.</exception>
     public static EventLoop Next()
     {
@@ -54,7 +54,7 @@ public sealed class EventLoop : SynchronizationContext
         }
     }
 
-    /// <summary>Call it before this thread blocks. If it runs a loop, another thread takes that over.</summary>
+    /// <summary>Hands the current thread's loop, if any, to another thread. Call this before blocking.</summary>
     public static void HandOff()
     {
         var turn = _turnOfThread;
@@ -87,8 +87,7 @@ public sealed class EventLoop : SynchronizationContext
     /// <exception cref="System.Net.Sockets.SocketException">The system can watch no more sockets.</exception>
     internal SocketWatch Watch(SafeHandle socket)
     {
-        // Events carry an id and not the descriptor, which the next socket may have by the time that an event is
-        // handled.
+        // Identify events by id, because the descriptor may be reused by another socket before an event is handled.
         var id = Interlocked.Increment(ref _lastWatchId);
         var watch = new SocketWatch(() => _watches.TryRemove(id, out _));
         _watches[id] = watch;
@@ -104,7 +103,9 @@ public sealed class EventLoop : SynchronizationContext
         }
     }
 
-    /// <summary>Takes the loop if it is still in that turn, and runs it until another thread takes it.</summary>
+    /// <summary>
+    /// Takes ownership of the loop if the given turn has not ended yet, and runs it until another thread takes over.
+    /// </summary>
     internal void TakeOverAndRun(long turnNumber)
     {
         var emptyContext = ExecutionContext.Capture()!;
@@ -176,7 +177,7 @@ public sealed class EventLoop : SynchronizationContext
     private readonly record struct WorkItem(SendOrPostCallback Callback, object? State, bool HasContext);
 }
 
-/// <summary>The run of one work item, or the time between two.</summary>
+/// <summary>A period of an event loop: running one work item (odd number), or between two items (even number).</summary>
 internal readonly record struct Turn(EventLoop? Loop, long Number)
 {
     public bool IsWork => long.IsOddInteger(Number);

@@ -7,8 +7,8 @@ namespace Milena.Threading;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// One failover wakes tens of thousands of replicas. Heartbeats of the quorum use the same pool, and would time out
-/// behind them. Running items do not count against the limit, so those that block hold up no others.
+/// One failover wakes tens of thousands of replicas. The quorum's heartbeats use the same pool, and would time out if
+/// queued behind them. Running items do not count against the limit, so a blocked item does not delay the others.
 /// </remarks>
 public sealed class FairWorkQueue(Action<IThreadPoolWorkItem> queueInPool) : IThreadPoolWorkItem
 {

@@ -13,12 +13,14 @@ internal static class LoopThreads
     private static int _threadCount;
     private static int _idleThreadCount;
 
-    /// <summary>An estimate. Without capacity, only the watchdog adds threads, and slowly.</summary>
+    /// <summary>
+    /// Estimates whether another thread may become blocked. If not, only the watchdog adds threads, and slowly.
+    /// </summary>
     public static bool HasCapacity =>
         Volatile.Read(ref _threadCount) - Volatile.Read(ref _idleThreadCount)
         < Environment.ProcessorCount + MaxBlockedThreads;
 
-    /// <summary>Has another thread take over the loop, unless the turn ends first.</summary>
+    /// <summary>Asks another thread to take over the loop, unless the running work item ends first.</summary>
     public static void Offer(Turn turn)
     {
         lock (OfferedTurns)
@@ -40,7 +42,7 @@ internal static class LoopThreads
             }
             catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
             {
-                // The system has no thread left. The loop keeps its present one, and the watchdog offers it again.
+                // No thread could be created. The loop keeps its current thread, and the watchdog tries again later.
             }
         }
     }

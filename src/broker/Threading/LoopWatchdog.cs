@@ -6,8 +6,8 @@ namespace Milena.Threading;
 internal static class LoopWatchdog
 {
     /// <summary>
-    /// When many threads are blocked, more would probably block too. They are then added as slowly as the thread pool
-    /// adds them.
+    /// How many checks a stalled loop waits for a new thread when many threads are already blocked. New threads would
+    /// probably block too, so they are added as slowly as the .NET thread pool adds them.
     /// </summary>
     private const int ChecksWithoutCapacity = 50;
 
@@ -33,7 +33,7 @@ internal static class LoopWatchdog
         Resumed.Set();
     }
 
-    /// <summary>Call it after a turn has begun.</summary>
+    /// <summary>Wakes the watchdog if it is sleeping. Call this when a loop starts a work item.</summary>
     public static void Resume()
     {
         if (!Volatile.Read(ref _isPaused))
@@ -69,7 +69,7 @@ internal static class LoopWatchdog
         }
     }
 
-    /// <returns>Whether a loop works, or has worked since the last check.</returns>
+    /// <returns>Whether any loop is running a work item, or has run one since the last check.</returns>
     private static bool CheckLoops()
     {
         var isBusy = false;

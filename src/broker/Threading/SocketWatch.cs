@@ -3,7 +3,7 @@ using System.Threading.Tasks.Sources;
 namespace Milena.Threading;
 
 /// <summary>Tells one reader and one writer of a non-blocking socket when another attempt may succeed.</summary>
-/// <remarks>An event that comes before the wait is kept. A wait may also end without cause.</remarks>
+/// <remarks>An event that arrives before the wait starts is not lost. Spurious wake-ups are possible.</remarks>
 internal sealed class SocketWatch : IThreadPoolWorkItem, IDisposable
 {
     private readonly Action _unregister;
@@ -15,8 +15,8 @@ internal sealed class SocketWatch : IThreadPoolWorkItem, IDisposable
     internal SocketWatch(Action unregister) => _unregister = unregister;
 
     /// <summary>
-    /// No more bytes will arrive. The end has no event of its own if it came with the last bytes, so read without
-    /// waiting.
+    /// Whether the connection has ended. If so, read without waiting: an end that arrived together with the last bytes
+    /// raises no separate event.
     /// </summary>
     public bool HasEnded => _hasEnded;
 
@@ -82,7 +82,7 @@ internal sealed class SocketWatch : IThreadPoolWorkItem, IDisposable
             return ValueTask.CompletedTask;
         }
 
-        // The waiter uses the socket next, so events up to here need no wait of their own.
+        // Clear the signal: the waiter is about to use the socket, which covers all events raised so far.
         public void GetResult(short token)
         {
             _core.GetResult(token);

@@ -57,7 +57,7 @@ public sealed class FolderTierStore(string root) : ITierStore
     {
     }
 
-    // A new folder's name is stored in its parent. The root of a drive or share has no parent.
+    // Sync the parents too, because a new folder's name is stored in its parent. A drive or share root has no parent.
     private void SyncFolderAndParents(string? folder)
     {
         while (folder is not null && folder.Length >= _root.Length)

@@ -9,7 +9,7 @@ public interface ITierStore : IDisposable
     /// <summary>
     /// Writes an object, replacing any object with the same name. Completes when the object is durable.
     /// </summary>
-    /// <param name="content">Must know its length. It is read once.</param>
+    /// <param name="content">A stream that supports <see cref="Stream.Length"/>. It is read once.</param>
     Task PutAsync(string name, Stream content, CancellationToken cancellation);
 
     /// <summary>Reads a part of an object.</summary>

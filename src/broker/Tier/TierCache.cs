@@ -12,7 +12,7 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
 {
     private const int MaxConcurrentReads = 16;
 
-    /// <summary>How many failed keys are remembered as already logged. At this number, all are forgotten.</summary>
+    /// <summary>How many keys are remembered as having a logged failure. The set is cleared at this size.</summary>
     private const int MaxLoggedFailures = 1000;
 
     /// <summary>After an error, the same key is not read again before this pause has passed.</summary>

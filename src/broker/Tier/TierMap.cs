@@ -4,7 +4,7 @@ namespace Milena.Tier;
 /// <param name="To">Exclusive.</param>
 public readonly record struct TierPart(long From, long To, TierObject Object)
 {
-    /// <summary>Its share of the object's bytes.</summary>
+    /// <summary>The part's estimated size, in proportion to its share of the object's offsets.</summary>
     public long Bytes => (long)(Object.Bytes * ((double)(To - From) / (Object.End - Object.Start)));
 }
 

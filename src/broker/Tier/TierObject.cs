@@ -6,7 +6,7 @@ namespace Milena.Tier;
 /// A range of a partition's log in the store. The object's name holds all these values, so a new leader needs only the
 /// list of names.
 /// </summary>
-/// <param name="Start">The first offset that counts; the first batch may begin before it.</param>
+/// <param name="Start">The object's first valid offset; the first batch may begin before it.</param>
 /// <param name="End">Exclusive.</param>
 /// <param name="LeaderEpoch">The epoch of the leader that copied it.</param>
 /// <param name="LastEpoch">The leader epoch of its last batch.</param>

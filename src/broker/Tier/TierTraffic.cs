@@ -11,7 +11,7 @@ public sealed class TierTraffic(TierTraffic? sum = null)
     public Count CopiedBytes { get; } = new();
     public Count FailedCopies { get; } = new();
 
-    /// <summary>Pieces of segments that consumers needed.</summary>
+    /// <summary>The number of segment ranges that were read for consumers.</summary>
     public Count Reads { get; } = new();
     public Count ReadBytes { get; } = new();
     public Count FailedReads { get; } = new();

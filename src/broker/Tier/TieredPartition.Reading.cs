@@ -193,8 +193,8 @@ public sealed partial class TieredPartition
     }
 
     /// <summary>
-    /// Prefetches the next chunk, because most readers continue. A reader that has also read the previous chunk gets
-    /// several by one request, because a request takes a store longer than the transfer of a chunk.
+    /// Prefetches the next chunk, because most readers continue. For a sequential reader it fetches several chunks with
+    /// one request, because a request's latency exceeds the transfer time of a chunk.
     /// </summary>
     private void PrefetchChunks(TierObject tierObject, TierIndex index, int chunkIndex)
     {
@@ -216,8 +216,8 @@ public sealed partial class TieredPartition
         $"{tierObject.RecordsName(_folder)}:{chunkIndex}";
 
     /// <summary>
-    /// Reads the missing ones of consecutive chunks by one request. Each is checked alone, so a damaged chunk hides no
-    /// other.
+    /// Fetches consecutive chunks with one request, unless they are cached. Each chunk is verified separately, so a
+    /// damaged chunk does not make the others unreadable.
     /// </summary>
     /// <returns>The first chunk; null if it is not cached yet.</returns>
     private byte[]? GetOrRequestChunks(TierObject tierObject, TierIndex index, int firstIndex, int count)

@@ -118,7 +118,8 @@ public sealed partial class TieredPartition
     public bool Knows(TierStart start) => start.Offset == 0 || Array.Exists(_startMarks, known => known.Covers(start));
 
     /// <summary>
-    /// Sets <see cref="IsStale"/>. Retention then deletes no local segment, because the next list may miss its copy.
+    /// Sets <see cref="IsStale"/>. Retention then deletes no local segment, because the next listing may show that the
+    /// segment's copy is missing.
     /// </summary>
     public void MarkStale() => _isStale = true;
 
@@ -129,8 +130,8 @@ public sealed partial class TieredPartition
 
     /// <summary>Retention may delete local records below this offset.</summary>
     /// <remarks>
-    /// While copying is off, that includes records without a copy, but only after the older ones in the store have
-    /// expired: a gap would hide those.
+    /// While copying is disabled, records without a copy may be deleted too, but only after the older records in the
+    /// store have expired. Otherwise the resulting offset gap would make those older records unreachable.
     /// </remarks>
     public long DeletableTo(Log log)
     {

@@ -8,6 +8,7 @@ namespace Milena.Metadata.Quorum;
 /// <summary>Leading: serving fetches, advancing the high watermark, and resigning.</summary>
 public sealed partial class QuorumMachine
 {
+    /// <summary>A fetch that waits for new records, a new high watermark or its deadline.</summary>
     private sealed record ParkedFetch(
         long RequestId, ReplicaKey Replica, FetchRequest.FetchPartition Asked, int MaxBytes, long DeadlineMs);
 
@@ -47,6 +48,7 @@ public sealed partial class QuorumMachine
         var replica = _leadership!.Find(key);
         if (replica is not { HasFetched: true })
         {
+            // The log end offset and both timestamps are unknown.
             return new ReplicaStatus(key, isVoter, -1, -1, -1);
         }
 
@@ -190,28 +192,28 @@ public sealed partial class QuorumMachine
         }
 
         var replica = new ReplicaKey(request.ReplicaState.ReplicaId, partitionRequest.ReplicaDirectoryId);
-        var isOutOfReach = _log.IsOutOfReach(partitionRequest.LastFetchedEpoch, partitionRequest.FetchOffset);
-        var end = _log.EndOf(partitionRequest.LastFetchedEpoch);
-        var diverges = isOutOfReach
-            || end.Epoch != partitionRequest.LastFetchedEpoch
-            || end.EndOffset < partitionRequest.FetchOffset;
-        var isKnown = false;
+        var needsSnapshot = _log.IsOutOfReach(partitionRequest.LastFetchedEpoch, partitionRequest.FetchOffset);
+        var epochEnd = _log.EndOf(partitionRequest.LastFetchedEpoch);
+        var diverges = needsSnapshot
+            || epochEnd.Epoch != partitionRequest.LastFetchedEpoch
+            || epochEnd.EndOffset < partitionRequest.FetchOffset;
+        var isTracked = false;
         if (replica.Id >= 0)
         {
             long? ackedOffset = diverges ? null : partitionRequest.FetchOffset;
-            isKnown = _leadership!.TryRecordFetch(
+            isTracked = _leadership!.TryRecordFetch(
                 replica, _log.Voters.Contains(replica), ackedOffset, _log.EndOffset, _now, _settings.MaxReplicas);
         }
 
         if (diverges)
         {
             RespondWhenDurable(
-                requestId, isOutOfReach ? CreateSnapshotOffer(_log.Snapshot!.Value) : CreateDivergingResponse(end));
+                requestId, needsSnapshot ? CreateSnapshotOffer(_log.Snapshot!.Value) : CreateDivergingResponse(epochEnd));
             return;
         }
 
         AdvanceHighWatermark();
-        var maxWaitMs = isKnown ? Math.Min(request.MaxWaitMs, _settings.FetchTimeoutMs) : 0;
+        var maxWaitMs = isTracked ? Math.Min(request.MaxWaitMs, _settings.FetchTimeoutMs) : 0;
         ServeOrParkFetch(
             new ParkedFetch(
                 requestId,
@@ -347,13 +349,13 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        var majority = _leadership!.MajorityOffset(_log.Voters, _self.Key, _log.FlushedOffset);
-        if (majority <= _leadership.EpochStart || majority <= HighWatermark)
+        var majorityOffset = _leadership!.MajorityOffset(_log.Voters, _self.Key, _log.FlushedOffset);
+        if (majorityOffset <= _leadership.EpochStart || majorityOffset <= HighWatermark)
         {
             return;
         }
 
-        MoveHighWatermark(majority);
+        MoveHighWatermark(majorityOffset);
         if (!_leadership.IsEstablished)
         {
             _leadership.IsEstablished = true;

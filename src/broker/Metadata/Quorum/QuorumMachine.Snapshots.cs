@@ -15,7 +15,10 @@ namespace Milena.Metadata.Quorum;
 /// </remarks>
 public sealed partial class QuorumMachine
 {
-    /// <summary>The one snapshot that is being fetched; complete while the disk makes it durable.</summary>
+    /// <summary>
+    /// The download progress of a snapshot. A complete snapshot stays here while it is being frozen, that is, verified
+    /// and made durable under its final name.
+    /// </summary>
     private sealed class IncomingSnapshot(SnapshotId id)
     {
         private long? _size;
@@ -59,12 +62,11 @@ public sealed partial class QuorumMachine
     /// <summary>This replica has written a snapshot of committed records to its disk.</summary>
     public void SnapshotWritten(SnapshotId snapshot) => _log.SnapshotWritten(snapshot);
 
-    /// <summary>The log was cut below one of the snapshots.</summary>
+    /// <summary>Records that the log prefix below <paramref name="snapshot"/> has been deleted.</summary>
     public void LogCut(SnapshotId snapshot) => _log.CutBelow(snapshot);
 
     /// <summary>
-    /// What <see cref="QuorumOutput.FreezeSnapshot"/> asked for is done: the snapshot is whole, and durable under its
-    /// name.
+    /// Completes <see cref="QuorumOutput.FreezeSnapshot"/>: the snapshot is intact, and durable under its final name.
     /// </summary>
     /// <param name="voters">The snapshot's voters; null if it names none.</param>
     public void SnapshotFrozen(SnapshotId snapshot, VoterSet? voters, long nowMs)
@@ -182,7 +184,7 @@ public sealed partial class QuorumMachine
             || piece.Length > _settings.FetchMaxBytes
             || !incoming.TryTake(response.Position, piece.Length, response.Size))
         {
-            // The leader has no such snapshot any more: the next fetch brings its next offer.
+            // The leader no longer has this snapshot, or the chunk is invalid. The next fetch gets a new offer.
             DropIncompleteSnapshot();
             _fetchSlot.NotBefore(_now + _settings.RetryBackoffMs);
             return;

@@ -81,14 +81,14 @@ public sealed partial class QuorumMachine
     /// </summary>
     private Voter? ParseNewVoter(AddRaftVoterRequest request)
     {
-        var name = _self.Endpoints[0].Name;
+        var listenerName = _self.Endpoints[0].Name;
         var endpoints = request.Listeners.DistinctBy(listener => listener.Name)
-            .OrderBy(listener => listener.Name != name)
+            .OrderBy(listener => listener.Name != listenerName)
             .Select(listener => new QuorumEndpoint(listener.Name, listener.Host, listener.Port)).ToImmutableArray();
-        var isWhole = request.VoterId >= 0 && request.VoterDirectoryId != Guid.Empty
-            && endpoints.Any(endpoint => endpoint.Name == name)
+        var isComplete = request.VoterId >= 0 && request.VoterDirectoryId != Guid.Empty
+            && endpoints.Any(endpoint => endpoint.Name == listenerName)
             && endpoints.All(endpoint => endpoint.Host.Length > 0 && endpoint.Port > 0);
-        return isWhole ? new Voter(new ReplicaKey(request.VoterId, request.VoterDirectoryId), endpoints) : null;
+        return isComplete ? new Voter(new ReplicaKey(request.VoterId, request.VoterDirectoryId), endpoints) : null;
     }
 
     private void OnRemoveVoter(long requestId, RemoveRaftVoterRequest request)
@@ -107,7 +107,7 @@ public sealed partial class QuorumMachine
         }
 
         _voterChange = new VoterChange(
-            requestId, null, _now + _settings.VoterChangeMaxMs, true, CreateRemoveVoterResponse);
+            requestId, Newcomer: null, _now + _settings.VoterChangeMaxMs, AckWhenCommitted: true, CreateRemoveVoterResponse);
         AppendVoters(_log.Voters.Without(request.VoterId));
     }
 
@@ -145,7 +145,7 @@ public sealed partial class QuorumMachine
         }
 
         _voterChange = new VoterChange(
-            requestId, null, _now + _settings.VoterChangeMaxMs, true, CreateUpdateVoterResponse);
+            requestId, Newcomer: null, _now + _settings.VoterChangeMaxMs, AckWhenCommitted: true, CreateUpdateVoterResponse);
         AppendVoters(_log.Voters.With(new Voter(key, endpoints)));
     }
 
@@ -171,7 +171,7 @@ public sealed partial class QuorumMachine
 
     private UpdateRaftVoterResponse CreateUpdateVoterResponse(ErrorCode error, string? message)
     {
-        var at = GetLeaderAddress();
+        var leaderAddress = GetLeaderAddress();
         return new UpdateRaftVoterResponse
         {
             ErrorCode = error,
@@ -179,8 +179,8 @@ public sealed partial class QuorumMachine
             {
                 LeaderId = LeaderId ?? -1,
                 LeaderEpoch = Epoch,
-                Host = at?.Host ?? "",
-                Port = at?.Port ?? 0,
+                Host = leaderAddress?.Host ?? "",
+                Port = leaderAddress?.Port ?? 0,
             },
         };
     }

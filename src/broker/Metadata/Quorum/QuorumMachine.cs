@@ -16,10 +16,10 @@ public enum QuorumRole
     Candidate,
     Leader,
 
-    /// <summary>Fetches from a leader: a voter, or an observer when it is none.</summary>
+    /// <summary>Fetches from a leader. Both voters and observers take this role.</summary>
     Follower,
 
-    /// <summary>Led, gave up, and waits for the next leader.</summary>
+    /// <summary>Has given up leadership and waits for the next leader.</summary>
     Resigned,
 }
 
@@ -60,7 +60,7 @@ public sealed partial class QuorumMachine
     /// </summary>
     private long _roleEndsMs;
 
-    /// <param name="stored">As last written; <see cref="ElectionState.Initial"/> when there is none.</param>
+    /// <param name="stored">The election state on disk; <see cref="ElectionState.Initial"/> if there is none.</param>
     /// <param name="bootstrap">Addresses to ask for a leader while the log names no voters.</param>
     public QuorumMachine(
         QuorumIdentity self,
@@ -151,7 +151,8 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>
-    /// The log is on the disk below <paramref name="offset"/>, as it was in <paramref name="generation"/>.
+    /// Records that the log is durable below <paramref name="offset"/>. The offset refers to the log as it was in
+    /// <paramref name="generation"/>.
     /// </summary>
     public void Flushed(int generation, long offset, long nowMs)
     {
@@ -177,7 +178,8 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>
-    /// A request from another replica, or from an administrator; it ends in a response, at once or later, or in a drop.
+    /// Handles a request from another replica or an administrator. Every request is either answered, possibly later, or
+    /// dropped.
     /// </summary>
     public void Receive(long requestId, IRequestMessage request, long nowMs)
     {
@@ -297,7 +299,7 @@ public sealed partial class QuorumMachine
     /// </summary>
     private void RunDueSteps()
     {
-        // A role that ends hands over to the next, which may have to send at once: a few steps, never many.
+        // Repeat until the role is stable, because a new role may have to send at once. This takes few iterations.
         QuorumRole before;
         do
         {
@@ -370,10 +372,10 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        var promises = state.Epoch != _election.Epoch || state.Voted != _election.Voted;
+        var changesEpochOrVote = state.Epoch != _election.Epoch || state.Voted != _election.Voted;
         _election = state;
         _electionVersion++;
-        if (promises)
+        if (changesEpochOrVote)
         {
             _promisedVersion = _electionVersion;
         }
@@ -406,7 +408,7 @@ public sealed partial class QuorumMachine
         _outputs.Add(new QuorumOutput.Send(token, to, request));
     }
 
-    /// <summary>Appends this leader's own batch, which is stamped here.</summary>
+    /// <summary>Sets the batch's base offset and leader epoch, and appends the batch to the log.</summary>
     private void AppendAsLeader(Memory<byte> batch)
     {
         RecordBatchHeader.SetBaseOffset(batch.Span, _log.EndOffset);

@@ -5,7 +5,11 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>The quorum's one partition in Kafka's requests and responses, which have space for many.</summary>
+/// <summary>Builds the quorum's requests, and extracts the metadata partition from requests and responses.</summary>
+/// <remarks>
+/// Kafka's messages can carry many partitions, but the quorum has only one. The <c>Partition</c> overloads return null
+/// unless the message carries exactly that partition.
+/// </remarks>
 internal static class QuorumMessages
 {
     public const string Topic = TopicNames.ClusterMetadata;

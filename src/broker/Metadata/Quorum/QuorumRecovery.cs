@@ -99,22 +99,22 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
     }
 
     /// <summary>Rewrites <c>quorum-state</c> unless it has the checkpoint's epoch and vote, or later ones.</summary>
-    private ElectionState RestoreElection(ElectionState promised)
+    private ElectionState RestoreElection(ElectionState checkpointed)
     {
         var file = new QuorumStateFile(_disk, folder);
         if (file.TryRead() is { } stored)
         {
-            var keepsVote = stored.Epoch == promised.Epoch
-                && (promised.Voted is null || promised.Voted == stored.Voted);
-            if (stored.Epoch > promised.Epoch || keepsVote)
+            var keepsVote = stored.Epoch == checkpointed.Epoch
+                && (checkpointed.Voted is null || checkpointed.Voted == stored.Voted);
+            if (stored.Epoch > checkpointed.Epoch || keepsVote)
             {
                 return stored;
             }
         }
 
         QuorumEvents.FileRestored(environment.Logger, Path.Combine(folder, QuorumStateFile.FileName));
-        file.Write(promised);
-        return promised;
+        file.Write(checkpointed);
+        return checkpointed;
     }
 
     private void ReadSnapshot()

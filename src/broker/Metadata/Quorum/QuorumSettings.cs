@@ -4,8 +4,8 @@ namespace Milena.Metadata.Quorum;
 
 /// <summary>The quorum's timeouts and size limits. Named after Kafka's settings where those exist.</summary>
 /// <remarks>
-/// Kafka's defaults are larger, because its controllers are few and its brokers wait 9 s for a session anyway. Ours let
-/// a cluster whose leader died decide again within two seconds; see the project's README.
+/// Kafka's defaults are larger, because it has few controllers and its broker sessions take 9 s to expire anyway. With
+/// these defaults the quorum commits again within two seconds of its leader's failure; see the project's README.
 /// </remarks>
 public sealed record QuorumSettings
 {
@@ -34,19 +34,20 @@ public sealed record QuorumSettings
     public int RetryBackoffMs { get; init; } = 50;
 
     /// <summary>
-    /// How long a leader keeps a fetch that has nothing to fetch (Kafka: 500). Its response is the leader's heartbeat.
+    /// How long a leader delays a fetch when there are no new records (Kafka: 500). The fetch response serves as the
+    /// leader's heartbeat.
     /// </summary>
     public int FetchMaxWaitMs { get; init; } = 250;
 
-    /// <summary>The size of one fetch; a first batch that is larger goes alone.</summary>
+    /// <summary>The size limit of a fetch response. A first batch that exceeds the limit is sent by itself.</summary>
     public int FetchMaxBytes { get; init; } = 1 << 20;
 
     /// <summary>
-    /// The longest that a request to add a voter waits for the newcomer to catch up, whatever it asks for.
+    /// How long a request to add a voter may wait for the new voter to catch up. Caps the request's own timeout.
     /// </summary>
     public int VoterChangeMaxMs { get; init; } = 30_000;
 
-    /// <summary>A leader that a majority has not fetched from for this long resigns (Kafka's factor too).</summary>
+    /// <summary>A leader resigns if no majority has fetched for this long. Kafka uses the same factor, 1.5.</summary>
     public int CheckQuorumTimeoutMs => FetchTimeoutMs * 3 / 2;
 
     /// <summary>A leader forgets an observer that was silent for this long.</summary>
@@ -57,7 +58,7 @@ public sealed record QuorumSettings
     /// </summary>
     public int MaxReplicas { get; init; } = 1024;
 
-    /// <summary>Responses that wait for the election state to reach the disk; further requests are dropped.</summary>
+    /// <summary>How many responses may wait for the election state to reach the disk. Further requests are dropped.</summary>
     public int MaxParkedResponses { get; init; } = 1024;
 
     public static QuorumSettings From(FailureTimeouts timeouts) => new()

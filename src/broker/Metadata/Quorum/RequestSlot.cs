@@ -1,7 +1,7 @@
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
-/// One kind of request to one peer: at most one is under way, and a failed one is repeated after a while.
+/// Tracks one kind of request to one peer: at most one is in flight, and a failed request is retried after a backoff.
 /// </summary>
 internal sealed class RequestSlot
 {
@@ -10,14 +10,14 @@ internal sealed class RequestSlot
     private long _token;
     private long _notBeforeMs;
 
-    /// <summary>Null while a request is under way.</summary>
+    /// <summary>When the next request may be sent; null while a request is in flight.</summary>
     public long? DueMs => _token == Idle ? _notBeforeMs : null;
 
     public bool IsDue(long nowMs) => _token == Idle && nowMs >= _notBeforeMs;
 
     public void Sent(long token) => _token = token;
 
-    /// <summary>True when the response belongs to the request that is under way, which then is over.</summary>
+    /// <summary>Completes the request in flight. Returns false if the token belongs to another request.</summary>
     public bool TryEnd(long token, long nextNotBeforeMs)
     {
         if (token != _token)

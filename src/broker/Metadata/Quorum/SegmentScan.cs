@@ -13,7 +13,7 @@ internal sealed record SegmentScan(
     string Path, long BaseOffset, long EndOffset, int LastEpoch, long IntactBytes, string? Problem)
 {
     /// <summary>Reads every segment of the folder, in the order of their offsets. Changes nothing.</summary>
-    /// <param name="hasValidEpoch">Whether the batch can be of the epoch that its header names.</param>
+    /// <param name="hasValidEpoch">Tests whether the leader epoch in a batch header is plausible.</param>
     public static List<SegmentScan> OfFolder(IDisk disk, string folder, Func<RecordBatchHeader, bool> hasValidEpoch)
     {
         List<SegmentScan> segments = [];
@@ -33,7 +33,7 @@ internal sealed record SegmentScan(
     {
         using var file = disk.Open(path, FileOpenMode.Read);
         var length = disk.FileLength(path);
-        var scan = new SegmentScan(path, baseOffset, baseOffset, 0, 0, null);
+        var scan = new SegmentScan(path, baseOffset, EndOffset: baseOffset, LastEpoch: 0, IntactBytes: 0, Problem: null);
         var buffer = new byte[RecordBatchHeader.Size];
         while (scan.IntactBytes < length)
         {

@@ -4,8 +4,8 @@ using Milena.Protocol;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
-/// A replica of the metadata log: a node, and the directory that its log lies in. An emptied disk is another replica
-/// (KIP-853).
+/// Identifies a replica of the metadata log by node id and log directory id. A node whose disk was wiped therefore
+/// counts as a different replica (KIP-853).
 /// </summary>
 public readonly record struct ReplicaKey(int Id, Guid DirectoryId)
 {
@@ -31,7 +31,7 @@ public sealed record Voter(ReplicaKey Key, ImmutableArray<QuorumEndpoint> Endpoi
 /// </summary>
 public sealed class VoterSet
 {
-    /// <summary>The level of kraft.version at which every quorum here works, from its first record on.</summary>
+    /// <summary>The kraft.version level that every Milena quorum uses from its first record.</summary>
     public const short KRaftVersion = 1;
 
     private readonly ImmutableSortedDictionary<int, Voter> _voters;

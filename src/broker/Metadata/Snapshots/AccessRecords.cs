@@ -4,7 +4,7 @@ using Milena.Security.Authentication;
 
 namespace Milena.Metadata.Snapshots;
 
-/// <summary>The records that rebuild users, rules, quotas and delegation tokens, in a deterministic order.</summary>
+/// <summary>The records that rebuild users, ACLs, quotas and delegation tokens, in a deterministic order.</summary>
 internal static class AccessRecords
 {
     public static IEnumerable<IMessage> Of(AccessImage access) =>

@@ -5,8 +5,8 @@ using Milena.Protocol;
 namespace Milena.Metadata.Snapshots;
 
 /// <summary>
-/// An image as the metadata records that rebuild it from nothing, in Kafka's order: features, brokers, topics,
-/// settings, producer ids, users and rules.
+/// Converts an image to the metadata records that rebuild it, in Kafka's order: features, brokers, topics, configs,
+/// producer ids, users and ACLs.
 /// </summary>
 /// <remarks>
 /// The same image gives the same records on every node, so that two snapshots of it are the same bytes.

@@ -35,29 +35,29 @@ public static class SnapshotBatches
     {
         var header = (ControlRecordType.SnapshotHeader,
             (IMessage)new SnapshotHeaderRecord { LastContainedLogTimestamp = lastContainedTimestampMs });
-        (ControlRecordType, IMessage)[] first = voters is null
+        (ControlRecordType, IMessage)[] headerRecords = voters is null
             ? [header]
             : [header, (ControlRecordType.KRaftVersion, new KRaftVersionRecord { KRaftVersion = KRaftVersion }),
                 (ControlRecordType.KRaftVoters, voters)];
-        yield return BuildControlBatch(id, 0, lastContainedTimestampMs, first);
-        var next = (long)first.Length;
+        yield return BuildControlBatch(id, 0, lastContainedTimestampMs, headerRecords);
+        var nextOffset = (long)headerRecords.Length;
         RecordBatchBuilder? batch = null;
         try
         {
             foreach (var record in records)
             {
-                batch ??= new RecordBatchBuilder { BaseOffset = next, LeaderEpoch = id.Epoch };
+                batch ??= new RecordBatchBuilder { BaseOffset = nextOffset, LeaderEpoch = id.Epoch };
                 batch.Add(lastContainedTimestampMs, null, MetadataRecords.Encode(record));
                 if (batch.UncompressedBytes >= BatchBytes)
                 {
-                    next += batch.RecordCount;
+                    nextOffset += batch.RecordCount;
                     yield return BuildAndReleaseBatch(ref batch);
                 }
             }
 
             if (batch is not null)
             {
-                next += batch.RecordCount;
+                nextOffset += batch.RecordCount;
                 yield return BuildAndReleaseBatch(ref batch);
             }
         }
@@ -67,7 +67,7 @@ public static class SnapshotBatches
         }
 
         yield return BuildControlBatch(
-            id, next, lastContainedTimestampMs, (ControlRecordType.SnapshotFooter, new SnapshotFooterRecord()));
+            id, nextOffset, lastContainedTimestampMs, (ControlRecordType.SnapshotFooter, new SnapshotFooterRecord()));
     }
 
     /// <summary>
@@ -83,7 +83,7 @@ public static class SnapshotBatches
         return finished.Build();
     }
 
-    /// <remarks>Every one of these records has one version only, 0.</remarks>
+    /// <remarks>These control records exist only in version 0.</remarks>
     private static byte[] BuildControlBatch(
         SnapshotId id, long offset, long timestampMs, params (ControlRecordType Type, IMessage Record)[] records)
     {

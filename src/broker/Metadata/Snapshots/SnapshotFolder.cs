@@ -10,7 +10,7 @@ public sealed class SnapshotFolder(IDisk disk, string folder)
     /// <summary>The suffix of a damaged file. The file is kept for inspection and never read again.</summary>
     public const string DamagedSuffix = ".damaged";
 
-    /// <summary>The oldest first.</summary>
+    /// <summary>Lists the snapshots, oldest first.</summary>
     public IReadOnlyList<SnapshotId> All()
     {
         var found = new List<SnapshotId>();
@@ -26,7 +26,7 @@ public sealed class SnapshotFolder(IDisk disk, string folder)
         return found;
     }
 
-    /// <summary>Deletes what an interrupted process was still writing.</summary>
+    /// <summary>Deletes the partial snapshot files that an interrupted process left behind.</summary>
     public void DeleteParts()
     {
         foreach (var path in disk.Files(folder)
@@ -74,7 +74,7 @@ public sealed class SnapshotFolder(IDisk disk, string folder)
         return SnapshotReader.TryReadTimestamp(file, LengthOf(id));
     }
 
-    /// <summary>Bytes of the file, which a follower fetches piece by piece.</summary>
+    /// <summary>The size of the snapshot file in bytes. A follower fetches the file in chunks.</summary>
     public long LengthOf(SnapshotId id) => disk.FileLength(PathOf(id));
 
     /// <returns>Bytes read; fewer than asked for only at the snapshot's end.</returns>

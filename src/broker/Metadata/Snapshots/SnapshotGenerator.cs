@@ -27,7 +27,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
     private Task _writing = Task.CompletedTask;
     private bool _stopped;
 
-    /// <param name="current">The image of what is committed; asked for on any thread.</param>
+    /// <param name="current">Returns the committed image. May be called on any thread.</param>
     public SnapshotGenerator(
         IMetadataLog log, Func<MetadataImage> current, MetadataLogSettings settings, TimeProvider time, ILogger logger)
     {

@@ -3,9 +3,10 @@ using System.Globalization;
 namespace Milena.Metadata.Snapshots;
 
 /// <summary>
-/// Names a snapshot: the image of every metadata record below an offset, the last of which was written in an epoch.
+/// Identifies a snapshot. The snapshot covers all metadata records below <c>EndOffset</c>, and <c>Epoch</c> is the
+/// leader epoch of the last of those records.
 /// </summary>
-/// <remarks>In a file's name as Kafka has it: <c>{end offset, 20 digits}-{epoch, 10 digits}.checkpoint</c>.</remarks>
+/// <remarks>File names follow Kafka: <c>{end offset, 20 digits}-{epoch, 10 digits}.checkpoint</c>.</remarks>
 public readonly record struct SnapshotId(long EndOffset, int Epoch) : IComparable<SnapshotId>
 {
     public const string Suffix = ".checkpoint";
@@ -28,6 +29,7 @@ public readonly record struct SnapshotId(long EndOffset, int Epoch) : IComparabl
             return false;
         }
 
+        // & does not short-circuit, so both out variables are assigned.
         var parsed = long.TryParse(
             name[..OffsetDigits], NumberStyles.None, CultureInfo.InvariantCulture, out var endOffset)
             & int.TryParse(

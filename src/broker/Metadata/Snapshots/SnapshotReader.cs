@@ -34,7 +34,7 @@ public sealed class SnapshotReader
         TryRead(new SnapshotReader(), file, length, id, out snapshot, out problem);
 
     /// <summary>
-    /// Makes the same checks of the bytes, without the time and memory that decoding the image takes.
+    /// Validates the snapshot's bytes without decoding its metadata records, which saves time and memory.
     /// </summary>
     public static bool IsIntact(IDiskFile file, long length, SnapshotId id, out string problem) =>
         TryRead(new SnapshotReader { _skipsData = true }, file, length, id, out _, out problem);
@@ -55,15 +55,15 @@ public sealed class SnapshotReader
                 return false;
             }
 
-            var wrong = reader.ConsumeBatch(header, batch);
-            if (wrong is null && header.LeaderEpoch != id.Epoch)
+            var batchProblem = reader.ConsumeBatch(header, batch);
+            if (batchProblem is null && header.LeaderEpoch != id.Epoch)
             {
-                wrong = "is of another epoch than the name says";
+                batchProblem = "is of another epoch than the name says";
             }
 
-            if (wrong is not null)
+            if (batchProblem is not null)
             {
-                problem = $"The batch at byte {position} {wrong}.";
+                problem = $"The batch at byte {position} {batchProblem}.";
                 return false;
             }
 

@@ -5,10 +5,10 @@ namespace Milena.Metadata.Snapshots;
 /// has passed.
 /// </summary>
 /// <param name="maxBytes">The setting <c>metadata.log.max.record.bytes.between.snapshots</c>.</param>
-/// <param name="maxInterval">The setting <c>metadata.log.max.snapshot.interval.ms</c>; zero is never.</param>
+/// <param name="maxInterval">The setting <c>metadata.log.max.snapshot.interval.ms</c>; zero disables it.</param>
 /// <remarks>
-/// Pure; times come from the caller. After a failure the next attempt waits, or a full disk would be tried on every
-/// commit.
+/// The caller supplies the time. After a failure the next attempt is delayed; otherwise every commit would retry the
+/// write on a full disk.
 /// </remarks>
 public sealed class SnapshotSchedule(long maxBytes, TimeSpan maxInterval, DateTimeOffset start)
 {

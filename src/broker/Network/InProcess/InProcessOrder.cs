@@ -9,7 +9,8 @@ namespace Milena.Network;
 /// them overlap.
 /// </summary>
 /// <remarks>
-/// Like <see cref="RequestSequencer"/> on a TCP connection, except that parked requests do not delay later ones.
+/// Like <see cref="RequestSequencer"/> on a TCP connection, except that long-waiting requests (Fetch, JoinGroup and
+/// SyncGroup) do not delay later ones.
 /// Thread-safe.
 /// </remarks>
 internal sealed class InProcessOrder(
@@ -26,8 +27,8 @@ internal sealed class InProcessOrder(
         _waiting.Enqueue(call);
         if (ServiceThreads.IsCurrent)
         {
-            // On a thread of low priority, a handler would hold the broker's locks for longer, and pass the priority to
-            // threads that it starts.
+            // Service threads have low priority. A handler running on one would hold the broker's locks longer, and
+            // threads that it starts would inherit the low priority.
             ThreadPool.QueueUserWorkItem(static order => order.LockAndStartReadyCalls(), this, preferLocal: false);
         }
         else
@@ -36,7 +37,7 @@ internal sealed class InProcessOrder(
         }
     }
 
-    /// <summary>A request that was started has its response, or never gets one.</summary>
+    /// <summary>Called when a started request has completed, with or without a response.</summary>
     public void OnResponse(InProcessCall call)
     {
         if (!call.IsParked)

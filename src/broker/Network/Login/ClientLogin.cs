@@ -103,7 +103,7 @@ public sealed class ClientLogin
         return response;
     }
 
-    /// <summary>Takes one message of the login.</summary>
+    /// <summary>Processes the client's next SASL message.</summary>
     public async ValueTask<SaslAuthenticateResponse> ContinueAsync(RequestContext context, ReadOnlyMemory<byte> message)
     {
         if (_exchange is null)
@@ -140,7 +140,8 @@ public sealed class ClientLogin
     /// <returns>The session's lifetime in ms; 0 if unlimited.</returns>
     private long StartSession(ExchangeStep.Accepted accepted)
     {
-        // The client is told a duration, and reauthenticates by it. A later step of the wall clock must not change it.
+        // The client schedules its reauthentication from the lifetime in the response. Use monotonic time, so that a
+        // later change of the system clock does not move the expiry.
         _loggedInAt = _time.GetTimestamp();
         _lifetime = accepted.ValidUntil - _time.GetUtcNow();
         var maxSession = _selectedMechanism!.MaxSession;

@@ -16,6 +16,6 @@ public sealed record LoginSettings(IReadOnlyList<OfferedMechanism> Mechanisms)
 }
 
 /// <param name="MaxSession">
-/// After so long a client has to log in again (<c>connections.max.reauth.ms</c>); zero for never.
+/// The time after which a client must reauthenticate (<c>connections.max.reauth.ms</c>); zero means never.
 /// </param>
 public sealed record OfferedMechanism(IMechanism Mechanism, TimeSpan MaxSession);

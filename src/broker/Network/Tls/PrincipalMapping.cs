@@ -102,6 +102,7 @@ public sealed partial class PrincipalMapping
         }
     }
 
+    /// <summary>Matches one rule and its trailing comma at the current position. A backslash escapes a slash.</summary>
     [GeneratedRegex(
         @"\G\s*(?:DEFAULT|RULE:(?<pattern>(?:\\.|[^\\/])*)/(?<replacement>(?:\\.|[^\\/])*)/(?<letters>[LU]?))\s*(?:,|$)",
         RegexOptions.Singleline)]

@@ -70,8 +70,8 @@ public sealed class ServerTls
 
     /// <summary>The TLS options for one connection.</summary>
     /// <param name="judged">
-    /// Receives the client's certificate, null if there is none, and the reason for refusing it, null if it is
-    /// accepted. The reason is the end of a sentence about the client.
+    /// Called with the client's certificate (null if it sent none) and the reason for rejecting it (null if accepted).
+    /// The reason is worded to complete a log message about the client.
     /// </param>
     /// <param name="takesOwn">
     /// Whether to also accept the node's own certificate, which the node presents when it connects to itself.

@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Milena.Network;
 
-/// <summary>A client's socket with TLS on it. <see cref="OpenAsync"/> comes first.</summary>
+/// <summary>A client socket that uses TLS. Call <see cref="OpenAsync"/> before sending or receiving.</summary>
 internal sealed class TlsSocket : IClientSocket
 {
     /// <summary>A read of up to this size is waiting for the start of a request, which may take long.</summary>

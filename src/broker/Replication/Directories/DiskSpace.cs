@@ -10,8 +10,8 @@ namespace Milena.Replication;
 /// A log directory whose disk has less free space than <see cref="DiskReserve.Setting"/> reserves. Its leaders take no
 /// records from clients.
 /// </summary>
-/// <param name="EnoughBytes">The free space at which records are taken again.</param>
-/// <param name="StopsFollowers">Half of the reserve is used too, so followers stop copying.</param>
+/// <param name="EnoughBytes">The free space at which records are accepted again.</param>
+/// <param name="StopsFollowers">True if less than half of the reserve is free, so that followers stop too.</param>
 public sealed record DiskShortage(string Directory, long FreeBytes, long EnoughBytes, bool StopsFollowers)
 {
     /// <summary>A sentence for clients and operators, without a full stop.</summary>
@@ -64,7 +64,7 @@ public sealed class DiskSpace(
         return _shortages.Count == 0 ? null : _shortages.GetValueOrDefault(Path.GetDirectoryName(log.Folder)!);
     }
 
-    /// <summary>Null if there is enough space.</summary>
+    /// <summary>The directory's shortage at the last measurement; null if it had enough space.</summary>
     public DiskShortage? ShortageOf(LogDirectory directory) => _shortages.GetValueOrDefault(directory.FullPath);
 
     /// <summary>Measures the free space of each working directory. Blocks on the disk.</summary>

@@ -20,7 +20,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     private ImmutableArray<LogDirectory> _all = [];
 
     /// <summary>
-    /// By the hash of a partition's name. Only one thread at a time may open or delete a log of that name.
+    /// Striped locks, indexed by the partition's hash. Only one thread at a time may open or delete a partition's log.
     /// </summary>
     private readonly Lock[] _partitionLocks = [.. Enumerable.Range(0, 256).Select(_ => new Lock())];
 
@@ -36,8 +36,8 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     public event Action<Log>? Damaged;
 
     /// <summary>
-    /// Raised when a partition's log must be reopened. Runs on the thread that met the shortage, so handlers must not
-    /// block.
+    /// Raised when a resource shortage has interrupted a partition's log, which must then be reopened. Runs on the
+    /// thread that hit the shortage, so handlers must not block.
     /// </summary>
     public event Action<TopicPartition>? Interrupted;
 
@@ -156,7 +156,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
         }
     }
 
-    /// <summary>Whether a shortage has interrupted the log, and its directory works.</summary>
+    /// <summary>Whether a resource shortage has interrupted the log while its directory is still online.</summary>
     public bool MustReopen(Log log) => log.IsInterrupted && !IsOffline(Of(log).FullPath);
 
     /// <summary>Replaces the partition's log if it <see cref="MustReopen"/>. Blocks on the disk.</summary>
@@ -209,7 +209,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     public Task RunCreationAsync(Action action) => _creatingThreads.RunAsync(action);
 
     /// <summary>
-    /// Finishes the queued disk work and takes no more: a directory that is closed may belong to the next process.
+    /// Finishes the queued disk work and rejects new work, because another process may own a directory once it is closed.
     /// </summary>
     internal void StopThreads()
     {

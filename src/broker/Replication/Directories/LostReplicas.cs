@@ -11,7 +11,7 @@ namespace Milena.Replication;
 /// emptied and no other replica has all its records.
 /// </summary>
 /// <remarks>
-/// Such a replica does not start empty on its own, because an empty leader would be taken for the whole partition. It
+/// Such a replica never starts empty automatically, because as leader it would make the whole partition empty. It
 /// starts when the directory is back at the next start, or when an operator accepts the loss with an unclean election.
 /// The controller then assigns the new leader to a working directory, and the other replicas copy from it.
 /// </remarks>
@@ -23,8 +23,8 @@ internal sealed partial class LostReplicas(
     private readonly HashSet<ReplicaId> _lost = [];
 
     /// <summary>
-    /// Checked against the current metadata: once an operator has made another replica leader, this replica starts
-    /// empty and copies from it.
+    /// Whether the replica is still lost according to the current metadata. Once an operator has made another replica
+    /// the leader, this replica starts empty and replicates from that leader.
     /// </summary>
     public bool Contains(ReplicaId id) =>
         _lost.Contains(id)
@@ -97,8 +97,9 @@ internal sealed partial class LostReplicas(
     }
 
     /// <summary>
-    /// A move can leave its source behind. While the directory that the metadata names is offline, that older copy must
-    /// not lead: its new epoch would later displace the records that the other directory has acknowledged.
+    /// Whether this broker has a log for the partition that is not a stale leftover of a move between directories.
+    /// While the assigned directory is offline, such a leftover must not lead: its new leader epoch would later win
+    /// over the acknowledged records in the assigned directory.
     /// </summary>
     private bool HasCurrentLog(TopicPartition partition, Guid topicId, PartitionRegistration registration)
     {
@@ -124,10 +125,11 @@ internal sealed partial class LostReplicas(
             return false;
         }
 
-        // If no other directory can stand in for the assigned one, an operator has moved the folder.
-        var home = directories.Of(log);
+        // A stand-in is a directory that may be the mount point of the assigned directory's unmounted disk. If there is
+        // none, an operator has moved the folder, and the log is current.
+        var logDirectory = directories.Of(log);
         var standIn = directories.All.FirstOrDefault(
-            directory => directory != home && directory.MayStandInFor(assigned));
+            directory => directory != logDirectory && directory.MayStandInFor(assigned));
         if (standIn is null)
         {
             return true;
@@ -138,7 +140,8 @@ internal sealed partial class LostReplicas(
     }
 
     /// <summary>
-    /// A disk that is not mounted shows as a directory without logs, but only until new partitions land there.
+    /// Marks empty directories as possible mount points of missing disks. An unmounted disk appears as a directory
+    /// without logs only until new partitions are created there, so the fact is recorded now.
     /// </summary>
     private void MarkPossibleMountPoints()
     {
@@ -165,8 +168,8 @@ internal sealed partial class LostReplicas(
             }
             catch (LogIOException error) when (Shortages.Classify(error) is Shortage.None or Shortage.Space)
             {
-                // A failed directory gets no logs, and keeps old copies offline too. Other shortages postpone the
-                // start.
+                // Failing the directory is safe: it then gets no new logs, and stale copies stay offline as well.
+                // Other resource shortages are not caught here, and postpone the start.
                 directories.DiskFailed(directory.FullPath, error);
             }
         }

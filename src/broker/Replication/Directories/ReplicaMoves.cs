@@ -14,8 +14,8 @@ namespace Milena.Replication;
 /// <remarks>
 /// The replica keeps working while a copy grows in the new directory. When the copy has caught up, the new directory is
 /// reported to the controller. When the controller has accepted it, the replica's actor pauses while the rest is copied
-/// and the copy replaces the log. A crash leaves one complete log, and an unfinished copy is continued; or it leaves
-/// both, which are then equal. The quota slows the copying, but not the last step of a move.
+/// and the copy replaces the log. A crash leaves either one complete log and an unfinished copy, which is resumed, or
+/// two identical logs. The quota slows the copying, but not the last step of a move.
 /// </remarks>
 internal sealed class ReplicaMoves : IDisposable
 {
@@ -140,8 +140,8 @@ internal sealed class ReplicaMoves : IDisposable
     }
 
     /// <summary>
-    /// Reports the replica's directory to the controller, unless the metadata already shows it. Once a move is
-    /// promised, that is the target directory.
+    /// Reports the replica's directory to the controller, unless the metadata already shows it. Once a move has
+    /// reported its target, the target counts as the replica's directory.
     /// </summary>
     public void ReportDirectory(Replica replica)
     {
@@ -188,8 +188,8 @@ internal sealed class ReplicaMoves : IDisposable
 
     private void CopyNextPiece(ReplicaMove move) => RunMoveStep(move, () =>
     {
-        // A move waits for the quota, and for free space in the target directory. A promised move does not wait,
-        // because the metadata already shows the replica there.
+        // A move waits for the quota, and for free space in the target directory. It no longer waits once the target
+        // is reported, because the metadata already shows the replica there.
         var pause = move.IsPromised ? TimeSpan.Zero : GetCopyPause(move);
         if (pause > TimeSpan.Zero)
         {
@@ -266,7 +266,7 @@ internal sealed class ReplicaMoves : IDisposable
             catch (OperationCanceledException)
             {
                 // Another report replaced this one: the replica has failed or left this broker, or its actor reported
-                // the old directory just before this move was promised.
+                // the old directory just before this move reported its target.
                 continue;
             }
         }
@@ -359,7 +359,7 @@ internal sealed class ReplicaMoves : IDisposable
     }
 
     /// <summary>After a resource shortage the move begins again, with a new copy.</summary>
-    /// <remarks>A lack of disk space is the exception, because each attempt would fill the disk.</remarks>
+    /// <remarks>A move is not restarted when disk space ran out, because each attempt would fill the disk again.</remarks>
     private void RunOrStartOver(ReplicaMove move, Action step)
     {
         try

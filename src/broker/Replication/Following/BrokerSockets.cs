@@ -22,7 +22,7 @@ internal static class BrokerSockets
     /// </summary>
     private const int UserTimeoutOption = 18;
 
-    /// <summary>Enough for one packet to be lost and sent again.</summary>
+    /// <summary>Long enough for one TCP retransmission.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
 
     /// <exception cref="SocketException">

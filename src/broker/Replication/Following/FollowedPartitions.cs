@@ -5,8 +5,8 @@ namespace Milena.Replication;
 /// by a throttle.
 /// </summary>
 /// <remarks>
-/// Thread-safe: replicas are added and removed while the fetcher works. The cost of a round depends on what changed,
-/// not on the number of partitions.
+/// Thread-safe: replicas are added and removed while the fetcher works. A round is one fetch request and its response.
+/// Its cost depends on how many partitions changed, not on the total number.
 /// </remarks>
 internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle throttle)
 {
@@ -188,8 +188,8 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     }
 
     /// <summary>
-    /// A fetch acknowledges everything below its offset, so none may name a partition whose log has to be flushed
-    /// first.
+    /// Pauses the partitions whose logs must be flushed. They cannot be fetched yet, because a fetch acknowledges all
+    /// records below its offset.
     /// </summary>
     private IReadOnlyList<FollowedPartition> PauseUnflushed(IEnumerable<FollowedKey> candidates)
     {
@@ -299,7 +299,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     }
 }
 
-/// <summary>One round of a fetcher.</summary>
+/// <summary>The content of a fetcher's next request, and when the fetcher must wake up.</summary>
 /// <param name="Changed">The partitions that the request must name.</param>
 /// <param name="Gone">The partitions that the leader must remove from the session.</param>
 /// <param name="IsIdle">There is nothing to fetch: all partitions are paused or held back.</param>

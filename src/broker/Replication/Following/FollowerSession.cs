@@ -31,10 +31,10 @@ internal sealed class FollowedPartition(Replica replica, FetchPosition position,
     /// </summary>
     public bool IsBehind { get; set; } = !isInSync;
 
-    /// <summary>When it last got records; a timestamp of the fetcher's clock.</summary>
+    /// <summary>When the partition last received records, as a timestamp of the fetcher's clock.</summary>
     public long ServedAt { get; set; }
 
-    /// <summary>Errors since the last success: pauses grow with them.</summary>
+    /// <summary>The number of errors since the last success, which determines the backoff.</summary>
     public int Failures { get; set; }
 }
 

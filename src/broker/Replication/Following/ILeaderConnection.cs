@@ -11,7 +11,7 @@ public interface ILeaderConnector
 {
     /// <exception cref="IOException">The leader cannot be reached.</exception>
     /// <exception cref="TimeoutException">
-    /// Its machine accepted the connection, but it did not respond in time.
+    /// The leader's machine accepted the connection, but the leader did not respond in time.
     /// </exception>
     Task<ILeaderConnection> ConnectAsync(
         int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation);
@@ -21,7 +21,7 @@ public interface ILeaderConnector
 public interface ILeaderConnection : IAsyncDisposable
 {
     /// <summary>
-    /// Whether the system knows that the connection has ended, even if no request has failed yet. Any thread may ask.
+    /// Whether the operating system reports the connection as closed, even if no request has failed yet. Thread-safe.
     /// </summary>
     bool IsClosed => false;
 

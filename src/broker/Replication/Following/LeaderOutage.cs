@@ -8,8 +8,8 @@ public sealed class LeaderOutage(int leader, TimeProvider time)
     private const long NotBegun = long.MinValue;
 
     /// <summary>
-    /// Enough to elect a controller and fence a broker. A waiting request also delays the later responses on its
-    /// connection.
+    /// Long enough to elect a controller and fence a broker. It is kept short because a request that waits for the
+    /// failover also delays the later responses on its connection.
     /// </summary>
     private static readonly TimeSpan MaxDuration = TimeSpan.FromMilliseconds(500);
 
@@ -37,7 +37,7 @@ public sealed class LeaderOutage(int leader, TimeProvider time)
     /// <summary>Completes with <paramref name="change"/>, or when the outage is over.</summary>
     public async Task WaitAsync(Task change)
     {
-        // Timers round down to milliseconds, and would end before the outage.
+        // Round up: timers truncate to milliseconds, and would otherwise fire before the outage is over.
         var timeout = TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(Remaining.TotalMilliseconds)));
         await Task.WhenAny(change, _reconnected.Task, Task.Delay(timeout, time)).ConfigureAwait(false);
     }

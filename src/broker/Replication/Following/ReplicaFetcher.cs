@@ -39,8 +39,8 @@ internal sealed class ReplicaFetcher
     private int _consecutiveFailures;
 
     /// <summary>
-    /// Begins when the connection breaks. Null until a fetch on it has succeeded: a leader that rejects all fetches is
-    /// alive.
+    /// Tracks the outage that begins when the connection breaks. Null until a fetch on the connection has succeeded, so
+    /// that a live leader that rejects all fetches does not count as an outage.
     /// </summary>
     private volatile LeaderOutage? _outage;
 
@@ -81,7 +81,7 @@ internal sealed class ReplicaFetcher
     public LeaderOutage? FindOutage()
     {
         var outage = _outage;
-        // A client that has lost the same leader may ask before the fetch has failed.
+        // Check the socket: a client that lost the same leader may trigger this call before the fetch has failed.
         if (_connection is { IsClosed: true })
         {
             outage?.Begin();
@@ -173,8 +173,8 @@ internal sealed class ReplicaFetcher
         await _context.Logs.FlushRecordsAsync(followed.Replica.Log).ConfigureAwait(false);
         if (followed.Replica.Log.MustFlush)
         {
-            // The disk has failed, or the log is closed. The replica's actor ends the following; until then the
-            // partition must not spin.
+            // The disk has failed, or the log is closed. The replica's actor will stop following. Back off until then,
+            // to avoid a busy loop.
             await Task.Delay(_context.Settings.BackOff, _context.Time, _stopped.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -271,7 +271,7 @@ internal sealed class ReplicaFetcher
                 }
                 else if (data.ErrorCode != ErrorCode.None)
                 {
-                    PauseAfterError(sent.Followed, data.ErrorCode, null);
+                    PauseAfterError(sent.Followed, data.ErrorCode, message: null);
                 }
                 else
                 {
@@ -393,7 +393,7 @@ internal sealed class ReplicaFetcher
 
         if (result.ErrorCode != ErrorCode.None)
         {
-            PauseAfterError(followed, result.ErrorCode, null);
+            PauseAfterError(followed, result.ErrorCode, message: null);
             return;
         }
 

@@ -3,7 +3,7 @@ using Milena.Metadata.Image;
 
 namespace Milena.Replication;
 
-/// <summary>What fetchers need of their broker.</summary>
+/// <summary>The broker services that fetchers depend on.</summary>
 /// <param name="Broker">The committed registration of a broker.</param>
 internal sealed record FetcherContext(
     int BrokerId,

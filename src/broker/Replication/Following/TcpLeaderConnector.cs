@@ -14,7 +14,7 @@ namespace Milena.Replication;
 /// <param name="security">
 /// How this broker authenticates to other brokers; null on a listener without TLS and SASL.
 /// </param>
-/// <param name="timeouts">Null for the built-in ones.</param>
+/// <param name="timeouts">Null for the default timeouts.</param>
 public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = null, FailureTimeouts? timeouts = null)
     : ILeaderConnector
 {
@@ -48,7 +48,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         // was accepted: a machine that never accepts it may be off.
         private bool _hasConnected;
 
-        // Null where bytes go straight to the socket.
+        // Null without TLS and SASL; bytes then go straight to the socket.
         private Stream? _secureStream;
         private long? _reauthenticateAt;
         private BrokerVersions? _versions;
@@ -188,7 +188,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             {
                 if (_mayWake && _versions is not null && _versions.TryFind(ApiKey.Produce, out var version))
                 {
-                    _ = EnqueueSendAsync(ApiKey.Produce, version, 0, new ProduceRequest { Acks = 0 }, mayWake: false);
+                    _ = EnqueueSendAsync(
+                        ApiKey.Produce, version, correlationId: 0, new ProduceRequest { Acks = 0 }, mayWake: false);
                 }
             }
         }
@@ -350,7 +351,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             return _socket.ReceiveAsync(destination, SocketFlags.None);
         }
 
-        /// <summary>The size of the frame in the buffer, as far as the bytes that were read tell.</summary>
+        /// <summary>The frame's size including its length prefix; only the prefix's size until the prefix is read.</summary>
         private int GetKnownFrameSize(int bytesRead)
         {
             if (bytesRead < sizeof(int))

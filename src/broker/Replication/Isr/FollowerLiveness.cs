@@ -18,7 +18,7 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
     private long _lastCheck = time.GetTimestamp();
 
     /// <param name="settings">
-    /// They set the silence limit, which is long enough to tolerate a few lost packets or a pause of the follower.
+    /// Determines the silence limit, which is long enough to tolerate a few lost packets or a pause of the follower.
     /// </param>
     public static FollowerLiveness Of(ReplicationSettings settings, TimeProvider time)
     {

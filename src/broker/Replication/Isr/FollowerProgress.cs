@@ -14,7 +14,7 @@ internal sealed class FollowerProgress
     private long _leaderEndAtLastFetch = Unknown;
     private long _lastFetchMs;
 
-    /// <summary>The follower holds everything below it. Read on any thread.</summary>
+    /// <summary>The follower has all records below this offset. May be read on any thread.</summary>
     public long LogEndOffset
     {
         get => Volatile.Read(ref _logEndOffset);
@@ -39,8 +39,8 @@ internal sealed class FollowerProgress
 
     public void RecordFetch(long brokerEpoch, long fetchOffset, long leaderEndOffset, long nowMs)
     {
-        // While records keep arriving, a follower may never fetch at the very end. It is enough to reach the leader's
-        // end of the previous fetch.
+        // While records keep arriving, a follower may never fetch at the leader's log end. If it reaches the log end
+        // that the leader had at the previous fetch, it counts as caught up as of that fetch.
         if (fetchOffset >= leaderEndOffset)
         {
             LastCaughtUpMs = nowMs;

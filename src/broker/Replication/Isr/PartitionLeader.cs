@@ -5,8 +5,8 @@ using Milena.Model;
 namespace Milena.Replication;
 
 /// <summary>
-/// The leader's arithmetic for one partition: how far each follower is, the high watermark that follows, and which
-/// in-sync replicas to ask the controller for. No I/O.
+/// The leader's replication logic for one partition: tracks each follower's progress, computes the high watermark, and
+/// decides which ISR to propose to the controller. No I/O.
 /// </summary>
 /// <remarks>
 /// A proposed ISR counts for the high watermark at once, together with the committed ISR. Either may be in force, so
@@ -35,11 +35,11 @@ public sealed class PartitionLeader
 
     /// <param name="logEndOffset">The leader's own log end offset when it took over: its epoch starts there.</param>
     /// <param name="highWatermark">
-    /// The high watermark it knew then: what is below it was committed under an earlier leader.
+    /// The high watermark at the takeover. The records below it were committed under an earlier leader.
     /// </param>
     /// <param name="maxLagMs"><c>replica.lag.time.max.ms</c>.</param>
     /// <param name="interrupted">
-    /// What the last actor of this replica knew. Its <see cref="Proposal"/> has to be submitted again.
+    /// The ISR state left by this replica's previous actor. The caller must submit <see cref="Proposal"/> again.
     /// </param>
     /// <param name="ownOffset"><inheritdoc cref="Appended" path="/param[@name='ownOffset']"/></param>
     public PartitionLeader(
@@ -79,12 +79,12 @@ public sealed class PartitionLeader
         AdvanceHighWatermark();
     }
 
-    /// <summary>Everything below it is on every in-sync replica. Never moves back.</summary>
+    /// <summary>The offset below which all records are committed. Never decreases.</summary>
     public long HighWatermark { get; private set; }
 
     /// <summary>
-    /// Everything below it is on every in-sync replica. It is above the high watermark only while there are too few
-    /// in-sync replicas.
+    /// The offset below which every in-sync replica has all records. It exceeds the high watermark only while the ISR
+    /// is smaller than <c>min.insync.replicas</c>.
     /// </summary>
     public long HeldByIsr { get; private set; }
 
@@ -114,9 +114,10 @@ public sealed class PartitionLeader
     /// <summary>The state that the replica's next actor needs if it leads in the same epoch.</summary>
     public InterruptedLeadership Interrupt() => new(LeaderEpoch, PartitionEpoch, _isr, _minInSyncReplicas, _proposal);
 
+    /// <summary>Records that the leader's log has grown or was flushed.</summary>
     /// <param name="ownOffset">
-    /// How far the leader's own copy counts: less than its log end offset while records wait for a flush. Null for the
-    /// log end offset.
+    /// The offset up to which the leader's own log counts toward a commit. It is below the log end offset while records
+    /// wait for a flush. Null means the log end offset.
     /// </param>
     /// <returns>The resulting high watermark.</returns>
     public long Appended(long logEndOffset, long? ownOffset = null)

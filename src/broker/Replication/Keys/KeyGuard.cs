@@ -5,14 +5,14 @@ using static Milena.Replication.ReplicaActor;
 namespace Milena.Replication;
 
 /// <summary>
-/// What must still be true when a conditional append is written. Its sender has looked at the log below
-/// <paramref name="Since"/>.
+/// The condition that must still hold when a conditional append is written. The sender has already checked the log
+/// below the offset <paramref name="Since"/>.
 /// </summary>
 /// <param name="AppendId">Null if the append has no id.</param>
 /// <param name="AnyVersion">Whether the key may get other records meanwhile, outside of transactions.</param>
 internal sealed record KeyCondition(KeyHash Key, KeyHash? AppendId, long Since, bool AnyVersion)
 {
-    /// <summary>The outcome of an append whose condition may not hold. Its sender has to look again.</summary>
+    /// <summary>Returned if the condition may no longer hold. The sender must then look the key up again.</summary>
     public const ErrorCode Changed = KeyIndexes.Conflict;
 }
 
@@ -22,14 +22,14 @@ internal sealed record KeyCondition(KeyHash Key, KeyHash? AppendId, long Since, 
 internal sealed class KeyGuard(Replica replica)
 {
     /// <summary>
-    /// The keys of the appends that share the next write, which the index cannot know yet. Null until there is one.
+    /// The keys of the appends that are batched for the next write, and so are not indexed yet. Created on first use.
     /// </summary>
     private HashSet<KeyHash>? _unwrittenKeys;
     private bool _hasUnwrittenUnconditionalAppend;
 
     /// <summary>
-    /// Whether the append may join those that share the next write. If so, it counts as one of them until
-    /// <see cref="OnWritten"/>.
+    /// Adds the append to the batch for the next write, unless its condition fails or conflicts with that batch. The
+    /// append is tracked until <see cref="OnWritten"/>.
     /// </summary>
     public bool TryAdd(Append append)
     {
@@ -96,7 +96,7 @@ internal sealed class KeyGuard(Replica replica)
         }
         catch (Exception error) when (error is LogIOException or InvalidDataException)
         {
-            // The sender meets the same error when it looks again, and reports it.
+            // The sender repeats its lookup, hits the same error there, and reports it.
             return false;
         }
     }

@@ -51,7 +51,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
 
     /// <summary>Starts to bring the index up to date, unless that is under way.</summary>
     /// <returns>
-    /// Completes when there is no more to do, with null, or with why the index cannot follow its log.
+    /// Completes with null when the index has caught up, or with the reason why indexing failed.
     /// </returns>
     public Task<string?> AdvanceAsync(Replica replica)
     {
@@ -71,7 +71,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         }
     }
 
-    /// <summary>Called after a request has added entries, which can come faster than the timer.</summary>
+    /// <summary>Called after a request has added entries, because entries can pile up between timer ticks.</summary>
     public void FlushIfDue(Replica replica, KeyIndex index)
     {
         if (index.IsFlushDue(_flushEntries))
@@ -184,7 +184,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         }
     }
 
-    /// <returns>False if the index needs nothing from tiered storage, or that has nothing to give now.</returns>
+    /// <returns>False if the index needs no batches from tiered storage, or none are available now.</returns>
     private async Task<bool> TryIndexTieredBatchesAsync(Replica replica, Log log, long start)
     {
         var indexEnd = log.Keys.End;
@@ -211,7 +211,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         await _advanceThreads.RunAsync(replica.Log.Keys.Delete).ConfigureAwait(false);
         lock (_lock)
         {
-            // The actor changes the settings before it calls Track.
+            // Check again: the index may have been re-enabled. The actor changes the settings before it calls Track.
             if (!replica.Log.Settings.KeyIndex)
             {
                 _replicas.TryRemove(replica, out _);
@@ -241,7 +241,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
                 return;
             }
 
-            // A merge that lacks disk space would fill the disk again and again.
+            // Back off, because retrying a merge that ran out of disk space would fill the disk repeatedly.
             work.MergeFailedAt = time.GetTimestamp();
             ReplicationEvents.KeyIndexNotMerged(logger, replica.TopicPartition, failure);
         }
@@ -272,6 +272,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         }
     }
 
+    /// <summary>The background tasks and recent failures of one replica's index.</summary>
     private sealed class Work
     {
         public Lock Lock { get; } = new();

@@ -12,7 +12,7 @@ public readonly record struct KeyResult(
 
 /// <summary>A validated batch whose records all have one key.</summary>
 /// <param name="AppendId">Null if the batch has none.</param>
-/// <param name="IsIdNew">Whether the id was made for this append, so that only a retry can have it.</param>
+/// <param name="IsIdNew">Whether the append id was generated for this append, so that only its retries share it.</param>
 public sealed record KeyAppend(
     Memory<byte> Batch, int RecordCount, KeyHash Key, KeyHash? AppendId, bool IsIdNew, long ExpectedVersion);
 
@@ -24,13 +24,13 @@ public delegate bool KeyRecordSink(in RecordBatchHeader header, in RecordView re
 /// Reads and conditional appends by key, on the partitions that this broker leads. Both are linearizable.
 /// </summary>
 /// <remarks>
-/// An append looks its key up here, where it may wait for a disk. The actor then only checks in memory that nothing has
-/// changed since (<see cref="KeyGuard"/>). A response that no commit confirms needs the <see cref="ILeaderLease"/>,
-/// because another broker may lead by now.
+/// An append looks up its key in this class, which may wait for the disk. The replica's actor then only checks in memory
+/// that nothing has changed since (<see cref="KeyGuard"/>). A commit proves that this broker still leads. A response
+/// without a commit needs the <see cref="ILeaderLease"/> instead, because another broker may have taken over.
 /// </remarks>
 public sealed class KeyRequests
 {
-    /// <summary>As the first version of a read: only the latest record.</summary>
+    /// <summary>Pass this as a read's first version to get only the key's latest record.</summary>
     public const long Latest = -1;
 
     // One read stops after this much work, even without a record, because it runs on the thread of its connection.
@@ -42,7 +42,7 @@ public sealed class KeyRequests
     /// <summary>The <see cref="KeyResult.NextVersion"/> of a complete read.</summary>
     private const long NoNextVersion = -1;
 
-    /// <summary>Later requests of the connection wait too, so a longer wait is left to the client's retries.</summary>
+    /// <summary>Kept short, because a wait blocks the connection's later requests. The client retries instead.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private readonly KeyIndexMaintenance _maintenance;
@@ -117,7 +117,7 @@ public sealed class KeyRequests
     }
 
     /// <summary>
-    /// Passes the committed records of a key to a sink, ascending. With an error, they must be discarded.
+    /// Passes a key's committed records to a sink in offset order. On an error, the caller must discard those records.
     /// </summary>
     /// <param name="fromVersion">The lowest offset, or <see cref="Latest"/>.</param>
     /// <param name="sink">Null to read only the version.</param>
@@ -165,8 +165,8 @@ public sealed class KeyRequests
     }
 
     /// <summary>
-    /// No record from here on has been acknowledged. A new leader's high watermark may lag behind that of its
-    /// predecessor.
+    /// An upper bound of the acknowledged offsets. A new leader's high watermark may lag behind its predecessor's, so
+    /// all records before the current leader epoch count as possibly acknowledged.
     /// </summary>
     private static long GetMaxCommittedEnd(Log log)
     {
@@ -237,7 +237,7 @@ public sealed class KeyRequests
             versionMatches = expected == version || isAbsentAsExpected;
         }
 
-        // The first attempt of an append has changed the version, so a retry cannot match it.
+        // If an earlier attempt of this append succeeded, it changed the key's version, so its retry sees a mismatch.
         var mayBeRetry = !versionMatches || expected == KeyVersion.Any || !append.IsIdNew;
         KeyEntry? firstAttempt = null;
         if (mayBeRetry && append.AppendId is { } appendId)
@@ -308,7 +308,8 @@ public sealed class KeyRequests
         WaitForConditionAsync(replica, epoch, () => replica.HighWatermark >= end);
 
     /// <summary>
-    /// Waits until no later leader can move the log start back: it gives a key without records its version.
+    /// Waits until no future leader can have a lower log start offset. The version of a key without records is derived
+    /// from that offset, and must not decrease.
     /// </summary>
     /// <remarks>
     /// A tiered partition needs no wait, because all its replicas share the start of the tiered storage.
@@ -341,7 +342,10 @@ public sealed class KeyRequests
         }
     }
 
-    /// <summary>Call it after the log was read. In another epoch, it may have been truncated meanwhile.</summary>
+    /// <summary>
+    /// Throws unless this broker still leads in the same epoch. Call this after reading the log, because a leader
+    /// change may have truncated the log during the read.
+    /// </summary>
     private void ConfirmLeadership(Replica replica, Log log, int epoch)
     {
         var leadsInEpoch = replica.Leadership is { IsLeader: true } leadership && leadership.Epoch == epoch;

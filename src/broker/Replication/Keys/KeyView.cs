@@ -12,8 +12,7 @@ internal sealed class KeyRequestException(ErrorCode error, string? message = nul
 }
 
 /// <summary>
-/// One key of a leader's log below some offset: its entries in the index, and which of them stand for committed
-/// records.
+/// Reads one key from a leader's log: finds the key's index entries, and determines which refer to committed records.
 /// </summary>
 /// <remarks>Serves one request. Its methods throw <see cref="KeyRequestException"/>, and what the log throws.</remarks>
 /// <param name="start">The partition's first offset.</param>
@@ -27,7 +26,7 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     private bool _isAborted;
 
     /// <summary>
-    /// Where the current record begins among those of the batch, and its offset. Reading goes on from there.
+    /// The current record's byte position within the batch's records, and its offset. Reading resumes there.
     /// </summary>
     private (int Position, long Offset) _cursor;
 
@@ -109,7 +108,7 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         return null;
     }
 
-    /// <summary>Where to begin reading, without the entries whose records compaction has removed.</summary>
+    /// <summary>Returns the offset at which to start reading, skipping entries that compaction has removed.</summary>
     public long SkipCompacted(long from, long below)
     {
         var cleanedEnd = Math.Min(below, log.Keys.CleanedOffset);
@@ -232,12 +231,13 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         _isAborted = false;
         var aborted = ReadLocalBatch(entry, _batch);
 
-        // The log start is checked last, because the aborted transactions lack those of a segment deleted meanwhile.
+        // Check the log start offset after the read: if the segment was deleted meanwhile, its aborted transactions
+        // are missing from the result.
         var localStart = log.LogStartOffset;
         if (entry.Offset < localStart)
         {
             _batch.Clear();
-            // Skipping the record would make an older one pass for the latest.
+            // Fail rather than skip the record, because an older record would then be mistaken for the latest.
             if (entry.Offset < replica.StartOffset)
             {
                 throw new KeyRequestException(ErrorCode.OffsetNotAvailable, "Records were deleted meanwhile.");

@@ -5,7 +5,7 @@ namespace Milena.Replication;
 /// <summary>
 /// The replicas that have changed since the last check for due flushes, so that the check never visits idle ones.
 /// </summary>
-/// <remarks>Any thread may add; one takes. A replica is queued at most once.</remarks>
+/// <remarks>Any thread may add, but only one thread may take. A replica is queued at most once.</remarks>
 internal sealed class ActiveReplicas
 {
     private readonly ConcurrentQueue<Replica> _queue = new();
@@ -19,7 +19,7 @@ internal sealed class ActiveReplicas
         }
     }
 
-    /// <summary>Replicas that are added meanwhile stay for the next call.</summary>
+    /// <summary>Dequeues the queued replicas. Those added during the enumeration stay for the next call.</summary>
     public IEnumerable<Replica> Take()
     {
         for (var remaining = _queue.Count; remaining > 0 && _queue.TryDequeue(out var replica); remaining--)

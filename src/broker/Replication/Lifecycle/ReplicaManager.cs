@@ -27,7 +27,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     /// <summary>
     /// The log of a starting replica was created. If that failed, the replica's actor will report the error.
     /// </summary>
-    /// <param name="IsPostponed">A shortage has kept the log from opening.</param>
+    /// <param name="IsPostponed">True if the log could not be opened because of a resource shortage.</param>
     private sealed record LogPrepared(ReplicaId Id, bool IsPostponed) : INoSerializationVerificationNeeded;
 
     /// <summary>A replica's actor has ended before its first role, because it has no log.</summary>
@@ -43,7 +43,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     /// <param name="IsForAll">Whether to check even if no replica is known to have lost its role.</param>
     private sealed record ReminderDue(bool IsForAll) : INoSerializationVerificationNeeded;
 
-    /// <summary>How many replicas begin at once.</summary>
+    /// <summary>How many replicas may be starting at the same time.</summary>
     private const int MaxStarting = 32;
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
@@ -289,8 +289,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
         else
         {
-            // The next reminder sends the role again. Sending it at once would loop without a pause if the actor stops
-            // on every message.
+            // Leave the resend to the timer. Resending at once would cause a busy loop if the actor stops on every
+            // message.
             _needsRoleResend = true;
         }
 

@@ -32,7 +32,7 @@ internal sealed class ReplicaStart(ReplicaId id, TopicPartition partition, Repli
     /// </summary>
     public bool IsWithdrawn { get; set; }
 
-    /// <summary>When it left <see cref="StartStage.Waits"/>.</summary>
+    /// <summary>The timestamp at which the replica left the <see cref="StartStage.Waits"/> stage.</summary>
     public long StartedAt { get; set; }
 }
 

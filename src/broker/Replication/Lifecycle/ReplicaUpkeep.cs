@@ -89,6 +89,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         }
     }
 
+    /// <summary>Schedules a periodic message on the clock that record timestamps use.</summary>
     /// <returns>Null if the message is sent only once.</returns>
     private ITimer? ScheduleOnRecordClock(object message, TimeSpan interval)
     {

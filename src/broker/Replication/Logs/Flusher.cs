@@ -40,7 +40,7 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
         _fullFlushes.Dispose();
     }
 
-    /// <summary>A log that is already queued is flushed once, up to the end that it has by then.</summary>
+    /// <summary>Merges repeated requests for a queued log into one flush, which covers all appends until it starts.</summary>
     private sealed class FlushQueue(DiskThreads threads, Action<Log> flush, ShortageWarnings shortages) : IDisposable
     {
         private readonly Lock _gate = new();

@@ -41,14 +41,14 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         }
         catch (LogIOException e) when (!MustPostponeStart(e))
         {
-            // The other directories serve what they hold. A directory that is loaded in part must not be used.
+            // Take the partly loaded directory offline. The other directories continue to serve their logs.
             directories.DiskFailed(directory.FullPath, e);
         }
     }
 
     /// <summary>
-    /// A start waits for the end of a shortage. A full disk may stay full, so it does not hold up the node's other
-    /// disks.
+    /// Whether the node's start must wait until a resource shortage ends. A full disk may stay full, so it postpones the
+    /// start only if the node has no other log directory.
     /// </summary>
     private bool MustPostponeStart(LogIOException error) => Shortages.Classify(error) switch
     {
@@ -78,8 +78,8 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
                     ReplicationEvents.FolderMissing(logger, partition, formerDirectory.MissingLogs[partition]);
                 }
 
-                // After a crash, the checkpoint may be that of a topic with the same name that was deleted seconds
-                // before. A false alert does less harm than an empty log that leads.
+                // After a crash, the checkpoint may belong to a just-deleted topic with the same name. Report the
+                // log as missing anyway: a false alarm does less harm than an empty log that becomes leader.
                 missing.Add(
                     new ReplicaId(topic.Id, index, metadata.BrokerId), formerDirectory?.MissingLogs[partition] ?? 0);
             }
@@ -89,7 +89,8 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     }
 
     /// <summary>
-    /// Topic ids are random, so an id that differs from the topic's in a few characters is that id, damaged.
+    /// Repairs a corrupted topic id in a log's folder. Topic ids are random, so a stored id that differs from the
+    /// topic's id in only a few characters must be a damaged copy of it.
     /// </summary>
     private void RepairTopicId(Log log)
     {
@@ -109,8 +110,8 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     }
 
     /// <summary>
-    /// A partition that the metadata does not place on this broker keeps its records, in a folder that nothing opens or
-    /// deletes.
+    /// Marks as stray the logs that the metadata does not assign to this broker. Their records are kept in a folder
+    /// that is never opened or deleted.
     /// </summary>
     private void SetStrayLogsAside(LogDirectory directory)
     {

@@ -67,7 +67,7 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
         Task.FromException(new NotSupportedException("The facts of a replica are deleted with its log."));
 
     /// <summary>
-    /// What the journal holds for a log now. The value is equal to an earlier one until the journal changes.
+    /// Returns the state that the log's journal files hold now. Results compare equal until those files change.
     /// </summary>
     internal static ReplicaHistory GetCurrentHistory(Log log) => new(log.LeaderEpochs.History, log.LogStartOffset);
 

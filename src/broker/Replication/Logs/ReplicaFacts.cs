@@ -1,6 +1,6 @@
 namespace Milena.Replication;
 
-/// <summary>The few facts that outlive a replica actor. Record bytes, ISR and assignment are not among them.</summary>
+/// <summary>The events that a replica actor persists. They do not include records, the ISR or the assignment.</summary>
 public abstract record ReplicaFact
 {
     /// <summary>The first offset that was, or will be, written in a leader epoch (KIP-101).</summary>

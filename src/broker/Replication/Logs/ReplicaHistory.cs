@@ -3,7 +3,7 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>
-/// The persistent state of a <see cref="ReplicaActor"/>: what its <see cref="ReplicaFact"/> events add up to.
+/// The persistent state of a <see cref="ReplicaActor"/>, built by applying its <see cref="ReplicaFact"/> events.
 /// Immutable, no I/O.
 /// </summary>
 public readonly record struct ReplicaHistory(EpochHistory Epochs, long LogStartOffset)

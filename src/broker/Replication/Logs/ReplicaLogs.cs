@@ -101,7 +101,7 @@ public sealed class ReplicaLogs(
     /// Creates or reopens a replica's log before its actor starts. Both block on the disk, which must not happen on the
     /// threads that actors share.
     /// </summary>
-    /// <returns>False if a shortage has prevented it: the replica must start later.</returns>
+    /// <returns>False if a resource shortage prevented opening the log. The replica must then start later.</returns>
     public async Task<bool> TryPrepareAsync(ReplicaId id)
     {
         if (Find(id) is { IsInterrupted: false })
@@ -133,7 +133,7 @@ public sealed class ReplicaLogs(
         directories.RunInBackgroundAsync(() => directories.Delete(partition, topicId));
 
     /// <summary>
-    /// Queues a flush that is due and that no acknowledgement waits for: by <c>flush.ms</c>, or after a roll.
+    /// Queues a background flush if <c>flush.ms</c> or a segment roll calls for one. No acknowledgement waits for it.
     /// </summary>
     public void FlushIfDue(Log log)
     {
@@ -158,8 +158,8 @@ public sealed class ReplicaLogs(
         directories.RunAsync(() => log.AdoptPurgedOffset(ofLeader));
 
     /// <summary>
-    /// Truncates a log and makes that durable, so that no crash brings the records back. The leader's next records may
-    /// take the same offsets, and the leader epochs of the old records would then be taken for theirs.
+    /// Truncates a log durably, so that a crash cannot bring the records back. Otherwise the leader's next records,
+    /// which may reuse the offsets, could be attributed to the leader epochs of the truncated records.
     /// </summary>
     /// <returns>Fails with <see cref="LogIOException"/> on a disk error.</returns>
     /// <exception cref="InvalidOperationException">The node is stopping.</exception>
@@ -181,12 +181,12 @@ public sealed class ReplicaLogs(
             truncation(log);
             log.Flush();
             directories.Of(log).LowerCheckpoints(log);
-            // A repair may have raised the start, and followers report only a durable one.
+            // A repair may have raised the log start offset, and a follower reports that offset only once it is durable.
             directories.Of(log).PersistLogStart(log);
         }
         catch (LogIOException e)
         {
-            // Nothing may be appended before the truncation is durable. Reopening the log makes it so.
+            // Block appends until the truncation is durable. The interrupted log is reopened, which makes it durable.
             log.Interrupt(e);
             throw;
         }

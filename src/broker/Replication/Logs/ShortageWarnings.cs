@@ -3,7 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Milena.Replication;
 
 /// <summary>
-/// Logs the shortages that fail work on logs. One shortage fails thousands of operations, so most are only counted.
+/// Logs resource shortages that make log operations fail. One shortage fails thousands of operations, so it logs at
+/// most one warning per interval and counts the rest.
 /// Thread-safe.
 /// </summary>
 public sealed class ShortageWarnings(TimeProvider time, ILogger logger)

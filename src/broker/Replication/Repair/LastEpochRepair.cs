@@ -11,8 +11,8 @@ namespace Milena.Replication;
 /// last batch. An epoch that is too high makes a log look like the most advanced, and followers reject an epoch that
 /// has not begun.
 /// </remarks>
-/// <param name="readPeer">Reads a broker's replica from an offset on; null if that fails.</param>
-/// <param name="change">Has the replica's actor change the log; false if it did not.</param>
+/// <param name="readPeer">Reads another broker's replica, given broker id and start offset; null on failure.</param>
+/// <param name="change">Runs a log change in the replica's actor; returns false if the change was not made.</param>
 internal sealed class LastEpochRepair(
     ReplicaRepairs repairs,
     Log log,
@@ -21,8 +21,8 @@ internal sealed class LastEpochRepair(
     Func<Action<Log>, Task<bool>> change)
 {
     /// <summary>
-    /// Gives the last batch the epoch that another replica has for it. If none has it, an impossible epoch becomes the
-    /// leader's.
+    /// Sets the last batch's epoch to the epoch that another replica has for the same batch. If no replica has the
+    /// batch, an epoch above the current leader epoch is lowered to the current one.
     /// </summary>
     /// <param name="givesUp">Whether a replica that cannot be read counts as not having the batch.</param>
     /// <returns>False if the takeover has to try again.</returns>
@@ -71,7 +71,7 @@ internal sealed class LastEpochRepair(
         RecordBatchHeader.SetLeaderEpoch(batch, epoch);
         return await change(writableLog =>
         {
-            // Until the batch is back, also after a crash, the log must know that it lacks it.
+            // Mark the log incomplete first, so that a crash before the batch is appended again does not hide the loss.
             writableLog.MarkIncomplete(Math.Max(writableLog.ExpectedEndOffset, writableLog.LogEndOffset));
             writableLog.TruncateTo(header.BaseOffset);
             if (!followsDamage)
@@ -82,8 +82,8 @@ internal sealed class LastEpochRepair(
     }
 
     /// <summary>
-    /// Copies a batch with an impossible epoch that continues this log, as it may be the last copy. It gets the
-    /// leader's epoch.
+    /// Copies a peer's batch that continues this log but has a corrupt epoch above the current one, because it may be
+    /// the only copy left. The batch is stamped with the current leader epoch.
     /// </summary>
     /// <returns>False if the takeover has to try again.</returns>
     public async Task<bool> CopyBatchWithRaisedEpochAsync(List<PeerLog> peers)
@@ -119,9 +119,9 @@ internal sealed class LastEpochRepair(
     }
 
     /// <returns>
-    /// The possible epochs that other replicas have for a batch; null if the takeover has to try again.
+    /// The plausible epochs that other replicas have for a batch; null if the takeover has to try again.
     /// </returns>
-    private async Task<List<int>?> ReadPeerEpochsAsync(RecordBatchHeader header, List<PeerLog> peers, bool givesUp)
+    private async Task<List<int>?> ReadPeerEpochsAsync(RecordBatchHeader header, List<PeerLog> peers, bool ignoresUnreadablePeers)
     {
         var epochs = new List<int>();
         var holders = peers
@@ -130,7 +130,7 @@ internal sealed class LastEpochRepair(
         foreach (var peer in holders)
         {
             var peerLog = await readPeer(peer.BrokerId, header.BaseOffset).ConfigureAwait(false);
-            if (peerLog is null && !givesUp)
+            if (peerLog is null && !ignoresUnreadablePeers)
             {
                 return null;
             }

@@ -20,7 +20,7 @@ internal sealed record PeerLog(
         Epochs.Where(start => start.StartOffset < EndOffset).Select(start => start.Epoch).DefaultIfEmpty(-1).Last();
 
     /// <summary>
-    /// The log without its batches of later epochs. Only damage gives a batch an epoch that has not begun.
+    /// Returns this log without the batches of later epochs. A batch can have a future epoch only through corruption.
     /// </summary>
     public PeerLog UpToEpoch(int epoch) => this with
     {
@@ -60,7 +60,7 @@ internal sealed class PeerReplicas(
     private const int MaxPipelined = 200;
 
     /// <summary>
-    /// How long a broker's failure is cached for all partitions, so that not each waits for a timeout.
+    /// How long a broker's failure is cached, so that the other partitions do not each wait for a timeout.
     /// </summary>
     private static readonly TimeSpan FailureLifetime = TimeSpan.FromMilliseconds(500);
 
@@ -150,7 +150,7 @@ internal sealed class PeerReplicas(
     {
         if (metadata.BrokerOf(brokerId) is not { } broker || broker.EndPoint(settings.ListenerName) is not { } endPoint)
         {
-            return [.. requests.Select(_ => new PeerResponse(null, IsAbsent: true))];
+            return [.. requests.Select(_ => new PeerResponse(Log: null, IsAbsent: true))];
         }
 
         try
@@ -166,7 +166,7 @@ internal sealed class PeerReplicas(
         catch (Exception e) when (e is IOException or TimeoutException or InvalidDataException)
         {
             var isAbsent = IsBrokerAbsent(broker, e);
-            var failureResponse = new PeerResponse(null, isAbsent, IsStarting: !isAbsent);
+            var failureResponse = new PeerResponse(Log: null, isAbsent, IsStarting: !isAbsent);
             link.Failure = (time.GetTimestamp(), failureResponse);
             await link.CloseAsync().ConfigureAwait(false);
             return [.. requests.Select(_ => failureResponse)];
@@ -181,8 +181,8 @@ internal sealed class PeerReplicas(
             return true;
         }
 
-        // A fenced broker that accepts the connection and does not respond is starting.
-        // An unfenced broker may accept no connection, because clients have filled its backlog meanwhile.
+        // Only a fenced broker that cannot be reached is absent. A fenced broker that accepts the connection and then
+        // times out is starting. An unfenced broker may be unreachable only because clients filled its listen backlog.
         if (error is not IOException || !broker.Fenced)
         {
             return false;
@@ -208,7 +208,7 @@ internal sealed class PeerReplicas(
                 && response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownLeaderEpoch
                     or ErrorCode.UnknownTopicOrPartition;
             return new PeerResponse(
-                null, IsAbsent: isOffline || response.ErrorCode == ErrorCode.KafkaStorageError, isStarting);
+                Log: null, IsAbsent: isOffline || response.ErrorCode == ErrorCode.KafkaStorageError, isStarting);
         }
 
         var epochs = response.Epochs.ConvertAll(start => new EpochStart(start.Epoch, start.StartOffset));

@@ -5,20 +5,19 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>
-/// A replica that was elected although it may have lost records, and does not lead until it has compared its log with
-/// the others.
+/// The options of a takeover. A takeover is needed when a replica is elected although it may have lost records: the
+/// replica does not lead until it has compared its log with the other replicas.
 /// </summary>
 /// <param name="WaitsForAll">Whether every other replica must respond. If not, absent ones are left out.</param>
 /// <param name="IsOverdue">Whether replicas that are slow to respond are left out too.</param>
 /// <param name="KeepsOffsets">
-/// Whether the offsets of lost records stay unused. A mirror fetches those records again.
+/// Whether the offsets of lost records must not be reused. False for a mirror, which fetches those records again.
 /// </param>
 internal sealed record Takeover(
     int LeaderEpoch, int MinInSyncReplicas, bool WaitsForAll, bool IsOverdue, bool KeepsOffsets);
 
 /// <summary>
-/// One attempt to make a replica's log whole, with the records of other replicas. The actor repeats it until it
-/// succeeds.
+/// One attempt to repair a replica's log with records from other replicas. The actor retries until an attempt succeeds.
 /// </summary>
 /// <remarks>
 /// Records are taken only from a log with the same history of leader epochs, and only where this log has none or cannot
@@ -73,52 +72,52 @@ internal sealed class RepairAttempt(
     }
 
     /// <summary>
-    /// Copies what the most advanced replica has beyond this log's end. If this log had lost it, followers would now
-    /// truncate it.
+    /// Copies the records that the most advanced replica has beyond this log's end. Otherwise the followers would
+    /// truncate those records to match this log once it leads.
     /// </summary>
     /// <returns>False while a replica that may have more has not responded.</returns>
-    private async Task<bool> TryCatchUpWithPeersAsync(Takeover terms)
+    private async Task<bool> TryCatchUpWithPeersAsync(Takeover takeoverOptions)
     {
-        var responses = await QueryPeersAsync(terms.LeaderEpoch).ConfigureAwait(false);
+        var responses = await QueryPeersAsync(takeoverOptions.LeaderEpoch).ConfigureAwait(false);
         HasMetStartingPeer = responses.Any(response => response.IsStarting);
-        var hasWaitedEnough = terms.IsOverdue && !terms.WaitsForAll;
-        var givesUp = repairs.AcceptsLoss(replica.TopicPartition) || hasWaitedEnough;
+        var hasWaitedEnough = takeoverOptions.IsOverdue && !takeoverOptions.WaitsForAll;
+        var stopsWaitingForPeers = repairs.AcceptsLoss(replica.TopicPartition) || hasWaitedEnough;
         var unreadPeers = responses.Where(response => response.Log is null);
-        if (!givesUp && unreadPeers.Any(response => terms.WaitsForAll || !response.IsAbsent))
+        if (!stopsWaitingForPeers && unreadPeers.Any(response => takeoverOptions.WaitsForAll || !response.IsAbsent))
         {
             return false;
         }
 
         var reportedLogs = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
-        var peers = reportedLogs.ConvertAll(peer => peer.UpToEpoch(terms.LeaderEpoch));
+        var peers = reportedLogs.ConvertAll(peer => peer.UpToEpoch(takeoverOptions.LeaderEpoch));
         var epochRepair = new LastEpochRepair(
-            repairs, _log, terms.LeaderEpoch, (broker, offset) => ReadPeerLogAsync(broker, terms.LeaderEpoch, offset),
-            change => TryChangeLogAsync(change, terms.LeaderEpoch));
+            repairs, _log, takeoverOptions.LeaderEpoch, (broker, offset) => ReadPeerLogAsync(broker, takeoverOptions.LeaderEpoch, offset),
+            change => TryChangeLogAsync(change, takeoverOptions.LeaderEpoch));
         if (otherBrokers.Count > 0)
         {
-            var isEpochChecked = await epochRepair.CorrectLocalEpochAsync(peers, givesUp).ConfigureAwait(false);
+            var isEpochChecked = await epochRepair.CorrectLocalEpochAsync(peers, stopsWaitingForPeers).ConfigureAwait(false);
             if (!isEpochChecked)
             {
                 return false;
             }
         }
 
-        if (!await TryCopyFromMostAdvancedAsync(peers, terms, givesUp).ConfigureAwait(false))
+        if (!await TryCopyFromMostAdvancedAsync(peers, takeoverOptions, stopsWaitingForPeers).ConfigureAwait(false))
         {
             return false;
         }
 
         var isRaisedEpochHandled = await epochRepair.CopyBatchWithRaisedEpochAsync(reportedLogs).ConfigureAwait(false);
-        if (!isRaisedEpochHandled && !givesUp)
+        if (!isRaisedEpochHandled && !stopsWaitingForPeers)
         {
             return false;
         }
 
-        return await TrySkipLostOffsetsAsync(responses, terms).ConfigureAwait(false);
+        return await TrySkipLostOffsetsAsync(responses, takeoverOptions).ConfigureAwait(false);
     }
 
     /// <returns>False if records are still missing, and the takeover has to try again.</returns>
-    private async Task<bool> TryCopyFromMostAdvancedAsync(List<PeerLog> peers, Takeover terms, bool givesUp)
+    private async Task<bool> TryCopyFromMostAdvancedAsync(List<PeerLog> peers, Takeover takeoverOptions, bool stopsWaitingForPeers)
     {
         // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
         var peersAhead = peers
@@ -130,14 +129,14 @@ internal sealed class RepairAttempt(
         var expectedEnd = _log.ExpectedEndOffset;
         foreach (var peer in peersAhead.TakeWhile(peer => peer.LastEpoch == peersAhead[0].LastEpoch))
         {
-            if (await TryCopyMissingEndAsync(peer, terms.LeaderEpoch).ConfigureAwait(false))
+            if (await TryCopyMissingEndAsync(peer, takeoverOptions.LeaderEpoch).ConfigureAwait(false))
             {
                 repairs.OnCaughtUp(replica, peer.BrokerId, initialEnd);
             }
         }
 
         var hasEmptiedLog = _log.ExpectedEndOffset > expectedEnd;
-        if (givesUp && !hasEmptiedLog)
+        if (stopsWaitingForPeers && !hasEmptiedLog)
         {
             return true;
         }
@@ -148,17 +147,17 @@ internal sealed class RepairAttempt(
     /// <summary>
     /// Moves the log end past lost records that may have been committed, so that their offsets stay unused.
     /// </summary>
-    private async Task<bool> TrySkipLostOffsetsAsync(PeerResponse[] responses, Takeover terms)
+    private async Task<bool> TrySkipLostOffsetsAsync(PeerResponse[] responses, Takeover takeoverOptions)
     {
-        // What no other replica had was not committed, unless one replica was enough for that, or all have lost it in a
-        // power cut.
+        // Records that no other replica has were never committed, unless min.insync.replicas is 1 or all replicas lost
+        // them in a power failure.
         var wasUncommitted = CanProveUncommitted(responses) && !_log.HasLostCommittedEnd;
-        if (ReplicaRepairs.FindLostEnd(_log) is not { } lost || wasUncommitted || !terms.KeepsOffsets)
+        if (ReplicaRepairs.FindLostEnd(_log) is not { } lost || wasUncommitted || !takeoverOptions.KeepsOffsets)
         {
             return true;
         }
 
-        if (!await TryChangeLogAsync(log => log.SkipTo(lost.To, terms.LeaderEpoch), terms.LeaderEpoch)
+        if (!await TryChangeLogAsync(log => log.SkipTo(lost.To, takeoverOptions.LeaderEpoch), takeoverOptions.LeaderEpoch)
             .ConfigureAwait(false))
         {
             return false;
@@ -192,8 +191,8 @@ internal sealed class RepairAttempt(
         var hasCopied = false;
         while (_log.LogEndOffset < peer.EndOffset)
         {
-            var copiesAll = peer.StartOffset > _log.LogEndOffset || _log.HasMissedTombstones(peer.PurgedOffset);
-            var offset = copiesAll ? peer.StartOffset : _log.LogEndOffset;
+            var copiesWholeLog = peer.StartOffset > _log.LogEndOffset || _log.HasMissedTombstones(peer.PurgedOffset);
+            var offset = copiesWholeLog ? peer.StartOffset : _log.LogEndOffset;
             var fetched = await ReadPeerLogAsync(peer.BrokerId, leaderEpoch, offset).ConfigureAwait(false);
             if (fetched is null || fetched.Batches.IsEmpty || fetched.PurgedOffset != peer.PurgedOffset)
             {
@@ -202,7 +201,7 @@ internal sealed class RepairAttempt(
 
             var isAppended = false;
             await TryChangeLogAsync(
-                log => isAppended = TryAppendPeerBatches(log, fetched, offset, copiesAll, leaderEpoch), leaderEpoch)
+                log => isAppended = TryAppendPeerBatches(log, fetched, offset, copiesWholeLog, leaderEpoch), leaderEpoch)
                 .ConfigureAwait(false);
             if (!isAppended)
             {
@@ -215,7 +214,7 @@ internal sealed class RepairAttempt(
         return hasCopied;
     }
 
-    private static bool TryAppendPeerBatches(Log log, PeerLog fetched, long offset, bool copiesAll, int leaderEpoch)
+    private static bool TryAppendPeerBatches(Log log, PeerLog fetched, long offset, bool copiesWholeLog, int leaderEpoch)
     {
         if (RecordBatchHeader.TryRead(fetched.Batches.Span, out var first) != ErrorCode.None)
         {
@@ -224,9 +223,9 @@ internal sealed class RepairAttempt(
 
         // The other log may start inside a batch.
         var mustAlignEmptyLog = log.LogStartOffset == log.LogEndOffset && first.BaseOffset < log.LogEndOffset;
-        if (copiesAll || mustAlignEmptyLog)
+        if (copiesWholeLog || mustAlignEmptyLog)
         {
-            // If the other replica now goes away, this one must not lead with a part of the log.
+            // Mark the log incomplete, so that it cannot lead with a partial copy if the peer fails during the copy.
             log.MarkIncomplete(Math.Max(log.ExpectedEndOffset, fetched.EndOffset));
             log.TruncateFullyAndStartAt(Math.Min(offset, first.BaseOffset));
             log.Flush();
@@ -263,7 +262,7 @@ internal sealed class RepairAttempt(
         var end = _log.NextSegmentBase(segment);
         if (_log.Damage.FirstOrDefault(range => range.From >= segment && range.From < end) is not { } damage)
         {
-            await TryRestoreSegmentAsync(segment, sources: [], copiesAll: false, givesUp: false).ConfigureAwait(false);
+            await TryRestoreSegmentAsync(segment, sources: [], copiesWholeSegment: false, acceptsLoss: false).ConfigureAwait(false);
             return;
         }
 
@@ -283,7 +282,7 @@ internal sealed class RepairAttempt(
         foreach (var sources in sourceGroups)
         {
             if (sources.Count > 0
-                && await TryRestoreSegmentAsync(segment, sources, copiesAll: isCompacted, givesUp: false)
+                && await TryRestoreSegmentAsync(segment, sources, copiesWholeSegment: isCompacted, acceptsLoss: false)
                     .ConfigureAwait(false))
             {
                 return;
@@ -293,7 +292,7 @@ internal sealed class RepairAttempt(
         if (repairs.AcceptsLoss(replica.TopicPartition))
         {
             var usableSources = isCompacted ? [] : peers;
-            await TryRestoreSegmentAsync(segment, usableSources, copiesAll: false, givesUp: true).ConfigureAwait(false);
+            await TryRestoreSegmentAsync(segment, usableSources, copiesWholeSegment: false, acceptsLoss: true).ConfigureAwait(false);
         }
     }
 
@@ -304,8 +303,8 @@ internal sealed class RepairAttempt(
     {
         if (peers.Count == 0)
         {
-            // Operators delete the oldest files to free a disk. Consumers must not be held at a range that is gone
-            // altogether.
+            // Operators sometimes delete the oldest segment files to free disk space. Move the log start past them, so
+            // that consumers do not get stuck there.
             var isFirstSegmentGone = _log.HasLostFirstSegment && damage.From == _log.FirstSegmentOffset;
             if (!isFirstSegmentGone
                 || !await TryChangeLogAsync(log => log.AdvanceLogStartOffset(damage.To)).ConfigureAwait(false))
@@ -338,10 +337,10 @@ internal sealed class RepairAttempt(
         return false;
     }
 
-    private async Task<bool> TryRestoreSegmentAsync(long segment, List<PeerLog> sources, bool copiesAll, bool givesUp)
+    private async Task<bool> TryRestoreSegmentAsync(long segment, List<PeerLog> sources, bool copiesWholeSegment, bool acceptsLoss)
     {
         var restore =
-            await repairs.RunOnDiskThreadAsync(() => _log.BeginRestore(segment, copiesAll)).ConfigureAwait(false);
+            await repairs.RunOnDiskThreadAsync(() => _log.BeginRestore(segment, copiesWholeSegment)).ConfigureAwait(false);
         if (restore is null)
         {
             return false;
@@ -356,7 +355,7 @@ internal sealed class RepairAttempt(
                     continue;
                 }
 
-                if (!givesUp)
+                if (!acceptsLoss)
                 {
                     return false;
                 }
@@ -365,7 +364,7 @@ internal sealed class RepairAttempt(
             }
 
             var isInstalled = false;
-            var purgedOffset = copiesAll ? sources[0].PurgedOffset : 0;
+            var purgedOffset = copiesWholeSegment ? sources[0].PurgedOffset : 0;
             await TryChangeLogAsync(log => isInstalled = log.TryInstall(restore, purgedOffset)).ConfigureAwait(false);
             if (isInstalled)
             {

@@ -18,8 +18,8 @@ public sealed record RepairSettings(ScrubSettings Scrub, IReadOnlySet<TopicParti
 public sealed record ReplicaDamage(TopicPartition Partition, DamagedRange Range, bool IsLost, bool HasOtherReplicas);
 
 /// <summary>
-/// What the repairs of this broker's replicas share: the background check, a disk thread, and the list of what is
-/// damaged or lost.
+/// The resources that all repairs on this broker share: the background scrubber, a disk thread, and the list of damaged
+/// or lost offset ranges.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 public sealed class ReplicaRepairs : IDisposable
@@ -59,7 +59,7 @@ public sealed class ReplicaRepairs : IDisposable
     /// <summary>How many segments were replaced since the start.</summary>
     public long Repaired => Interlocked.Read(ref _repairedSegmentCount);
 
-    /// <summary>What is damaged now, and what was given up since the start.</summary>
+    /// <summary>The ranges that are damaged now, and those accepted as lost since the node started.</summary>
     public IEnumerable<ReplicaDamage> Damage
     {
         get
@@ -96,7 +96,7 @@ public sealed class ReplicaRepairs : IDisposable
     internal bool AcceptsLoss(TopicPartition partition) => _settings.AcceptsLoss.Contains(partition);
 
     /// <summary>
-    /// Runs blocking disk work. One thread does it for all replicas, so that repairs leave the disk to clients.
+    /// Runs blocking disk work. All repairs share one thread, so that they leave most disk bandwidth to clients.
     /// </summary>
     internal Task<T> RunOnDiskThreadAsync<T>(Func<T> work)
     {

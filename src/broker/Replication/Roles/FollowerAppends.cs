@@ -113,7 +113,7 @@ internal sealed class FollowerAppends(
             {
                 logger.Warning("{0} in epoch {1}: the leader's batches at offset {2} are rejected: {3}",
                     replica.TopicPartition, fetched.At.LeaderEpoch, fetched.At.Offset, result.Message);
-                return new FollowResult(result.Error, null, result.Message);
+                return new FollowResult(result.Error, Next: null, result.Message);
             }
 
             log.EvictFollowed(batches.Length);
@@ -250,7 +250,7 @@ internal sealed class FollowerAppends(
         }
     }
 
-    /// <returns>Null if the replica still is where the fetch began.</returns>
+    /// <returns>Null if the replica's leader epoch and log end offset still match the fetch position.</returns>
     private FollowResult? GetResultIfStale(FetchPosition position)
     {
         if (!role.CanFollowInEpoch(position.LeaderEpoch))
@@ -279,9 +279,9 @@ internal sealed class FollowerAppends(
 
     private void OnWriteFailed(TaskCompletionSource<FollowResult> reply, LogIOException error)
     {
-        reply.SetResult(new FollowResult(ErrorCode.KafkaStorageError, null));
+        reply.SetResult(new FollowResult(ErrorCode.KafkaStorageError, Next: null));
         role.OnWriteFailed(error);
-        // Producers wait for all in-sync replicas.
+        // Leave the ISR, because producers wait for all in-sync replicas.
         if (!role.IsOffline)
         {
             host.StepDown(replica.Id);

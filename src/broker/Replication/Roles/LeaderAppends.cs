@@ -16,7 +16,10 @@ internal sealed class LeaderAppends(
     PendingAcks acks,
     SequenceGapGrace sequenceGapGrace)
 {
-    /// <summary>The appends that were in the mailbox with the first gathered one have been taken.</summary>
+    /// <summary>
+    /// Consecutive appends are gathered so that they share one write. The actor sends itself this message with the first
+    /// of them, so the message arrives after all appends that were in the mailbox at that time.
+    /// </summary>
     public sealed record GatheringEnded : INoSerializationVerificationNeeded, IDeadLetterSuppression
     {
         public static GatheringEnded Instance { get; } = new();
@@ -25,12 +28,12 @@ internal sealed class LeaderAppends(
     private const short AcksAll = -1;
     private const short AcksLeader = 1;
 
-    /// <summary>Neither checked nor written yet, as if they were still in the mailbox.</summary>
+    /// <summary>The appends that wait for a shared write. They are neither validated nor written yet.</summary>
     private readonly Queue<Append> _gathered = new();
     private readonly KeyGuard _keyGuard = new(replica);
 
     /// <param name="hasMoreMessages">
-    /// If so, the append waits for those that follow it, to share a write with them.
+    /// Whether the mailbox holds more messages. If so, the append is deferred to share a write with later appends.
     /// </param>
     public void OnAppend(Append append, bool hasMoreMessages)
     {
@@ -49,7 +52,7 @@ internal sealed class LeaderAppends(
     }
 
     /// <summary>
-    /// Call it before any other message is handled, which must see the appends that were sent before it.
+    /// Writes the gathered appends. Call this before handling any other message, so that it sees all earlier appends.
     /// </summary>
     public void AppendGathered()
     {
@@ -254,7 +257,7 @@ internal sealed class LeaderAppends(
             return ErrorCode.NotLeaderOrFollower;
         }
 
-        // The former leader would still show the key's old version.
+        // Wait until the former leader's lease has expired, or that broker could still serve a key's old version.
         if (replica.Log.Settings.KeyIndex && !host.Lease.MayAppend(replica))
         {
             return ErrorCode.NotLeaderOrFollower;
@@ -340,13 +343,13 @@ internal sealed class LeaderAppends(
     {
         var outcome =
             new AppendOutcome(ErrorCode.None, result.BaseOffset, result.LogStartOffset, result.LogAppendTimeMs);
-        var ownOffset = leader.AdvanceOwnOffset();
+        var acknowledgeableOffset = leader.AdvanceOwnOffset();
         // A duplicate batch may already be committed. Complete it at once: in the queue it would wait, and perhaps
         // fail, with uncommitted batches.
         var queue = append.Acks switch
         {
             AcksAll when result.LastOffset >= replica.HighWatermark => acks.Uncommitted,
-            AcksLeader when result.LastOffset >= ownOffset => acks.Unflushed,
+            AcksLeader when result.LastOffset >= acknowledgeableOffset => acks.Unflushed,
             _ => null,
         };
         if (queue is null)

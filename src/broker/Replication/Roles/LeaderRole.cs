@@ -17,7 +17,7 @@ internal sealed class LeaderRole(
     SequenceGapGrace sequenceGapGrace,
     ILoggingAdapter logger)
 {
-    /// <summary>The flush that the leader waited for has ended. The log shows how far it has come.</summary>
+    /// <summary>The flush that the leader waited for has ended. Its result is the log's flushed offset.</summary>
     public sealed record Flushed : INoSerializationVerificationNeeded
     {
         public static Flushed Instance { get; } = new();
@@ -30,16 +30,16 @@ internal sealed class LeaderRole(
     private const long HandOverBackoffMs = 60_000;
 
     /// <summary>
-    /// If leadership returns sooner than this, other leaders without disk space handed it on. If it returns later, the
-    /// controller has restored the preferred replica, which may then hand over again.
+    /// If leadership returns within this time of a hand-over, the other replicas lack disk space too. If it returns
+    /// later, the controller has restored the preferred leader, and the hand-over backoff is reset.
     /// </summary>
     private const long HandOverRoundMs = 30_000;
 
     private const long LongAgoMs = long.MinValue / 2;
 
     /// <summary>
-    /// How far the leader's own copy counts for acknowledgements: its log end offset, unless <c>flush.messages</c> is
-    /// reached.
+    /// The offset up to which the leader's own log counts for acknowledgements. This is the log end offset, except
+    /// while <c>flush.messages</c> requires a flush first.
     /// </summary>
     private long _ownOffset;
     private bool _isFlushing;
@@ -214,17 +214,17 @@ internal sealed class LeaderRole(
     }
 
     /// <summary>
-    /// Acknowledges what the leader's own copy allows, and has the rest flushed. One flush runs at a time, and covers
-    /// all appends.
+    /// Completes the appends that can be acknowledged now, and starts a flush for the rest. Only one flush runs at a
+    /// time, and it covers all waiting appends.
     /// </summary>
     private void UpdateLocalProgress(PartitionLeader leader)
     {
         var log = replica.Log;
-        var ownOffset = AdvanceOwnOffset();
-        acks.Unflushed.CompleteUpTo(ownOffset);
-        leader.Appended(log.LogEndOffset, ownOffset);
+        var acknowledgeableOffset = AdvanceOwnOffset();
+        acks.Unflushed.CompleteUpTo(acknowledgeableOffset);
+        leader.Appended(log.LogEndOffset, acknowledgeableOffset);
         MoveHighWatermark(leader);
-        if (ownOffset < log.LogEndOffset && !_isFlushing && log.Failure is null)
+        if (acknowledgeableOffset < log.LogEndOffset && !_isFlushing && log.Failure is null)
         {
             _isFlushing = true;
             host.Logs.FlushRecordsAsync(log).PipeTo(replica.Actor, success: () => Flushed.Instance);

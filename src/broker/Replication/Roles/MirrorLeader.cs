@@ -67,11 +67,12 @@ internal sealed class MirrorLeader(
 
         if (RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None || !header.IsControl)
         {
-            // The producer retries, and the handler tells it the reason once its metadata and this replica agree.
+            // Return a retriable error. The produce handler reports the real reason once its metadata shows the mirror.
             return ErrorCode.NotLeaderOrFollower;
         }
 
-        // An open transaction with the marker's producer id is the source's, except while the topic is handed back.
+        // Accept a local marker only during failback. At other times an open transaction with the same producer id
+        // belongs to the source cluster.
         if (mirror.State == MirrorState.HandingBack && HasOpenTransaction(header.ProducerId))
         {
             return ErrorCode.None;
@@ -82,7 +83,8 @@ internal sealed class MirrorLeader(
     }
 
     /// <summary>
-    /// After a forced cutover no marker of the source will come. Each new leader aborts what is still open in its log.
+    /// Aborts the open transactions after a forced cutover, because the source's markers will never arrive. Every new
+    /// leader does this for its log.
     /// </summary>
     public void AbortTransactionsIfForced()
     {

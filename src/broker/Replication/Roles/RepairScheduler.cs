@@ -7,8 +7,8 @@ using static Milena.Replication.ReplicaActor;
 namespace Milena.Replication;
 
 /// <summary>
-/// Runs one <see cref="RepairAttempt"/> at a time for a log that is damaged or may be incomplete, and keeps it from
-/// leading.
+/// Runs one <see cref="RepairAttempt"/> at a time for a log that is damaged or may be incomplete, and keeps the replica
+/// from leading meanwhile. In a takeover, an elected replica compares its log with the other replicas before it leads.
 /// </summary>
 internal sealed class RepairScheduler(
     ReplicaHost host,
@@ -20,8 +20,8 @@ internal sealed class RepairScheduler(
     ITimerScheduler timers,
     ILoggingAdapter logger)
 {
-    /// <param name="Replica">Tells an attempt of this actor from one of the actor that Akka has restarted.</param>
-    /// <param name="MayLeadInEpoch">The epoch of the takeover that may go on; null if there is none.</param>
+    /// <param name="Replica">Identifies the actor instance, so that attempts from before a restart are ignored.</param>
+    /// <param name="MayLeadInEpoch">The epoch in which the takeover succeeded; null if none did.</param>
     public sealed record RepairEnded(Replica Replica, int? MayLeadInEpoch, bool HasMetStartingPeer, Exception? Failure)
         : INoSerializationVerificationNeeded;
 
@@ -41,8 +41,8 @@ internal sealed class RepairScheduler(
     private const int MaxBackoffDoublings = 16;
 
     /// <summary>
-    /// After so many failed attempts a follower copies again. Perhaps no replica has the range, and new records need
-    /// copies.
+    /// After this many failed attempts a damaged follower resumes fetching. The damaged range may exist on no replica,
+    /// and new records still need to be replicated.
     /// </summary>
     private const int MaxAttemptsOutOfSync = 5;
 
@@ -62,9 +62,9 @@ internal sealed class RepairScheduler(
     private bool AllowsUncleanElection => host.Metadata.AllowsUncleanElection(replica.TopicPartition.Topic);
 
     /// <summary>
-    /// Marks the log as complete unless it must be compared with the others. A replica that shares the ISR with others
-    /// has caught up by fetching. The controller elects one that has just restarted only as the last of the ISR, and
-    /// cannot know what a crash or damage has taken from it.
+    /// Marks the log as complete unless it must be compared with the other replicas. A replica that shares the ISR with
+    /// others has caught up by fetching. The last member of the ISR, however, can be elected right after a restart, and
+    /// the controller cannot know whether it has lost records.
     /// </summary>
     public void MarkCompleteIfProven(PartitionRegistration registration)
     {
@@ -74,10 +74,10 @@ internal sealed class RepairScheduler(
             return;
         }
 
-        var hasNothingToLearn = registration.Replicas.Length == 1
+        var isIntactSoleReplica = registration.Replicas.Length == 1
             && ReplicaRepairs.FindLostEnd(log) is null
             && !log.NeedsRepair;
-        if (registration.Isr.Length > 1 || registration.LeaderEpoch == 0 || hasNothingToLearn)
+        if (registration.Isr.Length > 1 || registration.LeaderEpoch == 0 || isIntactSoleReplica)
         {
             log.MarkComplete();
         }
@@ -103,7 +103,7 @@ internal sealed class RepairScheduler(
 
     public void OnRepairDue()
     {
-        // The log has found a fault, or a check has already cleared it.
+        // Notify first: the log has just detected damage, or a check has already ruled the damage out.
         role.NotifyChanged();
         if (_isRepairing || role.IsOffline)
         {
@@ -132,7 +132,7 @@ internal sealed class RepairScheduler(
         var attempt = new RepairAttempt(host.Repairs, replica, otherBrokers, takeover);
         attempt.RunAsync().PipeTo(
             replica.Actor,
-            success: () => new RepairEnded(replica, attempt.CaughtUpInEpoch, attempt.HasMetStartingPeer, null),
+            success: () => new RepairEnded(replica, attempt.CaughtUpInEpoch, attempt.HasMetStartingPeer, Failure: null),
             failure: error => new RepairEnded(replica, attempt.CaughtUpInEpoch, attempt.HasMetStartingPeer, error));
     }
 

@@ -20,7 +20,7 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
     public void OnRecoveryCompleted()
     {
         // A replay does not describe this log if it was empty (the journal did not find the log), or if the previous
-        // actor's last write arrived during it. Nothing is published then, so the state starts from the journal's head.
+        // actor's last write arrived during it. Nothing is published then, so readers use the journal's current state.
         var isReplayValid = actor.LastSequenceNr > 0
             && ReplicaFactJournal.GetCurrentHistory(replica.Log) == _headAtStart;
         if (isReplayValid)
@@ -47,19 +47,19 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
     public void PersistInBackground(ReplicaFact fact, Action then) => actor.PersistAsync(fact, _ => then());
 
     /// <summary>
-    /// The files win over a state that contradicts them, because a truncation by wrong epochs would remove committed
-    /// records.
+    /// Publishes the state. If it contradicts the journal's files, the files are used, because truncating by wrong
+    /// leader epochs would remove committed records.
     /// </summary>
-    private void VerifyAndPublishState(ReplicaHistory head)
+    private void VerifyAndPublishState(ReplicaHistory journalState)
     {
-        if (_state.LogStartOffset != head.LogStartOffset || !_state.Epochs.Starts.SequenceEqual(head.Epochs.Starts))
+        if (_state.LogStartOffset != journalState.LogStartOffset || !_state.Epochs.Starts.SequenceEqual(journalState.Epochs.Starts))
         {
             logger.Warning(
                 "{0}: the journal gives other leader epochs or another log start offset than the log's files; the files are used",
                 replica.TopicPartition);
-            _state = head;
+            _state = journalState;
         }
 
-        replica.PublishHistory(_state, head);
+        replica.PublishHistory(_state, journalState);
     }
 }

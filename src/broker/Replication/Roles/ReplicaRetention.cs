@@ -7,8 +7,8 @@ using static Milena.Replication.ReplicaActor;
 namespace Milena.Replication;
 
 /// <summary>
-/// Moves a replica's log start offset (by DeleteRecords, after its leader, by retention), and deletes removed segments'
-/// files.
+/// Advances a replica's log start offset for DeleteRecords, for retention, or to follow the leader. Also deletes the
+/// files of removed segments.
 /// </summary>
 internal sealed class ReplicaRetention(
     ReplicaHost host,
@@ -72,7 +72,7 @@ internal sealed class ReplicaRetention(
         }
     }
 
-    /// <param name="request">Gets the new start when that is durable.</param>
+    /// <param name="request">Completed with the new log start offset once that offset is durable.</param>
     public void MoveStartAsLeader(long offset, MoveLogStart? request = null)
     {
         _persistingMove = request;
@@ -130,7 +130,7 @@ internal sealed class ReplicaRetention(
         }
 
         ScheduleFileDeletion();
-        // An idle follower's fetches do not name the partition, and its leader may wait for this start.
+        // Report explicitly: an idle follower's fetches omit the partition, and the leader may wait for the new start.
         host.Fetchers.ReportLogStart(replica);
         role.WakeAll();
         logger.Info(
@@ -170,7 +170,7 @@ internal sealed class ReplicaRetention(
             return replica.CheckLeader(currentLeaderEpoch: -1);
         }
 
-        // The handler rejects the request with the reason, once its metadata and this replica agree.
+        // Return a retriable error. The request handler reports the real reason once its metadata shows the mirror.
         if (role.Mirror is not null)
         {
             return ErrorCode.NotLeaderOrFollower;

@@ -46,7 +46,7 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     /// <summary>Null in every state but <see cref="ReplicaState.Leader"/>.</summary>
     public PartitionLeader? Leader { get; private set; }
 
-    /// <summary>Null while the topic takes writes.</summary>
+    /// <summary>Null unless a mirror keeps the topic read-only.</summary>
     public MirrorRole? Mirror { get; set; }
 
     public int Epoch => replica.Leadership.Epoch;
@@ -57,7 +57,7 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     public bool FollowsLeader =>
         State == ReplicaState.Follower && replica.Leadership.Leader != PartitionRegistration.NoLeader;
 
-    /// <summary>Whether the replica is online and does not lead in this epoch, which is its current one.</summary>
+    /// <summary>Whether the given epoch is the current one, and the replica is online and not the leader.</summary>
     public bool CanFollowInEpoch(int leaderEpoch) => !IsLeader && !IsOffline && Epoch == leaderEpoch;
 
     public void BecomeFollower(int leader, int epoch)
@@ -191,7 +191,7 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
         State = state;
         replica.Leadership = new Leadership(leader, epoch, IsLeader, IsOffline);
         host.Directory.Add(replica);
-        // Before its first role, the replica was not in the directory, and so may have missed this message.
+        // Before its first role the replica was not in the ReplicaDirectory, so it may have missed LogInterrupted.
         if (replica.Log.IsInterrupted)
         {
             replica.Actor.Tell(new ReplicaActor.LogInterrupted(), ActorRefs.NoSender);

@@ -8,6 +8,7 @@ namespace Milena.Replication;
 /// <summary>
 /// Repeats one kind of tiered-storage work for a few partitions or topics at a time, and continues after any failure.
 /// </summary>
+/// <remarks>A round is one pass over all items that are due.</remarks>
 /// <param name="nameOf">Names an item in log messages.</param>
 internal sealed class TierLoop<T>(
     WatchedTierStore store, int maxConcurrency, Func<T, string> nameOf, TimeProvider time, ILogger logger)
@@ -131,7 +132,7 @@ internal sealed class TierLoop<T>(
             }
             catch (Exception e) when (!stopped.IsCancellationRequested)
             {
-                // A store can fail in any way, and this loop must outlive it.
+                // Catch everything: a store may throw any exception, and the loop must keep running.
                 BackOffItem(item);
                 LogFailure(nameOf(item), e);
             }

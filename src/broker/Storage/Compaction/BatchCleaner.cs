@@ -109,9 +109,9 @@ internal sealed class BatchCleaner(
             return batch;
         }
 
-        // Removing a marker must raise the purged offset, because only then does a copy of the log notice the removal.
-        // A marker may outlive later tombstones, and a copy that has adopted their purged offset may hold records of
-        // the marker's transaction.
+        // Removing a marker must raise the purged offset, because that is how followers and other copies notice the
+        // removal. The offset may already be past the marker, since a marker can outlive later tombstones, while a copy
+        // still holds records of the marker's transaction. So raise it by at least one.
         if (CanPurge(header) && purgedBefore < purgesBelow)
         {
             PurgedOffset = Math.Max(header.NextOffset, purgedBefore + 1);

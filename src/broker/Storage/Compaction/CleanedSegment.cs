@@ -10,9 +10,9 @@ internal sealed class CleanedSegment : IDisposable
     private readonly CleanerThrottle? _throttle;
     private readonly int _indexIntervalBytes;
 
-    /// <param name="first">The first of the segments that it replaces.</param>
+    /// <param name="first">The first of the segments that the new segment replaces.</param>
     /// <param name="pending">A write buffer, borrowed until this object is disposed.</param>
-    /// <param name="baseOffset">Null for that of <paramref name="first"/>.</param>
+    /// <param name="baseOffset">Null to use the base offset of <paramref name="first"/>.</param>
     public CleanedSegment(
         LogEnvironment environment,
         Segment first,

@@ -1,6 +1,6 @@
 namespace Milena.Storage;
 
-/// <summary>Keeps what background threads read and write together below a rate.</summary>
+/// <summary>Limits the combined read and write rate of background threads.</summary>
 /// <param name="bytesPerSecond">Called again while a thread waits, so that raising the rate shortens the wait.</param>
 /// <param name="stopping">Cancels a wait.</param>
 internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerSecond, CancellationToken stopping)

@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>What a pass did.</summary>
+/// <summary>The result of a compaction pass.</summary>
 /// <param name="Until">The log is compacted below this offset.</param>
 /// <param name="IsWhole">False if the offset map filled up before the end: the next pass continues from there.</param>
 internal readonly record struct CleaningReport(long Until, long BytesBefore, long BytesAfter, bool IsWhole);
@@ -59,9 +59,9 @@ internal sealed class CompactionPass(
             return null;
         }
 
-        var until = map.LatestOffset + 1;
-        // Remove a tombstone at least one pass after the records that it deletes, so that a copy that starts during a
-        // pass never gets those records without the tombstone.
+        var compactedEnd = map.LatestOffset + 1;
+        // Remove a tombstone at least one pass after the records that it deletes. Otherwise a replica that starts
+        // copying during a pass could get those records without the tombstone.
         var purgesBelow = Math.Min(cleanable.DirtyFrom, copiedOffset);
         using var cleaner = new BatchCleaner(
             map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs, purgesBelow,
@@ -69,7 +69,7 @@ internal sealed class CompactionPass(
         {
             KeepsTombstones = log.Settings.KeyIndex,
         };
-        ReadOnlySpan<Segment> remaining = log.Segments.SealedBelow(until);
+        ReadOnlySpan<Segment> remaining = log.Segments.SealedBelow(compactedEnd);
         while (remaining.Length > 0)
         {
             var replacedCount = CleanNextSegmentGroup(remaining, cleaner);
@@ -81,12 +81,12 @@ internal sealed class CompactionPass(
             remaining = remaining[replacedCount..];
         }
 
-        if (!log.Compaction.TryAdvanceCleanedOffset(until, cleanable.Truncations))
+        if (!log.Compaction.TryAdvanceCleanedOffset(compactedEnd, cleanable.Truncations))
         {
             return null;
         }
 
-        return new CleaningReport(until, _bytesBefore, _bytesAfter, IsWhole: until == cleanable.DirtyUntil);
+        return new CleaningReport(compactedEnd, _bytesBefore, _bytesAfter, IsWhole: compactedEnd == cleanable.DirtyUntil);
     }
 
     public void Dispose() => _writeBuffer.Dispose();
@@ -291,7 +291,8 @@ internal sealed class CompactionPass(
 
         try
         {
-            // The reader checks each batch: a rewritten batch gets a new CRC, and a merged segment hides a gap.
+            // The reader validates each batch. Damage must be found now, because rewriting gives a batch a new CRC, and
+            // merging segments hides offset gaps.
             using var batches = new BatchReader(bounds, log.LeaderEpochs, settings.IoBufferSize, throttle);
             if (fromOffset > segment.BaseOffset)
             {

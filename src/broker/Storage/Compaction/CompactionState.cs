@@ -30,7 +30,7 @@ internal sealed class CompactionState(
     // again.
     private long _cleanedOffset = cleanedOffset <= offsets.End ? cleanedOffset : 0;
 
-    /// <summary>How far the cleaner has come; may be below the log start offset.</summary>
+    /// <summary>The offset below which the log is compacted; may be below the log start offset.</summary>
     public long CleanedOffset => Volatile.Read(ref _cleanedOffset);
 
     public PurgedOffsetFile Purged { get; } = new(folder, offsets.End);
@@ -142,7 +142,7 @@ internal sealed class CompactionState(
         }
     }
 
-    /// <summary>The caller holds the lock of the segments.</summary>
+    /// <remarks>The caller must hold <see cref="LogSegments.Lock"/>.</remarks>
     public void LowerCleanedOffset(long offset) => Volatile.Write(ref _cleanedOffset, Math.Min(_cleanedOffset, offset));
 
     private long ReadFirstTimestamp(Segment segment)

@@ -22,6 +22,7 @@ public sealed class LogCleaner(
     Func<IEnumerable<LogDirectory>> directories, Func<CleanerSettings> settings, TimeProvider clock, ILogger logger,
     Func<Log, long>? copiedOffset = null) : IDisposable
 {
+    /// <summary>The Linux nice value of cleaner threads; a higher value means a lower priority.</summary>
     private const int Niceness = 10;
 
     private readonly Lock _lock = new();
@@ -171,8 +172,8 @@ public sealed class LogCleaner(
         }
     }
 
-    // Retention deletes these files too, but so rarely that a log under constant compaction would take many times its
-    // size on disk.
+    // Deletes the files of replaced segments. Retention does that too, but so rarely that a log under constant
+    // compaction would take many times its size on disk.
     private void DeleteFilesDue()
     {
         foreach (var log in directories().SelectMany(directory => directory.Logs.Values))

@@ -19,7 +19,7 @@ internal sealed unsafe class OffsetMap : IDisposable
     private readonly long _seed;
     private Entry* _entries;
 
-    /// <param name="memoryBytes">The most that the map may take.</param>
+    /// <param name="memoryBytes">The memory limit of the map.</param>
     /// <param name="loadFactor">How full the map may get: lookups in a fuller one take longer.</param>
     /// <param name="maxKeys">An upper bound on the number of keys. The map is made no larger than they need.</param>
     public OffsetMap(long memoryBytes, double loadFactor, long maxKeys, long seed)

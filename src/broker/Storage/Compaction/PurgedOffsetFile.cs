@@ -17,7 +17,7 @@ internal sealed class PurgedOffsetFile(LogFolder folder, long logEndOffset)
     public long Offset => Volatile.Read(ref _offset);
 
     /// <summary>
-    /// Must be called before a segment is swapped in from which a tombstone or marker below the offset was removed.
+    /// Raises the purged offset. Call this before swapping in a segment that lacks a tombstone or marker below it.
     /// </summary>
     public void Raise(long offset) => Update(current => Math.Max(current, offset));
 

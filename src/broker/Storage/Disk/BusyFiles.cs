@@ -3,7 +3,8 @@ using Milena.Platform;
 namespace Milena.Storage;
 
 /// <summary>
-/// Recognizes the errors that an open file causes on Windows, and on its volumes when other systems mount them.
+/// Retries operations that fail because another program has a file open. This happens on Windows, and on Windows
+/// volumes that other systems mount.
 /// </summary>
 /// <remarks>
 /// Virus scanners, indexers and backups open files without asking. Windows then denies access, with the same error as
@@ -18,7 +19,7 @@ internal static class BusyFiles
     private const int WindowsFolderNotEmpty = unchecked((int)0x8007_0091);
 
     /// <summary>
-    /// A scan of a small file ends within these pauses. They are short, because the caller may be an actor.
+    /// Long enough for a virus scan of a small file, but kept short because the caller may be an actor.
     /// </summary>
     private static readonly int[] RetryDelaysMs = [1, 10, 40];
 
@@ -44,7 +45,7 @@ internal static class BusyFiles
             }
             catch (Exception error) when (error.IsDiskError())
             {
-                // A folder in a file's place denies access too, and does not go away.
+                // A folder at a file's path also causes "access denied", but retrying would not help.
                 var isUnexpectedFolder = !isFolder && Directory.Exists(path);
                 if (isUnexpectedFolder || !IsInUse(path, error))
                 {

@@ -23,8 +23,8 @@ public sealed class DiskThreads(string name, int max)
     private bool _isStartPostponed;
 
     /// <returns>
-    /// A task that completes with <paramref name="action"/>, and never after <see cref="Stop"/>. Its continuations run
-    /// on the thread pool.
+    /// A task that completes when <paramref name="action"/> has run. After <see cref="Stop"/>, the action is not run
+    /// and the task never completes. Continuations run on the thread pool.
     /// </returns>
     public Task RunAsync(Action action)
     {
@@ -75,7 +75,7 @@ public sealed class DiskThreads(string name, int max)
         }
         catch (OutOfMemoryException)
         {
-            // The system has no thread to give. The queued actions wait for a running thread, or for the next attempt.
+            // The system cannot create another thread. The queued actions wait for a running thread, or for a retry.
             _isStartPostponed = true;
             _ = StartThreadLaterAsync();
         }
@@ -103,7 +103,7 @@ public sealed class DiskThreads(string name, int max)
     }
 
     /// <returns>
-    /// Null when there was nothing to do for a while, or nothing is left to do before the stop: the thread ends.
+    /// Null if the thread should exit: it has been idle for too long, or the pool is stopping and the queue is empty.
     /// </returns>
     private Task? WaitForNextTask()
     {

@@ -119,8 +119,8 @@ public static class DiskExtensions
         exception.IsDiskError() || exception.IsShortage();
 
     /// <summary>
-    /// Writes a small file and deletes it, which fails without space or a descriptor. One caller at a time for a
-    /// folder.
+    /// Tests a folder by writing and deleting a small file. Throws if disk space or file descriptors have run out.
+    /// Must not be called concurrently for the same folder.
     /// </summary>
     internal static void WriteProbe(this IDisk disk, string folder, int bytes)
     {
@@ -146,9 +146,9 @@ public static class DiskExtensions
     }
 
     /// <summary>
-    /// Like <see cref="Replace"/> without a sync, but in place if one write of one sector does it. That saves an inode,
-    /// and the disk write that a rename over a file starts. The file must have no concurrent reader, and a crash may
-    /// leave a new file empty.
+    /// Like <see cref="Replace"/> without a sync, but writes in place if the content fits in one sector and covers the
+    /// old content. That saves an inode, and the disk write that renaming over a file triggers. The file must have no
+    /// concurrent reader, and a crash may leave a new file empty.
     /// </summary>
     internal static void Overwrite(this IDisk disk, string path, ReadOnlySpan<byte> bytes)
     {

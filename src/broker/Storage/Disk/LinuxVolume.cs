@@ -28,8 +28,8 @@ internal sealed partial class LinuxVolume(SafeFileHandle folder) : IDiskVolume
             return null;
         }
 
-        // The first call reports old errors of any file on the volume. Only the syncs of single files can tell whether
-        // a log is affected.
+        // The first syncfs call reports earlier write errors of any file on the volume. If it fails, fall back to
+        // syncing single files, because only that shows whether a log is affected.
         var handle = new SafeFileHandle(descriptor, ownsHandle: true);
         var isSynced = SyncVolume(handle) == 0;
         if (isSynced)
@@ -55,7 +55,7 @@ internal sealed partial class LinuxVolume(SafeFileHandle folder) : IDiskVolume
     {
         try
         {
-            // Network and FUSE file systems may ignore the call. The three ext formats have one type number.
+            // Network and FUSE file systems may ignore syncfs. The system cannot tell ext2, ext3 and ext4 apart here.
             var supportsVolumeSync = new DriveInfo(path).DriveFormat is "ext2" or "ext3" or "ext4" or "xfs" or "btrfs";
             return supportsVolumeSync && !MayReachOtherVolumes(path);
         }

@@ -15,8 +15,8 @@ public sealed class OpenFiles(int max)
     private readonly Queue<LazyFile> _files = new();
 
     /// <summary>
-    /// The content of the queue. A file that its log has closed stays there, and must not take a second place when it
-    /// opens again.
+    /// The files in <see cref="_files"/>, for fast lookup. A file that its log has closed stays queued, and must not be
+    /// queued a second time when it is reopened.
     /// </summary>
     private readonly HashSet<LazyFile> _queued = [];
     private int _sweepThreshold = MinSweepCount;
@@ -74,12 +74,12 @@ public sealed class OpenFiles(int max)
             }
         }
 
-        // The file stays open in any case: logs may use the reserve.
+        // Ignore the result and keep the file open, because logs may use the reserved file descriptors.
         _ = DescriptorReserve.TryRestore(DescriptorReserve.Full);
     }
 
-    // The limit may be so high that it never removes the files of deleted segments. A sweep at each doubling costs
-    // constant time per file.
+    // With a high limit, eviction may never remove the files of deleted segments from the queue. Sweeping whenever the
+    // queue has doubled costs amortized constant time per file.
     private void RemoveClosedFiles()
     {
         for (var remaining = _files.Count; remaining > 0; remaining--)

@@ -16,10 +16,10 @@ public sealed class PhysicalDisk : IDisk
 
     private static int LockConflictErrorCode { get; } = GetLockConflictErrorCode();
 
-    // Half for the logs; the other half is for connections and for what is open only for a moment.
+    // Logs get half of the file descriptors. The other half is for connections and short-lived files.
     public OpenFiles OpenFiles { get; private init; } = new(max: FileDescriptors.Limit / 2);
 
-    /// <summary>The same disk, for a log whose few open files must not be closed in favour of other logs.</summary>
+    /// <summary>Creates a disk with its own open-file limit, so that other logs cannot evict its files.</summary>
     public static PhysicalDisk WithOwnDescriptors(int count) => new() { OpenFiles = new OpenFiles(count) };
 
     public IDiskFile Open(string path, FileOpenMode opening) =>
@@ -151,9 +151,9 @@ public sealed class PhysicalDisk : IDisk
         return descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
-    // On Linux, .NET locks a file with flock and Java with fcntl, and neither lock blocks the other. Java's kind of
-    // fcntl lock belongs to the process, and is released when the process closes any descriptor of the file. The kind
-    // used here belongs to the open file. Windows and macOS have one kind of lock for both runtimes.
+    // Also locks the file against a Kafka broker. On Linux, .NET locks with flock and Java with fcntl, and neither lock
+    // blocks the other. This uses an open file description lock: unlike Java's fcntl lock, it is not released when the
+    // process closes another descriptor of the file. On Windows and macOS both runtimes use the same kind of lock.
     private static bool TryLockForJava(SafeFileHandle file)
     {
         if (!OperatingSystem.IsLinux())
@@ -252,10 +252,10 @@ public sealed class PhysicalDisk : IDisk
 
 internal static partial class LibC
 {
-    public const int DontNeed = 4;
+    public const int DontNeed = 4; // POSIX_FADV_DONTNEED
 
-    public const int LockOpenFile = 37;
-    public const short WriteLock = 1;
+    public const int LockOpenFile = 37; // F_OFD_SETLK
+    public const short WriteLock = 1; // F_WRLCK
 
     public const int ReadOnly = 0;
     public const int ReadWrite = 2;

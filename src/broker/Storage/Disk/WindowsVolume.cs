@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Milena.Storage;
 
 /// <summary>
-/// On Windows, <see cref="DriveInfo"/> knows only drive letters: no network shares, and no volumes that are mounted in
-/// a folder.
+/// Measures disk space on Windows. <see cref="DriveInfo"/> supports only drive letters there, not network shares or
+/// volumes mounted in a folder.
 /// </summary>
 internal static partial class WindowsVolume
 {

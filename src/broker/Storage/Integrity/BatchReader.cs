@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>A segment with the limits that its batches must keep.</summary>
+/// <summary>A segment, with the position and offset limits that its batches must stay within.</summary>
 /// <param name="Size">The position at which reading ends.</param>
 /// <param name="EndOffset">The next segment's base offset, or the log end offset.</param>
 /// <param name="MayEndEarly">
@@ -27,12 +27,14 @@ internal sealed class BatchReader(
     SegmentBounds bounds, LeaderEpochs? epochs, int readBytes = 1 << 18, CleanerThrottle? throttle = null) : IDisposable
 {
     /// <summary>
-    /// A longer batch is loaded only if another one follows it, so that a damaged length takes no gigabyte of memory.
+    /// A longer batch is loaded only if a valid header follows it, so that a corrupt length field cannot cause a huge
+    /// allocation.
     /// </summary>
     private const int MaxTrustedBytes = 16 << 20;
 
     /// <summary>
-    /// A follower begins a segment after a gap if the gap does not fit into a segment's 31-bit offsets.
+    /// An offset gap of at least this size between segments is not damage: a follower starts a new segment when a gap
+    /// does not fit into a segment's 31-bit relative offsets.
     /// </summary>
     private const long MinGapBetweenSegments = 1 << 30;
 
@@ -76,7 +78,7 @@ internal sealed class BatchReader(
 
     public bool IsLast => Next == bounds.Size || NextOffset == bounds.EndOffset;
 
-    /// <summary>What is wrong at <see cref="Next"/>; null at the segment's end, and before.</summary>
+    /// <summary>Describes the damage at <see cref="Next"/>; null if none has been found.</summary>
     public string? Fault { get; private set; }
 
     public string FaultWithPlace => $"{Fault} at position {Next} of {Path.GetFileName(bounds.Segment.Path)}";
@@ -103,7 +105,7 @@ internal sealed class BatchReader(
     /// Moves to the position at which an earlier read has ended, if a batch with that base offset is there.
     /// </summary>
     /// <param name="needsBatch">
-    /// True if the batch is read in any case, so that one read can bring it with its header.
+    /// True if the caller will read the batch anyway, so that header and batch can be loaded with one read.
     /// </param>
     public bool TryResume(long offset, int position, bool needsBatch)
     {
@@ -238,8 +240,8 @@ internal sealed class BatchReader(
     }
 
     /// <summary>
-    /// A record's value may be an intact batch. The rest of the record then follows it, not a header or preallocated
-    /// space.
+    /// Whether an apparently intact batch may really be the value of a record inside the damaged batch. Such a value is
+    /// followed by the rest of its record, not by another header or preallocated space.
     /// </summary>
     private bool MayBeRecordValue(int position, in RecordBatchHeader header)
     {
@@ -300,8 +302,8 @@ internal sealed class BatchReader(
     }
 
     /// <summary>
-    /// An offset or epoch that damage has raised is still consistent with the previous batch. It shows only in the
-    /// following batch, which would be valid without this one.
+    /// Detects an offset or epoch that corruption has increased. Such a value is still consistent with the previous
+    /// batch, but conflicts with the following batch.
     /// </summary>
     private string? CheckAgainstFollowingBatch(int end, in RecordBatchHeader header)
     {

@@ -4,7 +4,7 @@ namespace Milena.Storage;
 /// Finds the damaged ranges of a log. A reader only marks a segment as suspect; a check reads the whole segment.
 /// Thread-safe.
 /// </summary>
-/// <param name="reported">The log as the error sink knows it.</param>
+/// <param name="reported">The log to pass to the error sink when damage is found.</param>
 internal sealed class DamageDetector(LogFolder folder, LogSegments segments, LeaderEpochs epochs, Log reported)
 {
     /// <summary>Notes that a reader has met a fault.</summary>

@@ -1,8 +1,8 @@
 namespace Milena.Storage;
 
 /// <summary>
-/// The files <c>{offset}.log.damaged</c>: bytes that a log has given up although they may hold intact records. Nothing
-/// reads them.
+/// Manages the <c>{offset}.log.damaged</c> files. They preserve discarded bytes that may still contain intact records.
+/// The broker never reads them.
 /// </summary>
 internal static class DamagedFiles
 {
@@ -35,7 +35,7 @@ internal static class DamagedFiles
     public static void Keep(IDisk disk, Segment segment) =>
         disk.MoveFile(segment.Path, FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
 
-    /// <summary>Deletes the files that begin below the log's first segment: retention has passed them.</summary>
+    /// <summary>Deletes the files below the log's first segment, because retention would have deleted their records.</summary>
     public static void DeleteBelow(IDisk disk, string folder, long offset)
     {
         foreach (var path in disk.Files(folder))

@@ -1,6 +1,6 @@
 namespace Milena.Storage;
 
-/// <summary>Offsets whose records a log should have and cannot read.</summary>
+/// <summary>A range of offsets whose records are missing from a log or unreadable.</summary>
 /// <param name="To">Exclusive.</param>
 /// <param name="Reason">What was found, and in which file.</param>
 public sealed record DamagedRange(long From, long To, string Reason)

@@ -18,7 +18,7 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
     }
 
     /// <param name="latestEpoch">
-    /// The limit for the log's last batch, which no other batch confirms; null if none is known.
+    /// The highest epoch to accept for the log's last batch, which has no successor to confirm it; null for no limit.
     /// </param>
     [SkipLocalsInit]
     public void Rebuild(int? latestEpoch)
@@ -69,9 +69,9 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
     }
 
     /// <summary>
-    /// The epoch for a first batch whose successor has a lower one. The list must begin with this batch, because reads
-    /// do not check the epoch of a batch before the list's start. The old list tells which of the two headers is
-    /// damaged; without it, the higher epoch counts as raised.
+    /// Chooses the epoch for a first batch whose successor has a lower epoch, so one of the two headers is corrupt.
+    /// The list must begin with this batch, because reads do not check epochs before the list's start. The old list
+    /// shows which header is corrupt; without it, the higher epoch is assumed to be wrong.
     /// </summary>
     private int ChooseEpochOfFirstBatch(EpochStart first, int followingEpoch, EpochHistory oldHistory)
     {

@@ -1,8 +1,8 @@
 namespace Milena.Storage;
 
 /// <summary>
-/// Whether a log may have lost records at its end, and the <see cref="LogSummary"/> by which the next start notices a
-/// loss.
+/// Tracks whether a log may have lost records at its end, and writes the <see cref="LogSummary"/> that lets the next
+/// start detect a loss.
 /// </summary>
 internal sealed class LogCompleteness(
     LogFolder folder,
@@ -51,7 +51,7 @@ internal sealed class LogCompleteness(
         }
     }
 
-    /// <param name="withActive">True if nothing more is appended.</param>
+    /// <param name="withActive">Whether to include the active segment. Only valid if nothing more is appended.</param>
     public void WriteSummary(bool withActive = false)
     {
         if (!_isReplica)

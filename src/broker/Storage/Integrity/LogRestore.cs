@@ -29,8 +29,8 @@ public sealed class LogRestore : IDisposable
     /// <summary>The offset after the last batch written.</summary>
     private long _endOffset;
 
-    /// <param name="old">Consecutive segments that the caller holds. This object releases them.</param>
-    /// <param name="producers">The state before the first of them.</param>
+    /// <param name="old">Consecutive segments that the caller has acquired. This object releases them.</param>
+    /// <param name="producers">The producer state at the start of the first segment.</param>
     internal LogRestore(
         Log log, ImmutableArray<SegmentBounds> old, bool keepsIntactBatches, ProducerStates producers, int truncations)
     {
@@ -70,7 +70,7 @@ public sealed class LogRestore : IDisposable
     /// <summary>
     /// Takes another replica's batches from <see cref="MissingFrom"/> on. What lies after the missing range is ignored.
     /// </summary>
-    /// <param name="commonEndOffset">The two logs have the same history below it.</param>
+    /// <param name="commonEndOffset">The offset below which both logs have the same history.</param>
     /// <returns>False if the bytes hold nothing that continues this log.</returns>
     public bool Add(ReadOnlySpan<byte> batches, long commonEndOffset)
     {
@@ -174,7 +174,8 @@ public sealed class LogRestore : IDisposable
         AppendBatch(batch);
     }
 
-    /// <returns>The end of each missing range, again and again until the caller has supplied the range.</returns>
+    /// <summary>Copies the intact batches, and pauses at each missing range.</summary>
+    /// <returns>The end offset of each missing range, repeated until the caller has filled or skipped it.</returns>
     private IEnumerable<long> CopyIntactBatches()
     {
         foreach (var bounds in _oldSegments)
@@ -229,7 +230,7 @@ public sealed class LogRestore : IDisposable
         return false;
     }
 
-    /// <summary>A segment must end where the next one begins, or it counts as damaged.</summary>
+    /// <summary>Pads a segment, because one that does not end where the next begins counts as damaged.</summary>
     private void AppendEmptyBatch(long offset) =>
         AppendBatch(EmptyBatch.Create(offset, offsets: 1, GetLeaderEpochAt(offset)));
 

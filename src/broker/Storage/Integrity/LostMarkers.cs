@@ -4,8 +4,7 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>
-/// Works out the transaction markers of a range that is given up, from the transaction indexes and the producers'
-/// state.
+/// Reconstructs the transaction markers of a lost offset range from the transaction indexes and the producer state.
 /// </summary>
 /// <remarks>
 /// Consumers skip a producer's records from an aborted transaction's first offset until its marker, so a lost abort

@@ -13,7 +13,7 @@ internal sealed record SegmentCheck(ImmutableArray<DamagedRange> Damage, string?
     public static SegmentCheck Run(SegmentBounds bounds, bool isSealed, LeaderEpochs epochs, CleanerThrottle throttle)
     {
         var segment = bounds.Segment;
-        // Reads of a deleted file go on while it is open, and would fail after the next start.
+        // Check explicitly: a deleted file stays readable while it is open, but would be missing after a restart.
         var isFilePresent = segment.IsFilePresent;
         var damage = ImmutableArray.CreateBuilder<DamagedRange>();
         using var reader = new BatchReader(bounds, epochs, throttle: throttle);
@@ -45,7 +45,7 @@ internal sealed record SegmentCheck(ImmutableArray<DamagedRange> Damage, string?
         }
         if (damage.Count > 0)
         {
-            return new SegmentCheck(damage.ToImmutable(), null);
+            return new SegmentCheck(damage.ToImmutable(), IndexFault: null);
         }
 
         if (!isFilePresent)

@@ -83,13 +83,13 @@ internal sealed class SegmentRepair(
             }
 
             segments.Swap(oldSegments, restore.New);
-            // The other replica may have compacted less. Counting a truncation also ends a compaction pass that has
-            // read the old segments.
+            // The other replica may have compacted less, so the copied range must be compacted again.
             if (restore.HasCopied)
             {
                 compaction.LowerCleanedOffset(oldSegments[0].BaseOffset);
             }
 
+            // Count this as a truncation, which aborts any compaction pass that has read the old segments.
             flusher.OnTruncated(long.MaxValue);
             epochs.Restore(restore.Epochs, restore.EndOffset, offsets.Start);
 
@@ -136,7 +136,7 @@ internal sealed class SegmentRepair(
     }
 
     /// <summary>
-    /// The intact batches are in the new segments. What was given up may still be of use to an operator.
+    /// Saves copies of the old segments, because the discarded bytes may still be useful to an operator.
     /// </summary>
     private void KeepDamagedFiles(Segment[] old)
     {
@@ -147,8 +147,8 @@ internal sealed class SegmentRepair(
     }
 
     /// <summary>
-    /// If the log was recovered across the damage, it has missed producers' batches. The next segment is then written
-    /// again too, until the restored state agrees with the stored one.
+    /// Replaces the producer snapshots. A recovery that skipped the damage has missed batches, so the stored state may
+    /// be wrong. If so, the next segment is marked for a rewrite too, until the restored and stored states agree.
     /// </summary>
     private void RestoreProducers(LogRestore restore)
     {

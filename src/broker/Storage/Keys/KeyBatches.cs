@@ -7,7 +7,7 @@ public static class KeyBatches
 {
     /// <summary>Reads the batch that holds an entry's offset, or else the next one. Thread-safe.</summary>
     /// <param name="batch">
-    /// Gets the checked batch in place of its content. It is left empty with an error, and at the log's end.
+    /// Cleared, then filled with the verified batch. It stays empty on an error and at the log's end.
     /// </param>
     /// <returns>As <see cref="LogReadInfo.Error"/>.</returns>
     /// <exception cref="LogIOException">The disk failed.</exception>
@@ -38,7 +38,7 @@ public static class KeyBatches
     }
 
     /// <returns>The records of a compressed batch; null for any other.</returns>
-    /// <exception cref="InvalidDataException">They cannot be unpacked.</exception>
+    /// <exception cref="InvalidDataException">The records cannot be decompressed.</exception>
     public static PooledBytes? Unpack(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
     {
         if (header.Codec == CompressionCodec.None || header.RecordCount == 0)

@@ -3,9 +3,9 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Storage;
 
-/// <summary>Stands for a key, or for an append id of a key, in the key index.</summary>
+/// <summary>The hash that identifies a key, or one of a key's append ids, in the key index.</summary>
 /// <remarks>
-/// 95 bits of XXH128. Among a billion keys of one partition, two are equal with a chance of 1 in 10^11.
+/// Uses 95 bits of XXH128. With a billion keys in one partition, the chance of any collision is 1 in 10^11.
 /// </remarks>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public readonly record struct KeyHash(ulong High, uint Low)
@@ -28,10 +28,10 @@ public readonly record struct KeyHash(ulong High, uint Low)
     }
 }
 
-/// <summary>One record in the key index. Its 32 bytes in memory, little-endian, are also those in a file.</summary>
+/// <summary>One record in the key index. Files store the same 32 little-endian bytes as memory does.</summary>
 /// <remarks>
-/// The place of the record's batch saves a search in the segment. It is a hint, because compaction and repairs move
-/// batches.
+/// The position of the record's batch saves a search in the segment. It is only a hint, because compaction and repairs
+/// move batches.
 /// </remarks>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public readonly record struct KeyEntry
@@ -91,7 +91,8 @@ public readonly record struct KeyEntry
 }
 
 /// <summary>
-/// The offsets that a part of the key index covers, and the last batch in them, by which a different log is recognized.
+/// The offsets that a part of the key index covers. The epoch and CRC of the last batch reveal whether the log has
+/// changed since the part was written.
 /// </summary>
 /// <param name="To">Exclusive.</param>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]

@@ -6,7 +6,8 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>
-/// Loads, writes and deletes the runs of a key index in the log's folder. Every method blocks on the disk.
+/// Loads, writes and deletes the runs (sorted index files) of a key index in the log's folder. Every method blocks on
+/// the disk.
 /// </summary>
 /// <remarks>
 /// A failure here never fails the log, because the index can be rebuilt. Nothing is changed in the folder of a closed
@@ -34,7 +35,7 @@ internal sealed class KeyFiles(Log log)
         }
     }
 
-    /// <summary>Opens the runs that follow each other and describe this log, and deletes all others.</summary>
+    /// <summary>Opens the contiguous sequence of runs that matches this log, and deletes all other runs.</summary>
     public KeyRun[] Load()
     {
         var paths = ListRunPaths();
@@ -69,8 +70,9 @@ internal sealed class KeyFiles(Log log)
         return [.. chain];
     }
 
-    /// <param name="sorted">In the order of <see cref="KeyEntry.IsBefore"/>.</param>
-    /// <param name="maxCount">An upper bound of their number.</param>
+    /// <summary>Writes a new run and opens it.</summary>
+    /// <param name="sorted">The entries, in the order of <see cref="KeyEntry.IsBefore"/>.</param>
+    /// <param name="maxCount">An upper bound of the number of entries.</param>
     /// <param name="truncations">The log's truncation count when the entries were read.</param>
     /// <exception cref="OperationCanceledException">Also if the log was truncated since.</exception>
     public KeyRun Write(
@@ -88,10 +90,11 @@ internal sealed class KeyFiles(Log log)
             {
                 file.SetLength(0);
                 WriteContent(file, range, sorted, maxCount, cancellationToken);
-                // The parts of a merged run are deleted next. The name needs no sync: a missing run is rebuilt.
+                // Sync the content, because a merge deletes its input runs next. The folder needs no sync, because a
+                // missing run is rebuilt.
                 file.Sync();
             }
-            // Under this lock, a truncation either sees the file or is seen here.
+            // The lock ensures that a truncation either is detected here, or runs later and finds the renamed file.
             lock (log.Segments.Lock)
             {
                 if (truncations != log.Segments.Truncations)
@@ -201,6 +204,7 @@ internal sealed class KeyFiles(Log log)
         long maxCount,
         CancellationToken cancellationToken)
     {
+        // A fence is the first hash of a page. One is kept for every 'stride' pages, as a sparse index of the run.
         var stride = (maxCount / KeyRun.PageEntries / KeyRun.MaxFences) + 1;
         var buffer = new byte[PagesPerWrite * KeyRun.PageBytes];
         List<ulong> fences = [];

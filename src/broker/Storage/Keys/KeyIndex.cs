@@ -3,13 +3,13 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>
-/// Finds the offsets of a key's records in one log. It follows the log, which knows nothing of it, and can always be
-/// rebuilt.
+/// Finds the offsets of a key's records in one log. The index is built by reading the log, not by the append path, and
+/// can always be rebuilt.
 /// </summary>
 /// <remarks>
 /// The newest entries are in a <see cref="KeyTable"/>, and older ones in sorted files (<see cref="KeyRun"/>). It covers
-/// uncommitted and aborted records too: the caller decides what counts. Any thread may look up. One thread at a time
-/// may call <see cref="Advance"/>, <see cref="AddTiered"/> and <see cref="Delete"/>, and one more <see cref="Merge"/>.
+/// uncommitted and aborted records too, which the caller must filter. Lookups are thread-safe. One thread at a time may
+/// call <see cref="Advance"/>, <see cref="AddTiered"/> and <see cref="Delete"/>; a second may call <see cref="Merge"/>.
 /// <para>
 /// A lookup that returns false could not be answered: the index is not loaded, is damaged, or is behind.
 /// <see cref="Advance"/> fixes that.
@@ -78,7 +78,7 @@ public sealed class KeyIndex
 
     /// <summary>Indexes the log up to an offset, if that is little work.</summary>
     /// <param name="start">The first offset that the index must cover.</param>
-    /// <returns>The offset up to which the log is indexed, at least the wanted one; -1 if it is not.</returns>
+    /// <returns>The index's end offset, which is at least <paramref name="end"/>; -1 if it could not catch up.</returns>
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
     public long TryCatchUp(long start, long end)
     {
@@ -170,7 +170,8 @@ public sealed class KeyIndex
     }
 
     /// <summary>
-    /// For the log's writer: whether a hash surely has no entry from an offset to the log's end. It reads no run.
+    /// Returns true only if the hash certainly has no entry from the offset to the log's end. It never reads a run file,
+    /// so the log's writer can call it.
     /// </summary>
     /// <param name="onlyTransactional">Whether only records of transactions count.</param>
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
@@ -230,15 +231,15 @@ public sealed class KeyIndex
         }
     }
 
-    /// <summary>Loads the index if it must, follows the log, and writes at most one run. Blocks on the disk.</summary>
+    /// <summary>Loads the index if needed, indexes new records, and writes at most one run. Blocks on the disk.</summary>
     /// <param name="start">
-    /// The first offset that the index must cover. What lies below the local log comes by <see cref="AddTiered"/>.
+    /// The first offset that the index must cover. Offsets below the local log are added by <see cref="AddTiered"/>.
     /// </param>
     /// <param name="keepFrom">Runs below it are deleted.</param>
     /// <param name="flushEntries">How many entries may stay in memory.</param>
     /// <returns>True if a run was written, and more may be left to do.</returns>
     /// <exception cref="IOException">
-    /// A file cannot be read or written. The index stays right, and falls behind.
+    /// A file cannot be read or written. The index stays correct, but falls behind.
     /// </exception>
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
     /// <exception cref="ObjectDisposedException">The log is closed.</exception>
@@ -418,7 +419,7 @@ public sealed class KeyIndex
         }
     }
 
-    /// <summary>A damaged run unloads the index. A disposed one was replaced, and needs nothing.</summary>
+    /// <summary>Unloads the index if a run is damaged. A disposed run was merely replaced, and is ignored.</summary>
     private void HandleUnreadableRun(Exception error)
     {
         lock (_lock)
@@ -453,7 +454,7 @@ public sealed class KeyIndex
         var runs = _files.Load();
         lock (_lock)
         {
-            // The runs have no open file yet.
+            // Throwing here leaks nothing, because the runs have not opened their files yet.
             _log.Segments.Folder.ThrowIfUnusable();
             _runs = runs;
             _truncations = truncations;
@@ -528,8 +529,8 @@ public sealed class KeyIndex
     private int IndexNextChunk()
     {
         var from = _table!.Range.To;
-        // The log publishes its end just before the bytes, so only a gap in a segment that was sealed before the read
-        // is final.
+        // The log publishes its end offset just before the bytes, so an empty read in the active segment may be
+        // temporary. Offsets may be skipped only in segments that were sealed before the read.
         var end = _log.LogEndOffset;
         var sealedUntil = _log.Segments.Active.BaseOffset;
         using var slice = _log.Read(from, end, ChunkBytes, atLeastOneBatch: true, out var info);

@@ -4,10 +4,10 @@ namespace Milena.Storage;
 internal static class KeyMerge
 {
     /// <summary>
-    /// The runs to merge now: the oldest one that has at most half as many entries as those after it, and all of those.
-    /// So the number of runs, and how often an entry is written, grow with the logarithm of the entries.
+    /// Chooses the oldest run that has at most half as many entries as all later runs together, plus those later runs.
+    /// This keeps both the number of runs and the rewrites per entry logarithmic in the number of entries.
     /// </summary>
-    /// <param name="highWatermark">Later runs are left out, so that a truncation never costs a large run.</param>
+    /// <param name="highWatermark">Runs above it are excluded, so that a truncation never invalidates a large run.</param>
     public static KeyRun[] ChooseRunsToMerge(KeyRun[] runs, long highWatermark)
     {
         var end = Array.FindLastIndex(runs, run => run.Range.To <= highWatermark) + 1;
@@ -15,7 +15,7 @@ internal static class KeyMerge
         var weightOfLaterRuns = 0L;
         for (var i = end - 1; i >= 0; i--)
         {
-            // Empty runs count, so that they are merged too.
+            // Add one, so that empty runs are merged too.
             var weight = runs[i].Count + 1;
             if (2 * weight <= weightOfLaterRuns)
             {
@@ -33,7 +33,7 @@ internal static class KeyMerge
     /// <param name="cleanedOffset">Below it, the log has only the last committed record of each key.</param>
     public static IEnumerable<KeyEntry> Merge(KeyRun[] runs, long startOffset, long cleanedOffset)
     {
-        // The oldest run is the largest, so its entries pass the fewest comparisons.
+        // Merge the oldest run last: it is the largest, and its entries then go through the fewest comparisons.
         var merged = runs[^1].Scan();
         for (var i = runs.Length - 2; i >= 0; i--)
         {

@@ -97,7 +97,7 @@ internal sealed class KeyRun : IDisposable
         return new KeyRun(new LazyFile(disk, path), footer, [.. fences]);
     }
 
-    /// <summary>Covers the page's place too, so that a page of another file or position is noticed.</summary>
+    /// <summary>The checksum is seeded with the run's range and the page index, to detect a misplaced page.</summary>
     public static uint ComputePageChecksum(ReadOnlySpan<byte> page, in KeyRange range, long index)
     {
         const long GoldenRatioPrime = 0x9E3779B1L;

@@ -12,17 +12,16 @@ internal sealed class KeyTable(long from, long createdMs)
 
     private readonly List<KeyEntry> _entries = [];
 
-    /// <summary>For each entry, the one before it with the same hash.</summary>
+    /// <summary>For each entry, the index of the previous entry with the same hash.</summary>
     private readonly List<int> _previousIndexes = [];
     private readonly Dictionary<KeyHash, int> _lastIndexByHash = [];
 
     /// <summary>
-    /// What <see cref="FindLast"/> has found last, so that a walk back over many entries does not start over at each
-    /// step.
+    /// The last result of <see cref="FindLast"/>, so that iterating backwards does not restart at each step.
     /// </summary>
     private int _lastFoundIndex = None;
 
-    public KeyRange Range { get; private set; } = new(from, from, None, 0);
+    public KeyRange Range { get; private set; } = new(From: from, To: from, LastEpoch: None, LastCrc: 0);
 
     public int Count => _entries.Count;
 

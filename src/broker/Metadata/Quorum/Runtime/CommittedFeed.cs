@@ -14,8 +14,10 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
 
     private abstract record Event
     {
+        /// <summary>All records below the high watermark are committed.</summary>
         public sealed record Decided(long HighWatermark) : Event;
 
+        /// <summary>A snapshot has replaced the log below the snapshot's end offset.</summary>
         public sealed record Replaced(Snapshot Snapshot) : Event;
 
         public sealed record BecameLeader(int Epoch) : Event;

@@ -6,14 +6,15 @@ namespace Milena.Metadata.Quorum;
 /// The only thread that waits for the disk: it writes the election state, flushes the log, and reports each completion.
 /// </summary>
 /// <remarks>
-/// Requests that arrive during a wait are merged. A shortage delays them, as a slow disk does; other failures end the
-/// thread.
+/// Requests that arrive during a write are merged. A write that fails for a temporary shortage of resources is retried,
+/// so it only appears slow. Any other failure ends the thread.
 /// </remarks>
 internal sealed class QuorumDisk(
     QuorumLog log, Action<long> electionWritten, Action<int, long> flushed, Action<Exception> failed)
 {
     /// <summary>
-    /// A minute. The node then leaves the cluster until the shortage is over, so that others take its partitions.
+    /// One minute of retries. The node then leaves the cluster until the shortage is over, so that other nodes take
+    /// over its partitions.
     /// </summary>
     private const int MaxRetries = 600;
 
@@ -114,7 +115,7 @@ internal sealed class QuorumDisk(
 
     private void WriteAndFlush((long Version, ElectionState State)? election, LogExtent? extent)
     {
-        // Votes first: an election waits for them.
+        // Write the election state before the log, because an election is waiting for it.
         if (election is { } state)
         {
             RetryDuringShortage(() => log.WriteElectionState(state.State));

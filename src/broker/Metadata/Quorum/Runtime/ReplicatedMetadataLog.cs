@@ -162,7 +162,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     private (QuorumRole Role, int Epoch, int? LeaderId, VoterSet Voters) Membership =>
         (_machine.Role, _machine.Epoch, _machine.LeaderId, _machine.Log.Voters);
 
-    /// <param name="log">Owned from here on, as is the transport.</param>
+    /// <param name="log">The new instance takes ownership of the log and of the transport.</param>
     /// <exception cref="InvalidDataException">The election state or the log cannot be read.</exception>
     public static ReplicatedMetadataLog Open(
         QuorumConfiguration configuration,
@@ -193,13 +193,13 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
     public long Append(int epoch, IReadOnlyList<IMessage> records)
     {
-        // Outside of the lock, which heartbeats need: a decision may have a record for each partition.
+        // Encode outside the lock, so that heartbeats are not delayed: a batch may have a record for every partition.
         var batch = MetadataRecords.ToBatch(records, NowMs);
         var lacksSpace = _log.LacksSpaceFor(batch.Length);
         lock (_lock)
         {
-            // A failed write ends this replica. That lets another voter lead; a sole voter had better go on serving
-            // what it has.
+            // A failed write stops this replica, which lets another voter lead. A sole voter has no successor, so it
+            // rejects the append instead and keeps serving its existing metadata.
             if (lacksSpace && _machine.Log.Voters.Count == 1)
             {
                 throw new MetadataDiskFullException();
@@ -333,14 +333,14 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     public async ValueTask DisposeAsync()
     {
         DriveMachine(machine => machine.ResignLeadership(NowMs));
-        Task[] farewells;
+        Task[] endEpochSends;
         lock (_lock)
         {
-            farewells = [.. _endEpochSends];
+            endEpochSends = [.. _endEpochSends];
         }
 
         // This wait is bounded: each request has a timeout.
-        await Task.WhenAll(farewells);
+        await Task.WhenAll(endEpochSends);
         await StopAsync();
         _log.Close();
     }
@@ -537,7 +537,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 break;
             case QuorumOutput.LostLeadership:
                 _uncommitted.Clear();
-                _feed!.LostLeadership(null);
+                _feed!.LostLeadership(cause: null);
                 break;
         }
     }
@@ -587,7 +587,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
     private void SendInBackground(QuorumOutput.Send send)
     {
-        // A task of its own: the response must not come back into the machine in the middle of its outputs.
+        // Send on a separate task, so that the response cannot re-enter the machine while its outputs are processed.
         var sending = Task.Run(async () =>
         {
             var response = await _transport.SendAsync(

@@ -2,7 +2,8 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Serves a request of another replica. Null: it gets no response, and its connection is closed.</summary>
+/// <summary>Handles a request from another replica.</summary>
+/// <returns>The response, or null to close the connection without responding.</returns>
 public delegate Task<IResponseMessage?> QuorumRequestHandler(IRequestMessage request, CancellationToken stopping);
 
 /// <summary>
@@ -10,7 +11,7 @@ public delegate Task<IResponseMessage?> QuorumRequestHandler(IRequestMessage req
 /// </summary>
 public interface IQuorumTransport : IAsyncDisposable
 {
-    /// <summary>Begins to take requests, any number at a time.</summary>
+    /// <summary>Starts accepting requests. The handler may be called concurrently.</summary>
     void Serve(QuorumRequestHandler handler);
 
     /// <summary>

@@ -6,11 +6,10 @@ using Milena.Protocol;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
-/// Connections to one peer. Each carries one request at a time, so that a fetch that waits holds up no vote.
+/// A pool of connections to one peer. Each carries one request at a time, so a waiting fetch does not delay a vote.
 /// </summary>
 /// <remarks>
-/// A failed connection is closed together with the idle ones. After a failed attempt to connect there is a growing
-/// pause.
+/// When a connection fails, the idle connections are closed too. Failed connection attempts back off exponentially.
 /// </remarks>
 internal sealed class PeerConnections(string host, int port, StreamFactory secure, TimeProvider time) : IDisposable
 {

@@ -45,6 +45,7 @@ internal static class QuorumFrames
     {
         using var buffer = new MessageBuffer();
         var writer = new ProtocolWriter(buffer);
+        // Placeholder for the frame size.
         writer.WriteInt32(0);
         new ResponseHeader { CorrelationId = to.CorrelationId }
             .Write(ref writer, ApiCatalog.ResponseHeaderVersion(to.RequestApiKey, to.RequestApiVersion));

@@ -52,7 +52,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
 
     public int Port => _listener.EndPoint.Port;
 
-    /// <summary>Binds the port, 0 for any that is free; requests are taken from <see cref="Serve"/> on.</summary>
+    /// <summary>Binds the port; 0 picks a free one. Requests are accepted once <see cref="Serve"/> is called.</summary>
     /// <exception cref="SocketException">The port is taken, or the address is not this machine's.</exception>
     public static TcpQuorumTransport Bind(
         IPEndPoint address, TimeProvider time, StreamFactory? secure = null, ILogger? logger = null)
@@ -162,9 +162,9 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
     /// <returns>The frame to send back; null where the connection is to be closed.</returns>
     private async Task<byte[]?> RespondAsync(byte[] frame, QuorumRequestHandler handler)
     {
-        if (QuorumFrames.IsFutureApiVersions(frame, out var asked))
+        if (QuorumFrames.IsFutureApiVersions(frame, out var apiVersionsHeader))
         {
-            return QuorumFrames.Response(asked, QuorumApis.Versions(ErrorCode.UnsupportedVersion));
+            return QuorumFrames.Response(apiVersionsHeader, QuorumApis.Versions(ErrorCode.UnsupportedVersion));
         }
 
         if (!QuorumFrames.TryReadRequest(frame, out var header, out var request))
