@@ -34,7 +34,8 @@ public sealed class JournalOffset : Offset
     }
 
     /// <summary>
-    /// Orders by how many records were passed, so the offsets of a query rise, also after it was resumed.
+    /// Compares the sums of the partition offsets first, so the offsets that a query emits always increase, even after
+    /// the query is resumed.
     /// </summary>
     /// <exception cref="InvalidOperationException">The other offset is of another type.</exception>
     public override int CompareTo(Offset? other)

@@ -16,8 +16,8 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     private readonly Store _store = Store.OfPlugin(Context.System, config);
 
     /// <summary>
-    /// Akka does not tell a plug-in's methods which actor they serve, and calls some of them after it has handled the
-    /// message.
+    /// The persistent actor whose request is being handled. Akka does not pass the actor to the plug-in's methods, and
+    /// calls some of them asynchronously after the message was handled, so the value flows with the async context.
     /// </summary>
     private readonly AsyncLocal<Caller?> _caller = new();
 
@@ -112,7 +112,8 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     {
         var incarnation = _store.Incarnations.GetOrCreate(replay.PersistentActor, replay.PersistenceId);
         var caller = new Caller(replay.PersistentActor, incarnation.DeletedTo);
-        // After a restart, the actor may recover without loading a snapshot.
+        // The deletion mark was read with the snapshot and applies to this replay only. Clear it, because after a
+        // restart the actor may recover without loading a snapshot.
         incarnation.DeletedTo = null;
         return caller;
     }

@@ -8,7 +8,8 @@ using Milena.Akka.Persistence.Storage;
 namespace Milena.Akka.Persistence;
 
 /// <summary>
-/// Makes Milena the journal and the snapshot store of an actor system. The client is that of <c>GetMilenaClient</c>.
+/// Makes Milena the journal and the snapshot store of an actor system. Both use the client that
+/// <c>GetMilenaClient</c> returns.
 /// </summary>
 public static class MilenaPersistence
 {
@@ -45,7 +46,7 @@ public static class MilenaPersistence
             .WithJournal(new HostedJournal(), journal)
             .AddHocon($"akka.persistence.snapshot-store.plugin = \"{SnapshotStoreId}\"", HoconAddMode.Prepend)
             .AddHocon(Configuration, HoconAddMode.Append)
-            // Wrong options then fail the start, and not the first recovery.
+            // Create the store now, so that invalid options fail at startup instead of at the first recovery.
             .StartActors((system, _) => { Store.Of(system, PersistenceSection.Default); });
     }
 

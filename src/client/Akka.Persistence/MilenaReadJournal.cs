@@ -140,8 +140,8 @@ public sealed class MilenaReadJournal :
     }
 
     /// <summary>
-    /// An adapter may make several events of one. Only the last gets the offset after it, so that a resumed query loses
-    /// none.
+    /// An event adapter may turn one stored event into several. Only the last of them gets the offset
+    /// <paramref name="after"/>, so that a query that resumes from an earlier one does not skip the rest.
     /// </summary>
     private async ValueTask<IEnumerable<EventEnvelope>> CreateEnvelopesAsync(
         StoredEvent stored, Offset before, Offset after, CancellationToken cancellation)

@@ -12,7 +12,8 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
     private readonly Store _store = Store.OfPlugin(Context.System, config);
 
     /// <summary>
-    /// Akka's deletion after a failed save is skipped: it would hit a good snapshot with the same sequence number.
+    /// The saves that have failed. Akka deletes the snapshot after a failed save. This store skips that deletion,
+    /// because it would remove a valid snapshot with the same sequence number.
     /// </summary>
     private readonly ConditionalWeakTable<SnapshotMetadata, SaveSnapshotFailure> _failedSaves = [];
 
@@ -38,7 +39,8 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
-        // Another incarnation can store an event under a rejected number, which the snapshot would hide.
+        // Another incarnation can store an event with the rejected sequence number. A recovery from this snapshot
+        // would then skip that event.
         if (_store.Incarnations.GetOrCreate(Sender, metadata.PersistenceId).WasRejected(metadata.SequenceNr))
         {
             return Task.FromException(new InvalidOperationException(

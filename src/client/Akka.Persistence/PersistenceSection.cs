@@ -3,22 +3,22 @@ using Akka.Configuration.Hocon;
 
 namespace Milena.Akka.Persistence;
 
-/// <summary>Makes <see cref="PersistenceOptions"/> of HOCON.</summary>
+/// <summary>Reads <see cref="PersistenceOptions"/> from HOCON.</summary>
 internal static class PersistenceSection
 {
     public const string Default = "milena.persistence";
 
     /// <summary>
-    /// Akka deletes a snapshot whose save has failed. If that save had displaced the only other one, none would be
-    /// left.
+    /// Akka deletes a snapshot whose save has failed. With a limit of 1, that save could already have evicted the
+    /// previous snapshot, and no snapshot would be left.
     /// </summary>
     private const int MinSnapshots = 2;
 
-    /// <summary>The list of a persistence id's snapshots is one record.</summary>
+    /// <summary>The list of a persistence id's snapshots must fit into one record.</summary>
     private const int MaxSnapshots = 1000;
 
-    /// <param name="path">The section that is laid over <see cref="Default"/>.</param>
-    /// <param name="configure">Is applied after the default section, and before another one.</param>
+    /// <param name="path">The section whose settings override those of <see cref="Default"/>.</param>
+    /// <param name="configure">Runs after the default section is applied, and before the overriding section.</param>
     /// <exception cref="ConfigurationException">A key is unknown, or a value is wrong.</exception>
     public static PersistenceOptions Read(Config config, string path, Action<PersistenceOptions>? configure)
     {

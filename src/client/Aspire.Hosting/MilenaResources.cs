@@ -16,7 +16,8 @@ public static class MilenaResources
     /// </param>
     /// <param name="port">A fixed port for Kafka clients, such as 9092; null for any free one.</param>
     /// <param name="data">
-    /// The node's folder, kept between runs; relative to the app host's. Null for <c>obj/milena/</c> and the name.
+    /// The node's data directory, which is kept between runs. It is relative to the app host's directory. Null for
+    /// <c>obj/milena/&lt;name&gt;</c>.
     /// </param>
     /// <remarks>
     /// The program <c>milena</c> must be on the PATH, or named with <c>WithCommand</c>; otherwise the resource fails to

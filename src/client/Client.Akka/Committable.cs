@@ -38,7 +38,7 @@ public sealed record CommittableOffset : ICommittable
     /// <summary>The offset of the record itself. The group resumes after it.</summary>
     public long Offset { get; }
 
-    /// <summary>A note that the group keeps with it.</summary>
+    /// <summary>The metadata that is committed with the offset.</summary>
     public string Metadata { get; }
 
     /// <inheritdoc/>

@@ -17,7 +17,7 @@ public sealed record CommitterSettings
 
     /// <summary>Reads <c>max-batch</c> and <c>max-interval</c> from <c>milena.committer</c>.</summary>
     /// <param name="system">The actor system with the configuration.</param>
-    /// <param name="path">Another section, whose settings come on top; null for none.</param>
+    /// <param name="path">A section whose settings override those of the default section; null for none.</param>
     /// <exception cref="ConfigurationException">
     /// That section does not exist, a key is unknown, or a value is wrong.
     /// </exception>
@@ -55,11 +55,11 @@ public static class Committer
             .Select(static element => element.Item2)
             .ToMaterialized(Sink(settings), Keep.Right);
 
-    /// <summary>Gives one element for each commit.</summary>
+    /// <summary>Emits one element for each commit.</summary>
     public static Flow<ICommittable, Done, NotUsed> Flow(CommitterSettings? settings = null) =>
         BatchFlow(settings).Select(static _ => Done.Instance);
 
-    /// <summary>Gives each batch after it is committed.</summary>
+    /// <summary>Emits each batch after it is committed.</summary>
     public static Flow<ICommittable, ICommittable, NotUsed> BatchFlow(CommitterSettings? settings = null) =>
         global::Akka.Streams.Dsl.Flow.FromGraph(new CommitterStage(settings ?? new CommitterSettings()));
 }

@@ -14,15 +14,15 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
     /// </summary>
     public ConsumerOptions Options { get; init; } = new();
 
-    /// <summary>Null for the format of <see cref="Serdes"/>.</summary>
+    /// <summary>The key serde. Null uses the default from <see cref="Serdes"/>.</summary>
     public ISerde<TKey>? Keys { get; init; }
 
-    /// <summary>As <see cref="Keys"/>.</summary>
+    /// <summary>The value serde. Null uses the default from <see cref="Serdes"/>.</summary>
     public ISerde<TValue>? Values { get; init; }
 
     /// <summary>
-    /// How long a committable source that has ended stays in its group while records that it gave are not committed
-    /// yet. A source that failed leaves at once.
+    /// How long a committable source stays in its group after it has ended, so that the records it has emitted can
+    /// still be committed. A source that failed leaves the group immediately.
     /// </summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
@@ -37,7 +37,7 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
     /// as <c>group.id</c>, from <c>milena.consumer</c>, and uses the actor system's client.
     /// </summary>
     /// <param name="system">The actor system with the configuration.</param>
-    /// <param name="path">Another section, whose settings come on top; null for none.</param>
+    /// <param name="path">A section whose settings override those of the default section; null for none.</param>
     /// <exception cref="ConfigurationException">
     /// That section does not exist, a key is unknown, or a value is wrong.
     /// </exception>

@@ -5,7 +5,7 @@ using Milena.Wire;
 
 namespace Milena.Client.Akka;
 
-/// <summary>Reads one section of an actor system's configuration, and refuses the keys that nothing has read.</summary>
+/// <summary>Reads one section of an actor system's configuration, and rejects unknown keys.</summary>
 internal sealed class HoconSection
 {
     public const string Client = "milena.client";
@@ -16,10 +16,12 @@ internal sealed class HoconSection
     /// <summary>The subsection with the settings of Kafka's clients, as Akka.Streams.Kafka calls it.</summary>
     private const string KafkaPrefix = "kafka-clients.";
 
-    /// <summary>By their keys within the section. The path is the whole key, for errors.</summary>
+    /// <summary>
+    /// The settings that were not read yet, by their key within the section. Path is the full key, for error messages.
+    /// </summary>
     private readonly Dictionary<string, (string Path, HoconValue Value)> _unread = [];
 
-    /// <param name="defaultPath">The section that gives what <paramref name="path"/> lacks. It need not exist.</param>
+    /// <param name="defaultPath">The fallback section for <paramref name="path"/>. It need not exist.</param>
     /// <param name="path">Null for the default section alone.</param>
     /// <exception cref="ConfigurationException">The section at <paramref name="path"/> does not exist.</exception>
     private HoconSection(ActorSystem system, string defaultPath, string? path)
@@ -66,7 +68,7 @@ internal sealed class HoconSection
     /// <summary>A setting of Kafka's clients; null if it is not set.</summary>
     public string? ReadKafkaSetting(string name) => TakeSetting<string?>(KafkaPrefix + name, null, ParseText);
 
-    /// <summary>Applies the settings of Kafka's clients that a table of <see cref="KafkaSettings"/> knows.</summary>
+    /// <summary>Applies each Kafka client setting that is listed in a table of <see cref="KafkaSettings"/>.</summary>
     public T Apply<T>(Dictionary<string, Func<T, string, T>> known, T options)
     {
         foreach (var (name, applySetting) in known)
@@ -77,10 +79,11 @@ internal sealed class HoconSection
         return options;
     }
 
-    /// <summary>TLS and the login; null if the section says nothing about them.</summary>
+    /// <summary>Reads the TLS and authentication settings; null if the section has none.</summary>
     public SecurityOptions? ReadSecurityOptions()
     {
-        // Take them all, because some count only for other protocols and mechanisms.
+        // Read all security settings up front. Otherwise those that apply only to other protocols or mechanisms
+        // would remain unread, and be reported as unknown.
         var names = _unread.Keys
             .Where(key => key.StartsWith(KafkaPrefix, StringComparison.Ordinal))
             .Select(key => key[KafkaPrefix.Length..])

@@ -43,9 +43,9 @@ public static class MilenaConsumer
     /// Like <see cref="CommittableSource"/>, with the offset as the context of each record, so that operators see the
     /// records alone. End the stream with <see cref="Committer.SinkWithOffsetContext"/>.
     /// </summary>
-    /// <param name="settings">They need a group.</param>
-    /// <param name="subscription">What to read.</param>
-    /// <param name="metadata">Returns a note that the group keeps with the record's offset; null for none.</param>
+    /// <param name="settings">The consumer settings, which must have a group.</param>
+    /// <param name="subscription">The topics or partitions to read.</param>
+    /// <param name="metadata">Returns the metadata to commit with the record's offset; null for none.</param>
     public static SourceWithContext<ConsumedRecord<TKey, TValue>, ICommittable, IConsumerControl> SourceWithOffsetContext<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings,
         Subscription subscription,
@@ -57,8 +57,8 @@ public static class MilenaConsumer
     /// Emits committed records for <see cref="MilenaProducer.TransactionalSink"/>, which processes each exactly once.
     /// </summary>
     /// <exception cref="ArgumentException">
-    /// The settings have no group, or the partitions are assigned by hand. Only a group can keep an earlier reader from
-    /// committing too.
+    /// The settings have no group, or the partitions are assigned manually. Only a group can prevent a partition's
+    /// previous owner from committing too.
     /// </exception>
     public static Source<TransactionalMessage<TKey, TValue>, IConsumerControl> TransactionalSource<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings, Subscription subscription)
@@ -77,8 +77,8 @@ public static class MilenaConsumer
     }
 
     /// <summary>
-    /// Each record is committed before the stream has it: it is processed once, or not at all. A commit for each record
-    /// is slow.
+    /// Commits each record before emitting it, so that it is processed at most once. This is slow, because every
+    /// record needs a separate commit.
     /// </summary>
     public static Source<ConsumedRecord<TKey, TValue>, IConsumerControl> AtMostOnceSource<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
@@ -90,8 +90,8 @@ public static class MilenaConsumer
             }));
 
     /// <summary>
-    /// A source for each partition that the group gives to this consumer; it completes when the group takes the
-    /// partition away. Nothing is committed.
+    /// Emits a source for each partition that is assigned to this consumer. That source completes when the partition
+    /// is revoked. No offsets are committed.
     /// </summary>
     /// <remarks>
     /// Each partition's source materializes the control of the whole consumer, because <c>MergeMany</c> needs sources
@@ -114,7 +114,7 @@ public static class MilenaConsumer
             Func<IReadOnlyCollection<TopicPartition>, Task>? onRevoke = null) =>
         PlainPartitionedSource(settings, subscription with { OffsetsOnAssign = offsetsOnAssign, OnRevoke = onRevoke });
 
-    /// <summary>As <see cref="PlainPartitionedSource"/>, with what to commit once a record is processed.</summary>
+    /// <summary>Like <see cref="PlainPartitionedSource"/>, but emits each record with an offset to commit.</summary>
     public static Source<(TopicPartition Partition, Source<CommittableMessage<TKey, TValue>, IConsumerControl> Records), IConsumerControl>
         CommittablePartitionedSource<TKey, TValue>(
             ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>

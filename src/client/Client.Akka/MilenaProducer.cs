@@ -5,17 +5,17 @@ using Akka.Streams.Dsl;
 
 namespace Milena.Client.Akka;
 
-/// <summary>What a stream sends with.</summary>
+/// <summary>The settings of a flow or sink that sends records.</summary>
 /// <param name="Client">Not disposed by the stream.</param>
 public sealed record ProducerSettings<TKey, TValue>(MilenaClient Client)
 {
-    /// <summary>Null for the client's own, which streams share.</summary>
+    /// <summary>The producer to use. Null uses the client's producer, which all streams share.</summary>
     public Producer? Producer { get; init; }
 
-    /// <summary>Null for the format of <see cref="Serdes"/>.</summary>
+    /// <summary>The key serde. Null uses the default from <see cref="Serdes"/>.</summary>
     public ISerde<TKey>? Keys { get; init; }
 
-    /// <summary>As <see cref="Keys"/>.</summary>
+    /// <summary>The value serde. Null uses the default from <see cref="Serdes"/>.</summary>
     public ISerde<TValue>? Values { get; init; }
 
     /// <summary>
@@ -25,7 +25,8 @@ public sealed record ProducerSettings<TKey, TValue>(MilenaClient Client)
 
     /// <summary>
     /// How long a transactional sink collects elements for one transaction. Keep it below
-    /// <see cref="ConsumerSettings{TKey, TValue}.RevokeTimeout"/>, or each rebalance has the collected ones made again.
+    /// <see cref="ConsumerSettings{TKey, TValue}.RevokeTimeout"/>. Otherwise each rebalance drops the collected
+    /// elements, and their input records are processed again.
     /// </summary>
     public TimeSpan TransactionInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
@@ -34,7 +35,7 @@ public sealed record ProducerSettings<TKey, TValue>(MilenaClient Client)
     /// client.
     /// </summary>
     /// <param name="system">The actor system with the configuration.</param>
-    /// <param name="path">Another section, whose settings come on top; null for none.</param>
+    /// <param name="path">A section whose settings override those of the default section; null for none.</param>
     /// <exception cref="ConfigurationException">
     /// That section does not exist, a key is unknown, or a value is wrong.
     /// </exception>
@@ -119,14 +120,14 @@ public static class MilenaProducer
     /// The stream must keep the order of each partition, and make exactly one message of each record
     /// (<see cref="ProducerMessage.PassThrough"/> to send nothing); else it fails with an
     /// <see cref="InvalidOperationException"/>. A transaction that fails is a <see cref="ClientException"/>, and fails
-    /// the stream whatever the supervision strategy says. Messages whose partition has moved meanwhile are dropped,
-    /// because its next reader makes them again.
+    /// the stream regardless of the supervision strategy. Messages whose input partition was revoked are dropped,
+    /// because the partition's next owner processes the input records again.
     /// </remarks>
-    /// <param name="settings">The sink has a producer of its own, with the options of the client's.</param>
+    /// <param name="settings">The sink creates its own producer, with the options of the client's producer.</param>
     /// <param name="transactionalId">
-    /// Null for a new id that begins with the group's name. A given id must differ for each running stream; a stream
-    /// that comes back with it aborts the transaction that a crash has left open, so that readers do not wait for
-    /// <see cref="ProducerOptions.TransactionTimeout"/>.
+    /// Null generates an id that begins with the group's name. An explicit id must be unique among running streams.
+    /// A stream that restarts with the same id aborts any transaction that a crash has left open, so that consumers
+    /// need not wait for <see cref="ProducerOptions.TransactionTimeout"/>.
     /// </param>
     /// <returns>Materializes a task that completes after the last commit.</returns>
     /// <exception cref="ArgumentException">

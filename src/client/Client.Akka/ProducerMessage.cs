@@ -8,7 +8,7 @@ public sealed record ProducerRecord<TKey, TValue>(string Topic, TKey? Key, TValu
     /// <summary>Null: chosen by the producer's partitioner.</summary>
     public int? Partition { get; init; }
 
-    /// <summary>Null: now.</summary>
+    /// <summary>The record's timestamp. Null uses the current time.</summary>
     public DateTimeOffset? Timestamp { get; init; }
 
     /// <summary>Null for none. They must not change until the record is acknowledged.</summary>
@@ -18,7 +18,7 @@ public sealed record ProducerRecord<TKey, TValue>(string Topic, TKey? Key, TValu
 /// <summary>
 /// The records to send for one stream element, and a value that is passed downstream after they are acknowledged.
 /// </summary>
-/// <param name="PassThrough">Such as the <see cref="CommittableOffset"/> of the record that they were made of.</param>
+/// <param name="PassThrough">For example, the <see cref="CommittableOffset"/> of the input record.</param>
 public sealed record ProducerMessage<TKey, TValue, TPassThrough>(
     IReadOnlyList<ProducerRecord<TKey, TValue>> Records, TPassThrough PassThrough);
 
@@ -42,13 +42,13 @@ public static class ProducerMessage
     public static ProducerMessage<TKey, TValue, TPassThrough> Multi<TKey, TValue, TPassThrough>(
         IReadOnlyList<ProducerRecord<TKey, TValue>> records, TPassThrough passThrough) => new(records, passThrough);
 
-    /// <summary>Sends nothing: the element was filtered out, and is committed all the same.</summary>
+    /// <summary>Sends nothing. Use it for a filtered-out element whose offset must still be committed.</summary>
     public static ProducerMessage<TKey, TValue, TPassThrough> PassThrough<TKey, TValue, TPassThrough>(
         TPassThrough passThrough) =>
         new([], passThrough);
 }
 
-/// <summary>What became of a <see cref="ProducerMessage{TKey, TValue, TPassThrough}"/>.</summary>
+/// <summary>The result of sending a <see cref="ProducerMessage{TKey, TValue, TPassThrough}"/>.</summary>
 /// <param name="Positions">Where its records were written, in their order.</param>
 public sealed record ProducerResult<TKey, TValue, TPassThrough>(
     ProducerMessage<TKey, TValue, TPassThrough> Message, IReadOnlyList<RecordPosition> Positions)

@@ -17,7 +17,7 @@ public sealed record Subscription
     public Func<IReadOnlyCollection<TopicPartition>, Task<IReadOnlyDictionary<TopicPartition, long>>>? OffsetsOnAssign { get; init; }
 
     /// <summary>
-    /// Called with the partitions that the group takes away, after the stream has been given their last record.
+    /// Called with revoked partitions, after their last record was emitted.
     /// </summary>
     public Func<IReadOnlyCollection<TopicPartition>, Task>? OnRevoke { get; init; }
 
@@ -31,7 +31,7 @@ public sealed record Subscription
     internal IReadOnlyDictionary<TopicPartition, long?>? Partitions { get; init; }
 }
 
-/// <summary>The ways to say what a source reads.</summary>
+/// <summary>Creates a <see cref="Subscription"/> to topics or partitions.</summary>
 public static class Subscriptions
 {
     /// <summary>These topics. The members of the group share their partitions.</summary>

@@ -4,13 +4,13 @@ namespace Milena.Client.Akka;
 
 /// <summary>A record of a transactional source.</summary>
 /// <param name="Record">The record that was read.</param>
-/// <param name="PartitionOffset">The pass-through for the one message that the stream makes of the record.</param>
+/// <param name="PartitionOffset">Use it as the pass-through of the single output message for this record.</param>
 public sealed record TransactionalMessage<TKey, TValue>(
     ConsumedRecord<TKey, TValue> Record, PartitionOffset PartitionOffset);
 
 /// <summary>
-/// The place of a record that only a transactional sink or flow can commit, together with the records that were made of
-/// it.
+/// The position of an input record. Only a transactional sink or flow can commit it, in the same transaction as the
+/// output records.
 /// </summary>
 public sealed class PartitionOffset
 {

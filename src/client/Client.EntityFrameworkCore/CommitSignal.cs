@@ -8,8 +8,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Milena.Client.EntityFrameworkCore;
 
 /// <summary>
-/// Wakes the relay when a context commits records. A commit that it misses, such as a TransactionScope's, waits for a
-/// poll.
+/// Wakes the outbox relay when a context commits outbox records. This interceptor misses some commits, such as those of
+/// a TransactionScope. The relay finds their records at its next poll.
 /// </summary>
 internal abstract class CommitSignal(IServiceProvider services, object? clientKey)
     : SaveChangesInterceptor, IDbTransactionInterceptor
@@ -19,7 +19,7 @@ internal abstract class CommitSignal(IServiceProvider services, object? clientKe
     private readonly Channel<bool> _commits =
         Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    /// <summary>The relay's client. Contexts find it here because their options hold the signal.</summary>
+    /// <summary>The relay's client. A context can reach it here, because its options contain this interceptor.</summary>
     public MilenaClient Client =>
         clientKey is null
             ? services.GetRequiredService<MilenaClient>()
@@ -28,12 +28,12 @@ internal abstract class CommitSignal(IServiceProvider services, object? clientKe
     public static void ExpectCommit(DbContext context) => ContextsWithRecords.AddOrUpdate(context, null);
 
     /// <summary>
-    /// Completes after a commit since the last call, after <paramref name="longest"/>, or when the host stops. Never
-    /// fails.
+    /// Waits for a commit, until <paramref name="maxWait"/> elapses or the host stops. Returns at once if there was
+    /// a commit since the previous call. Never throws.
     /// </summary>
-    public async Task WaitAsync(TimeSpan longest, TimeProvider time, CancellationToken stopping)
+    public async Task WaitAsync(TimeSpan maxWait, TimeProvider time, CancellationToken stopping)
     {
-        using var timeout = new CancellationTokenSource(longest, time);
+        using var timeout = new CancellationTokenSource(maxWait, time);
         using var timeoutOrStop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
         await ((Task)_commits.Reader.ReadAsync(timeoutOrStop.Token).AsTask())
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);

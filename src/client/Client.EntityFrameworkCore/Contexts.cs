@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Milena.Client.EntityFrameworkCore;
 
-/// <summary>What outbox and inbox need of an application's database context.</summary>
+/// <summary>Database context helpers for the outbox and the inbox.</summary>
 internal static class Contexts
 {
     /// <summary>The longest name that brokers allow a topic.</summary>

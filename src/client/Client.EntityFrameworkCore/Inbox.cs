@@ -6,7 +6,7 @@ using Milena.Client.Hosting;
 namespace Milena.Client.EntityFrameworkCore;
 
 /// <summary>
-/// Makes a handler change a database once for each record, however often and in whatever order the records come.
+/// Ensures that a handler changes a database only once per record, even if records are redelivered or reordered.
 /// </summary>
 public static class Inbox
 {
@@ -26,8 +26,8 @@ public static class Inbox
     }
 
     /// <summary>
-    /// Deletes the old rows of an inbox every 10 minutes, and no more: for code that calls
-    /// <see cref="HandleOnceAsync"/>.
+    /// Registers only the cleanup service, which deletes expired inbox rows every 10 minutes. Use this overload if the
+    /// application calls <see cref="HandleOnceAsync"/> itself.
     /// </summary>
     /// <typeparam name="TContext">
     /// A context among the services. It must reach the same database in every scope.
@@ -78,7 +78,7 @@ public static class Inbox
     /// Its model needs <see cref="AddMilenaInbox(ModelBuilder, string?)"/>. After a failure it tracks no entities.
     /// </param>
     /// <param name="record">
-    /// Is known by its header <c>outbox.id</c>, or else by its topic, partition, offset and timestamp.
+    /// The record. It is identified by its header <c>outbox.id</c>, or else by topic, partition, offset and timestamp.
     /// </param>
     /// <param name="group">Each group handles a record once.</param>
     /// <param name="handle">
@@ -101,7 +101,8 @@ public static class Inbox
         InboxTransaction.RunAsync(context, [record], group, handle, cancellation);
 
     /// <summary>
-    /// Finds a misspelt group. Its handlers would run without the inbox, and their changes would never be saved.
+    /// Detects a misspelled group name. The intended group's handlers would otherwise run without the inbox, and their
+    /// changes would never be saved.
     /// </summary>
     private sealed class GroupCheck(IServiceProvider services, string group) : IValidateOptions<InboxOptions>
     {

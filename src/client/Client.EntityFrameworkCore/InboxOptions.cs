@@ -6,9 +6,9 @@ namespace Milena.Client.EntityFrameworkCore;
 public sealed class InboxOptions
 {
     /// <summary>
-    /// A record that comes again later than this after it was handled is handled again. More than zero; by default 14
-    /// days, which is twice as long as topics keep records by default. <see cref="TimeSpan.MaxValue"/> remembers for
-    /// ever.
+    /// How long a handled record is remembered. A record that is redelivered after this time is handled again. Must be
+    /// positive. The default is 14 days, twice the default retention of topics. <see cref="TimeSpan.MaxValue"/>
+    /// remembers records forever.
     /// </summary>
     public TimeSpan Retention { get; set; } = TimeSpan.FromDays(14);
 }

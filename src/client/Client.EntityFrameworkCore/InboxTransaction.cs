@@ -10,7 +10,7 @@ internal static class InboxTransaction
 {
     /// <returns>False if the group has handled all the records.</returns>
     /// <exception cref="InvalidOperationException">
-    /// It has handled only some of them. A hosted consumer then tries each record alone.
+    /// The group has already handled some of the records, but not all. A hosted consumer then retries them one by one.
     /// </exception>
     public static async Task<bool> RunAsync<TKey, TValue>(
         DbContext context,
@@ -28,8 +28,8 @@ internal static class InboxTransaction
         var nowMs = context.NowMs();
         var rows = records.Select(record => CreateInboxRow(record, group, nowMs)).ToList();
 
-        // A strategy that retries allows transactions only inside itself. It must not see the failure: it would run the
-        // handler again with the entities and scoped services of the failed attempt.
+        // A retrying execution strategy allows transactions only inside ExecuteAsync. Hide failures from the strategy,
+        // because it would rerun the handler with the entities and scoped services of the failed attempt.
         ExceptionDispatchInfo? failure = null;
         var isHandled = await context.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
         {
@@ -51,7 +51,7 @@ internal static class InboxTransaction
     private static InboxRecord CreateInboxRow<TKey, TValue>(
         ConsumedRecord<TKey, TValue> record, string group, long nowMs)
     {
-        // The timestamp tells a record from the one that had its offset in a deleted topic of the same name.
+        // Include the timestamp, because a topic that is deleted and recreated reuses its offsets.
         var identity = OutboxHeaders.FindRecordId(record.Topic, record.Headers)
             ?? FormattableString.Invariant(
                 $"{record.Topic} {record.Partition} {record.Offset} {record.Timestamp.ToUnixTimeMilliseconds()}");

@@ -5,11 +5,15 @@ namespace Milena.Client.EntityFrameworkCore;
 /// <summary>
 /// Sends the rows of a lane in order, with one batch in flight, so that no row overtakes one that the broker rejects.
 /// </summary>
+/// <remarks>
+/// A lane holds the outbox rows whose topic and key have the same hash. A run is a sequence of consecutive rows with
+/// the same topic and key, which are sent in one batch.
+/// </remarks>
 internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
 {
     /// <summary>
-    /// A rejection fails all runs of a batch. Single rows have another producer, so that an error there is the row's
-    /// own.
+    /// Sends runs of several rows. When the broker rejects a batch, all runs in it fail. Single rows use the client's
+    /// producer instead, so that a rejected run cannot fail them.
     /// </summary>
     private readonly Producer _runProducer = client.CreateProducer(client.Options.Producer);
 
@@ -18,23 +22,23 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
         code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord
             or ErrorCode.InvalidTimestamp;
 
-    /// <param name="mayBegin">Whether another batch may be sent.</param>
+    /// <param name="canSendBatch">Whether another batch may be sent.</param>
     /// <returns>How many rows were acknowledged, and the error of the next row if that has failed.</returns>
     public async Task<(int Sent, Exception? Error)> SendAsync(
-        List<OutboxRecord> lane, Func<bool> mayBegin, CancellationToken givingUp)
+        List<OutboxRecord> lane, Func<bool> canSendBatch, CancellationToken cancellation)
     {
         var sent = 0;
         var maxRows = lane.Count;
-        while (sent < lane.Count && mayBegin())
+        while (sent < lane.Count && canSendBatch())
         {
             var run = TakeRun(lane, sent, maxRows);
             try
             {
-                sent += await SendRunAsync(run, givingUp).ConfigureAwait(false);
+                sent += await SendRunAsync(run, cancellation).ConfigureAwait(false);
             }
             catch (ClientException e) when (run.Count > 1 && IsRejection(e.Code))
             {
-                // Nothing was written. Shorter runs find the row that is at fault, or the size that the topic takes.
+                // Nothing was written. Halve the run until it isolates the invalid row or fits the topic's size limit.
                 maxRows = run.Count / 2;
             }
             catch (OperationCanceledException)
@@ -55,7 +59,7 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
     private static List<OutboxRecord> TakeRun(List<OutboxRecord> lane, int start, int maxRows)
     {
         var first = lane[start];
-        // A row that has failed before would probably fail the runs of other keys too.
+        // Send a row alone if it has failed before. It would probably fail other keys' runs in the same batch.
         if (first.Key is null || first.Failures > 0)
         {
             return [first];
@@ -67,19 +71,19 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
         return [.. lane.Skip(start).Take(maxRows).TakeWhile(HasSameKey)];
     }
 
-    private async Task<int> SendRunAsync(List<OutboxRecord> run, CancellationToken givingUp)
+    private async Task<int> SendRunAsync(List<OutboxRecord> run, CancellationToken cancellation)
     {
         var first = run[0];
         if (run.Count > 1)
         {
             var records = run.Select(
                 row => new RunRecord(row.Value, OutboxHeaders.Unpack(row.Headers), row.TimestampMs));
-            return await _runProducer.SendRunAsync(first.Topic, first.Key!, records, givingUp).ConfigureAwait(false);
+            return await _runProducer.SendRunAsync(first.Topic, first.Key!, records, cancellation).ConfigureAwait(false);
         }
 
         await client.Producer.SendAsync(
             first.Topic, first.Key, first.Value, OutboxHeaders.Unpack(first.Headers), partition: null,
-            DateTimeOffset.FromUnixTimeMilliseconds(first.TimestampMs), givingUp).ConfigureAwait(false);
+            DateTimeOffset.FromUnixTimeMilliseconds(first.TimestampMs), cancellation).ConfigureAwait(false);
         return 1;
     }
 }

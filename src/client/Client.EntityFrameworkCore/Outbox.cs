@@ -8,8 +8,8 @@ using Microsoft.Extensions.Options;
 namespace Milena.Client.EntityFrameworkCore;
 
 /// <summary>
-/// Records that are sent if, and only if, a database's transaction commits: each at least once, and those of a key in
-/// order.
+/// A transactional outbox: records are sent if and only if the database transaction that added them commits. Delivery
+/// is at least once, and records with the same key keep their order.
 /// </summary>
 public static class Outbox
 {
@@ -46,7 +46,7 @@ public static class Outbox
     /// <typeparam name="TContext">
     /// A context among the services. It must reach the same database in every scope.
     /// </typeparam>
-    /// <param name="services">They need a client: see <c>AddMilenaClient</c>.</param>
+    /// <param name="services">The application's services. Add a client to them with <c>AddMilenaClient</c>.</param>
     /// <param name="configure">Changes the options, which all outboxes of the application share.</param>
     /// <param name="clientKey">The client's key; null for the client without one.</param>
     /// <remarks>
@@ -81,7 +81,7 @@ public static class Outbox
     /// <param name="builder">From <c>services.AddHealthChecks()</c>.</param>
     /// <param name="name">The name of the check.</param>
     /// <param name="maxWait">How long a record may wait; null for 1 minute.</param>
-    /// <param name="failureStatus">What the check reports then, and when the database does not respond.</param>
+    /// <param name="failureStatus">The status if a record waits too long or the database does not respond.</param>
     /// <param name="tags">The tags of the check.</param>
     public static IHealthChecksBuilder AddMilenaOutbox<TContext>(
         this IHealthChecksBuilder builder, string name = "milena-outbox", TimeSpan? maxWait = null,
@@ -105,13 +105,13 @@ public static class Outbox
     /// <param name="values">
     /// Writes the value. Null for the client's default format: see <see cref="ClientOptions.DefaultSerdes"/>.
     /// </param>
-    /// <param name="keys">Writes the key. Null as for <paramref name="values"/>.</param>
+    /// <param name="keys">Writes the key. Null for the client's default format.</param>
     /// <param name="headers">The record also gets the header <c>outbox.id</c>, and those of the current trace.</param>
     /// <param name="cancellation">Cancels a serde's wait for its schema.</param>
-    /// <exception cref="ArgumentException">No topic can have this name.</exception>
+    /// <exception cref="ArgumentException">The topic name is invalid.</exception>
     /// <exception cref="InvalidOperationException">The model has no outbox.</exception>
     /// <exception cref="NotSupportedException">
-    /// A type needs a serde. What a serde throws is passed on, too; nothing is added then.
+    /// The key or value type has no serde. Exceptions from a serde propagate too. In both cases no record is added.
     /// </exception>
     public static async Task AddToOutboxAsync<TKey, TValue>(
         this DbContext context,
@@ -167,6 +167,10 @@ public static class Outbox
         return topic.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '_' or '-');
     }
 
+    /// <summary>
+    /// Returns the id of the record's lane: a set of rows that are sent in order. A record without a key needs no
+    /// order, so it gets a random lane.
+    /// </summary>
     private static long ChooseLane(string topic, byte[]? key)
     {
         if (key is null)

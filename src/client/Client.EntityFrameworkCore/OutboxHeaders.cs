@@ -11,7 +11,8 @@ internal static class OutboxHeaders
 
     /// <summary>Gives the record a new id, and packs its headers.</summary>
     /// <returns>
-    /// For each header its name as <see cref="BinaryWriter"/> writes text, its length (i32, -1 for null) and its bytes.
+    /// For each header: the name as a <see cref="BinaryWriter"/> string, the value's length (Int32, -1 for null), and
+    /// the value's bytes.
     /// </returns>
     public static byte[] Pack(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
@@ -44,8 +45,8 @@ internal static class OutboxHeaders
     }
 
     /// <returns>
-    /// Null if no outbox has sent the record to this topic. Stream processors copy the headers of a record to all
-    /// records that they make of it, so an id for another topic identifies nothing.
+    /// The outbox id, or null if no outbox has sent the record to this topic. An id that names another topic is
+    /// ignored: stream processors copy an input record's headers to all its output records, so that id is not unique.
     /// </returns>
     public static string? FindRecordId(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {

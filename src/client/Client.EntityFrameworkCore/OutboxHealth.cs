@@ -4,8 +4,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Milena.Client.EntityFrameworkCore;
 
 /// <summary>
-/// Checks the age of the first outbox row, so all instances of the application report the same, whichever of them is
-/// sending.
+/// Checks the age of the oldest outbox row. It reads the database, so all instances of the application report the same
+/// status regardless of which instance is sending.
 /// </summary>
 internal sealed class OutboxHealth(DbContext database, TimeSpan maxWait) : IHealthCheck
 {

@@ -12,8 +12,9 @@ public sealed class OutboxOptions
     public TimeSpan PollInterval { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long the other instances wait for an instance that was killed while it was sending. Brokers get a third of
-    /// it to acknowledge a record. From 1 s to 1 day, and the same in all instances; 30 s by default.
+    /// The duration of the sending instance's lease. If that instance is killed, the others wait this long before they
+    /// take over. Brokers have a third of this time to acknowledge a record. From 1 s to 1 day, and must be the same in
+    /// all instances; 30 s by default.
     /// </summary>
     public TimeSpan Lease { get; set; } = TimeSpan.FromSeconds(30);
 }

@@ -9,13 +9,13 @@ using Milena.Platform;
 namespace Milena.Client.EntityFrameworkCore;
 
 /// <summary>
-/// Sends an outbox in rounds: holds the lease, reads the first rows, sends them, and deletes those that brokers have
-/// acknowledged.
+/// Sends the rows of an outbox. Each iteration (a round) acquires the lease, reads the oldest rows, sends them, and
+/// deletes the rows that brokers have acknowledged.
 /// </summary>
 /// <remarks>
-/// A round keeps no position, so a transaction that commits after one with higher ids is found by the next round. Sends
-/// begin in the first third of the lease and are given up after another third, which leaves time to delete the rows
-/// before another relay may read them.
+/// Each round reads from the start of the table, so it also finds rows that were committed after rows with higher ids.
+/// Sends start only in the first third of the lease, and are cancelled at the end of the second third. The last third
+/// leaves time to delete the rows before another relay may read them.
 /// </remarks>
 internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, CommitSignal<TContext> commits)
     : BackgroundService
@@ -34,6 +34,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
 
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
+        // Fail the host's startup if the model has no outbox table.
         await services.InScopeAsync((TContext database) => Task.FromResult(database.Table<OutboxRecord>()))
             .ConfigureAwait(false);
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
@@ -64,6 +65,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
             .ConfigureAwait(false);
     }
 
+    /// <returns>An unused value, because <c>InScopeAsync</c> requires a result.</returns>
     private static async Task<bool> ReleaseLeaseAsync(DbContext database, RelayLease lease)
     {
         await lease.ReleaseAsync(database).ConfigureAwait(false);
@@ -89,16 +91,16 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
     {
         var table = database.Table<OutboxRecord>();
         var nowMs = database.NowMs();
-        // A time beyond the longest wait is from a clock that is ahead, and could hold its rows up for any length of
-        // time.
+        // Ignore retry times beyond the maximum backoff. They were written by an instance whose clock is ahead, and
+        // could block rows indefinitely.
         var latestMs = nowMs + MaxRetryMs;
-        var waiting = table.Where(row => row.RetryAtMs > nowMs && row.RetryAtMs <= latestMs);
-        var due = table.Where(row => !waiting.Any(failed => failed.Lane == row.Lane)
-            && !waiting.Any(failed => failed.HoldsTopic && failed.Topic == row.Topic));
-        if (!await due.AnyAsync(stopping).ConfigureAwait(false))
+        var rowsInBackoff = table.Where(row => row.RetryAtMs > nowMs && row.RetryAtMs <= latestMs);
+        var sendableRows = table.Where(row => !rowsInBackoff.Any(failed => failed.Lane == row.Lane)
+            && !rowsInBackoff.Any(failed => failed.HoldsTopic && failed.Topic == row.Topic));
+        if (!await sendableRows.AnyAsync(stopping).ConfigureAwait(false))
         {
-            // An idle relay holds no lease, so its death delays nothing, and each instance sends its own records at
-            // once.
+            // Release the lease while idle. A crash of this instance then delays no other relay, and any instance can
+            // send its new records immediately.
             await lease.ReleaseAsync(database).ConfigureAwait(false);
             return false;
         }
@@ -110,7 +112,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
             return false;
         }
 
-        var rows = await due.AsNoTracking()
+        var rows = await sendableRows.AsNoTracking()
             .OrderBy(row => row.Id)
             .Take(MaxRowsPerRound)
             .ToListAsync(stopping)
@@ -126,7 +128,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         await Task.WhenAll(rows.GroupBy(row => row.Lane).Select(lane => SendLaneAsync([.. lane])))
             .ConfigureAwait(false);
 
-        // Not cancelled when the host stops: the next relay would send these records again.
+        // Delete the sent rows even if the host is stopping. Otherwise the next relay would send them again.
         var ids = sentIds.ToList();
         await table.Where(row => ids.Contains(row.Id)).ExecuteDeleteAsync(CancellationToken.None).ConfigureAwait(false);
         foreach (var similarFailures in failures.GroupBy(
@@ -159,8 +161,8 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
 
     private async Task PostponeRowsAsync(TContext database, List<OutboxRecord> rows, Exception error)
     {
-        // Other errors would hit each record of the topic, often after a timeout, and rounds of such records would
-        // starve the other topics.
+        // If the error is not caused by the record's content, postpone the whole topic. Every record of the topic would
+        // fail the same way, often after a timeout, which would starve the other topics.
         var holdsTopic = error is TimeoutException
             || (error is ClientException failure && !LaneSender.IsRejection(failure.Code));
         var ids = rows.ConvertAll(row => row.Id);

@@ -4,8 +4,9 @@ namespace Milena.Client.EntityFrameworkCore;
 
 /// <summary>One relay's claim to be the only sender of an outbox.</summary>
 /// <remarks>
-/// The row holds no time. A relay takes over when it has seen the same turn for a whole lease on its own monotonic
-/// clock, so the clocks of the instances need not agree.
+/// The lease row has no expiry time, only a counter (Turn) that increases with each acquisition or renewal. A relay
+/// takes over when the counter has not changed for the lease duration, measured on its own monotonic clock. The clocks
+/// of the instances therefore need not agree.
 /// </remarks>
 internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
 {
@@ -22,16 +23,17 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
     public async Task<bool> TryHoldAsync(DbContext database, CancellationToken cancellation)
     {
         var leases = database.Table<OutboxLease>();
-        var expired = NoTurn;
+        var expiredTurn = NoTurn;
         if (_observedTurn is { } seen && time.GetElapsedTime(seen.Since) >= duration)
         {
-            expired = seen.Turn;
+            expiredTurn = seen.Turn;
         }
 
-        // Assume success until the response is there: an update whose response is lost must be released, too.
+        // Set the flag before the update. If the update succeeds but its response is lost, the lease must still be
+        // released.
         _isHeld = true;
         var updatedRows = await leases.Where(
-            lease => lease.Owner == null || lease.Owner == _self || lease.Turn == expired)
+            lease => lease.Owner == null || lease.Owner == _self || lease.Turn == expiredTurn)
             .ExecuteUpdateAsync(
                 set => set.SetProperty(lease => lease.Owner, _self)
                     .SetProperty(lease => lease.Turn, lease => lease.Turn + 1),
@@ -54,8 +56,8 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
             return false;
         }
 
-        // Tests and scripts empty tables, the seeded row included. Of two relays that add it at once, one fails and
-        // tries again.
+        // The seeded lease row is missing, for example because a test or script emptied the table. Recreate it. If two
+        // relays do so at once, one of them fails and retries.
         leases.Add(new OutboxLease { Id = Row, Owner = _self, Turn = Random.Shared.NextInt64(long.MaxValue / 2) });
         await database.SaveChangesAsync(cancellation).ConfigureAwait(false);
         _isHeld = true;

@@ -3,7 +3,7 @@ namespace Milena.Client.EntityFrameworkCore;
 // These classes are public and not sealed because EF Core's proxies and compiled models refuse other entity types.
 
 /// <summary>
-/// A row of the table <c>MilenaOutbox</c>: a record that waits to be sent. Deleting the row gives the record up.
+/// A row of the table <c>MilenaOutbox</c>: a record that waits to be sent. Deleting the row discards the record.
 /// </summary>
 public class OutboxRecord
 {
@@ -35,9 +35,10 @@ public class OutboxRecord
     /// </summary>
     internal long Lane { get; set; }
 
-    /// <summary>Until this time the record's lane waits, or with <see cref="HoldsTopic"/> its whole topic.</summary>
+    /// <summary>The time of the next attempt after a failure. No row of the same lane is sent before then.</summary>
     internal long RetryAtMs { get; set; }
 
+    /// <summary>Whether all rows of the topic, not only of the lane, wait until <see cref="RetryAtMs"/>.</summary>
     internal bool HoldsTopic { get; set; }
 }
 

@@ -7,11 +7,17 @@ namespace Milena.Client.Hosting;
 /// committed.
 /// </summary>
 /// <remarks>
-/// Records that must keep their order form a <see cref="Sequence"/>. A sequence is with one worker, or waits for a
-/// time, or is ready; workers take the ready one with the oldest record. The reader reads only while workers lack ready
-/// records, and a partition with too many unfinished records is paused. A failed record takes its next turn behind
-/// those that were read meanwhile, and its sequence does not keep the reader from reading. Otherwise a few records that
-/// fail slowly would occupy all workers for ever. Thread-safe.
+/// <para>
+/// A <see cref="Lane"/> holds the records of one partition. Within it, records that must keep their order form a
+/// <see cref="Sequence"/>. A sequence is being processed by one worker, is waiting for a retry delay, or is ready.
+/// Workers take the ready sequence with the oldest record.
+/// </para>
+/// <para>
+/// The read loop fetches only while there are too few ready records for the workers. A partition with too many
+/// unfinished records is paused. A failed record is queued again behind the records that were read in the meantime, and
+/// its sequence does not count toward the ready records. Otherwise a few records that fail slowly could occupy all
+/// workers forever. This class is thread-safe.
+/// </para>
 /// </remarks>
 /// <param name="batchSize">The most records that a worker takes at once.</param>
 internal sealed class Backlog(HostedConsumerOptions options, int batchSize, TimeProvider time) : IRecordsInProgress
@@ -45,7 +51,9 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
     }
 
-    /// <summary>Whether the reader should read on. After false, its consumer is woken when that changes.</summary>
+    /// <summary>
+    /// Whether the read loop should fetch more records. If not, the consumer is woken as soon as there is capacity.
+    /// </summary>
     public bool WantsRecords()
     {
         lock (_lock)
@@ -126,7 +134,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     }
 
     /// <summary>
-    /// Removes the records that are finished. The others come again after their <see cref="PendingRecord.Wait"/>.
+    /// Removes the finished records. Unfinished ones are retried after their <see cref="PendingRecord.Wait"/>.
     /// </summary>
     public void GiveBack(IReadOnlyList<Entry> taken)
     {
@@ -176,9 +184,10 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
             }
         }
 
-        _ = FinishAsync(null, areLost: true);
+        _ = FinishAsync(partitions: null, areLost: true);
     }
 
+    /// <summary>Lowers the offset to commit, so that a commit never skips an unfinished record.</summary>
     public CommittedOffset Limit(TopicPartition partition, CommittedOffset read)
     {
         lock (_lock)
@@ -200,6 +209,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
     }
 
+    /// <summary>Drains partitions that are being revoked. Completes when no worker processes their records.</summary>
     /// <param name="partitions">Null for all.</param>
     public Task FinishAsync(IReadOnlyCollection<TopicPartition>? partitions, bool areLost)
     {
@@ -246,7 +256,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         var sequenceKey = _isByKey ? key : [];
         if (sequenceKey is null)
         {
-            return new Sequence(lane, null);
+            return new Sequence(lane, key: null);
         }
 
         if (!lane.Sequences.TryGetValue(sequenceKey, out var sequence))
@@ -273,20 +283,21 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
         if (sequence.Lane.Drained is not null)
         {
-            // Drain decides about the sequences of a partition that is being given up.
+            // The partition is being revoked, so Drain decides which of its sequences are ready.
             return;
         }
 
         var wait = GetRemainingWait(first);
         if (wait > TimeSpan.Zero)
         {
-            // Timers count whole milliseconds, and only for some weeks. One that fires too early is set again.
+            // Timers have millisecond resolution and a maximum delay of some weeks, so round up and cap the delay at a
+            // day. If the timer fires too early, OnDue schedules the sequence again.
             var due = TimeSpan.FromTicks(Math.Min(wait.Ticks, TimeSpan.TicksPerDay) + TimeSpan.TicksPerMillisecond);
             sequence.Timer = time.CreateTimer(_ => OnDue(sequence), null, due, Timeout.InfiniteTimeSpan);
         }
         else
         {
-            SetReady(sequence, true);
+            SetReady(sequence, isReady: true);
         }
     }
 
@@ -331,9 +342,9 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     }
 
     /// <summary>
-    /// Winds up a partition that is being given up. Its next owner would repeat the finished records behind an
-    /// unfinished one, so the records before the last finished one are still worked on, unless they have failed or must
-    /// wait.
+    /// Drains a partition that is being revoked. The commit stops at the first unfinished record, so the next owner
+    /// would repeat all finished records after it. To avoid that, records that precede the last finished record are
+    /// still processed, unless they have failed or are waiting for a delay.
     /// </summary>
     private void Drain(Lane lane)
     {
@@ -364,7 +375,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
             return Timeout.InfiniteTimeSpan;
         }
 
-        // A partition that is paused or being given up brings no further records to wait for.
+        // Do not wait for a full batch if the partition is paused or being revoked: no more of its records will arrive.
         var expectsNoMoreRecords = oldest.Sequence.Lane is { IsPaused: true } or { Drained: not null };
         if (_readyRecords >= batchSize || oldest.Record.IsAlone || expectsNoMoreRecords)
         {
@@ -380,7 +391,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         List<Entry> taken = [];
         while (_ready.Min is { } sequence && FitsInBatch(sequence.Entries.Peek()))
         {
-            SetReady(sequence, false);
+            SetReady(sequence, isReady: false);
             sequence.Lane.Active++;
             foreach (var entry in sequence.Entries)
             {
@@ -469,7 +480,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
         public long Number { get; } = number;
 
-        /// <summary>Its place in the line for a worker: <see cref="Number"/>, or a later one after a failure.</summary>
+        /// <summary>The position in the workers' queue. Starts as <see cref="Number"/>; a failure raises it.</summary>
         public long Turn { get; set; } = number;
 
         /// <summary>The timestamp from which <see cref="PendingRecord.Wait"/> counts.</summary>
@@ -492,7 +503,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
         public bool HasFailed => Entries.Peek().Record.Attempts > 0;
 
-        /// <summary>How many of the first entries a worker has.</summary>
+        /// <summary>The number of entries at the head of the queue that a worker is processing.</summary>
         public int Taken { get; set; }
 
         public bool IsReady { get; set; }
@@ -511,7 +522,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
         public long Bytes { get; set; }
 
-        /// <summary>The sequences that are ready, or with a worker.</summary>
+        /// <summary>The number of sequences that are ready or being processed.</summary>
         public int Active { get; set; }
 
         /// <summary>The highest <see cref="Entry.Number"/> that is finished.</summary>
@@ -520,7 +531,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         public bool IsPaused { get; set; }
 
         /// <summary>
-        /// Set when the partition is being given up. Completes when no worker has records of it, or will take any.
+        /// Null until the partition is being revoked. Completes when no worker processes its records or will take more.
         /// </summary>
         public TaskCompletionSource? Drained { get; set; }
 

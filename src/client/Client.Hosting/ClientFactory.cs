@@ -13,8 +13,8 @@ internal sealed record ClientOptionsChange(string Name, Func<ClientOptions, Clie
 /// created from them too.
 /// </summary>
 /// <param name="name">The name of its <see cref="MilenaOptions"/>.</param>
-/// <param name="configure">Applies what <c>AddMilenaClient</c> was given.</param>
-/// <param name="addressesKey">Names the setting with the addresses in errors.</param>
+/// <param name="configure">Applies the arguments of <c>AddMilenaClient</c> to the options.</param>
+/// <param name="addressesKey">The configuration key of the addresses, for error messages.</param>
 internal sealed class ClientFactory(string name, Action<MilenaOptions> configure, string addressesKey)
 {
     public MilenaOptions GetOptions(IServiceProvider services) =>
@@ -35,8 +35,8 @@ internal sealed class ClientFactory(string name, Action<MilenaOptions> configure
             DefaultSerdes = services.GetService<ISerdeSource>(),
         };
         configure(options);
-        // Configure<ClientOptions>(section) binds in place, so it gets a copy: the application may share the options
-        // that it has returned.
+        // Copy the options, because Configure<ClientOptions>(section) modifies them in place, and the application may
+        // use the instance that its callback returned elsewhere.
         options.Client = options.Client with { Producer = options.Client.Producer with { } };
         foreach (var binding in services.GetServices<IConfigureOptions<ClientOptions>>()
             .OfType<IConfigureNamedOptions<ClientOptions>>())
@@ -55,7 +55,7 @@ internal sealed class ClientFactory(string name, Action<MilenaOptions> configure
     {
         try
         {
-            // Nothing is connected before the first call, and so there is nothing to dispose of.
+            // This only parses the addresses. The client connects lazily, so it need not be disposed.
             _ = MilenaClient.Connect(options.Addresses ?? "");
             return true;
         }

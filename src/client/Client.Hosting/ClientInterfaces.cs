@@ -5,7 +5,7 @@ namespace Milena.Client.Hosting;
 /// <summary>Sends records. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>
 public interface IMilenaProducer
 {
-    /// <summary>Sends one record, and completes with its place when it is acknowledged.</summary>
+    /// <summary>Sends one record, and returns its partition and offset when it is acknowledged.</summary>
     /// <exception cref="ClientException">The cluster refused the record, or did not respond in time.</exception>
     /// <exception cref="NotSupportedException">
     /// A type has no serde: see <see cref="ClientOptions.DefaultSerdes"/>.
@@ -16,8 +16,9 @@ public interface IMilenaProducer
 
     /// <summary>Sends one record with a partition, timestamp, serde or delivery time of the caller's choice.</summary>
     /// <remarks>
-    /// An implementation without this method gets the records whose options hold only headers, through
-    /// <c>SendAsync</c>. As an overload of that method it would make calls with null headers ambiguous before C# 13.
+    /// The default implementation forwards to <c>SendAsync</c> if the options contain only headers, and throws
+    /// otherwise. This method is not an overload of <c>SendAsync</c>, because calls with null headers would then be
+    /// ambiguous before C# 13.
     /// </remarks>
     /// <exception cref="ClientException">The cluster refused the record, or did not respond in time.</exception>
     /// <exception cref="NotSupportedException">
@@ -57,7 +58,7 @@ public interface IMilenaConsumer
     /// <param name="values">
     /// Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
     /// </param>
-    /// <param name="keys">As <paramref name="values"/>.</param>
+    /// <param name="keys">Reads the keys. Null for the default format.</param>
     /// <exception cref="ClientException">The cluster refuses, or a record cannot be read.</exception>
     /// <exception cref="NotSupportedException">
     /// A type has no serde, or the implementation does not have this method.
@@ -93,8 +94,8 @@ public interface IMilenaAdmin
 }
 
 /// <summary>
-/// A client behind its interfaces. It is not disposable, so that the container disposes the client once, after all its
-/// users.
+/// Adapts a client to the injectable interfaces. The adapter is not disposable, so that the container disposes the
+/// client only once, after all services that use it.
 /// </summary>
 internal sealed class ClientInterfaces(MilenaClient client) : IMilenaProducer, IMilenaConsumer, IMilenaAdmin
 {

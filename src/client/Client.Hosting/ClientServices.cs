@@ -7,12 +7,11 @@ using Microsoft.Extensions.Options;
 
 namespace Milena.Client.Hosting;
 
-/// <summary>Puts clients among the services of an application.</summary>
+/// <summary>Registers clients for dependency injection.</summary>
 /// <remarks>
-/// A <see cref="MilenaClient"/> is a singleton, made at its first use and disposed with the host, after the services
-/// that were given it. It logs where the application does, and takes its time from the application's
-/// <see cref="TimeProvider"/>, if there is one. An <see cref="ISerdeSource"/> among the services becomes its
-/// <see cref="ClientOptions.DefaultSerdes"/>.
+/// A <see cref="MilenaClient"/> is a singleton. It is created at first use and disposed with the host, after the
+/// services that depend on it. It uses the application's logging and <see cref="TimeProvider"/>, if registered. A
+/// registered <see cref="ISerdeSource"/> becomes its <see cref="ClientOptions.DefaultSerdes"/>.
 /// </remarks>
 public static class ClientServices
 {
@@ -34,7 +33,7 @@ public static class ClientServices
         Func<ClientOptions, ClientOptions>? configure = null,
         object? key = null)
     {
-        // Report a bad address now. Nothing is connected before the first call, and so there is nothing to dispose of.
+        // Report an invalid address now. The client connects lazily, so it need not be disposed.
         _ = MilenaClient.Connect(addresses);
         return RegisterClient(services, options => options.Addresses = addresses, configure, key, Addresses);
     }
@@ -101,8 +100,8 @@ public static class ClientServices
     /// })</c>.
     /// </summary>
     /// <remarks>
-    /// It comes on top of <c>AddMilenaClient</c>, whatever the order of the calls, and below
-    /// <see cref="MilenaOptions"/>.
+    /// The change is applied after the settings of <c>AddMilenaClient</c> and before any configuration of
+    /// <see cref="MilenaOptions"/>, regardless of the order of the calls.
     /// </remarks>
     /// <typeparam name="TOptions">
     /// <see cref="ClientOptions"/>. They are immutable, so the function returns them.
@@ -134,7 +133,7 @@ public static class ClientServices
         object? key,
         string addressesKey)
     {
-        // Keys of other types may have equal texts, so their options get unique names.
+        // Different non-string keys may have the same string form, so generate a unique options name for them.
         var name = key switch
         {
             null => Options.DefaultName,
@@ -143,15 +142,15 @@ public static class ClientServices
         };
         var factory = new ClientFactory(name, ConfigureOptions, addressesKey);
 
-        // Insert it first, so that the application's own Configure calls come on top. Of several clients with one key,
-        // the last one counts.
+        // Register this configuration first, so that the application's own Configure calls override it. If several
+        // clients have the same key, the last registration wins.
         services.Insert(
             0,
             ServiceDescriptor.Singleton<IConfigureOptions<MilenaOptions>>(
                 provider => new ConfigureNamedOptions<MilenaOptions>(
                     name, options => GetFactory(provider).InitializeOptions(options, provider))));
         services.AddOptions<MilenaOptions>(name).Validate(factory.ValidateAddresses).ValidateOnStart();
-        // A null key makes an ordinary service. Try, so that a test's replacement counts wherever it was added.
+        // A null key registers a non-keyed service. TryAdd lets a test double win, whether it was added before or after.
         services.TryAddKeyedSingleton<IMilenaProducer>(
             key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
         services.TryAddKeyedSingleton<IMilenaConsumer>(

@@ -16,7 +16,7 @@ internal static class ConsumerMetrics
         "milena.client.busy.workers", "{worker}", "Workers of hosted consumers that have records in hand.");
 
     /// <param name="topic">Null for a batch from several topics.</param>
-    public static void RecordCall(string group, string? topic, TimeSpan took, Exception? error)
+    public static void RecordCall(string group, string? topic, TimeSpan duration, Exception? error)
     {
         var tags = ClientTelemetry.CreateProcessingTags(group, topic);
         if (error is not null)
@@ -24,7 +24,7 @@ internal static class ConsumerMetrics
             tags.Add("error.type", error.GetType().FullName);
         }
 
-        Duration.Record(took.TotalSeconds, tags);
+        Duration.Record(duration.TotalSeconds, tags);
     }
 
     public static void CountOutcome(string group, string topic, string outcome)

@@ -9,15 +9,15 @@ public static class ConsumerServices
 {
     /// <summary>Processes the records of a topic while the host runs. Each is processed at least once.</summary>
     /// <remarks>
-    /// A client has to be among the services. If a type has no serde, the host's start throws a
+    /// A client must be registered. If a type has no serde, the host's startup throws a
     /// <see cref="NotSupportedException"/>.
     /// </remarks>
     /// <param name="handle">
-    /// Given the record, services of its own scope, and a token that is cancelled when the host stops or
-    /// <see cref="HostedConsumerOptions.HandlerTimeout"/> is over. When it throws, the record comes again.
+    /// Receives the record, a scoped service provider, and a token that is cancelled when the host stops or
+    /// <see cref="HostedConsumerOptions.HandlerTimeout"/> elapses. If the handler throws, the record is retried.
     /// </param>
     /// <param name="keys">Null for the client's default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
-    /// <param name="values">As <paramref name="keys"/>.</param>
+    /// <param name="values">The value serde. Null for the client's default format.</param>
     /// <exception cref="ArgumentException">
     /// An option is out of its range, or a retry topic has the name of another topic.
     /// </exception>

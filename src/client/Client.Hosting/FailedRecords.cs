@@ -7,8 +7,8 @@ using Milena.Platform;
 namespace Milena.Client.Hosting;
 
 /// <summary>
-/// Decides what becomes of a record that has failed: another attempt in its place, a retry topic, or the dead-letter
-/// topic.
+/// Handles a record whose processing has failed: retries it in memory, or sends it to a retry topic or to the
+/// dead-letter topic.
 /// </summary>
 internal sealed partial class FailedRecords(
     MilenaClient client, string group, HostedConsumerOptions options, TimeProvider time, ILogger logger)
@@ -26,10 +26,10 @@ internal sealed partial class FailedRecords(
         .ToDictionary(entry => entry.Item.Name, entry => entry.Index);
 
     /// <summary>
-    /// Prepares a record for the backlog. One from a retry topic gets its original place back, and the rest of its
-    /// delay.
+    /// Prepares a record for the backlog. For a record from a retry topic, restores its original topic, partition and
+    /// offset, and computes its remaining delay.
     /// </summary>
-    /// <returns>Null for another group's record in a retry topic. That group reads it itself.</returns>
+    /// <returns>Null if the record is in a retry topic and belongs to another group, which handles it.</returns>
     public PendingRecord? Receive(ConsumedRecord<byte[], byte[]> read)
     {
         if (!_retryTopics.TryGetValue(read.Topic, out var index))
@@ -52,11 +52,12 @@ internal sealed partial class FailedRecords(
     }
 
     /// <summary>Finishes the record by writing it to another topic, or sets the wait before its next attempt.</summary>
-    /// <param name="isHopeless">
-    /// Whether further attempts would fail in the same way, so that the record is a dead letter at once.
+    /// <param name="isPermanent">
+    /// Whether retries would fail in the same way. The record then goes straight to the dead-letter topic.
     /// </param>
-    public async Task FailAsync(PendingRecord record, Exception error, bool isHopeless, CancellationToken stopping)
+    public async Task FailAsync(PendingRecord record, Exception error, bool isPermanent, CancellationToken stopping)
     {
+        // Running out of memory is not caused by the record, so it never moves the record to another topic.
         var isFault = !Causes.IsOutOfMemory(error);
         record.Attempts++;
         if (isFault)
@@ -67,19 +68,20 @@ internal sealed partial class FailedRecords(
         record.IsAlone = true;
         var original = record.Original;
         var attempts = record.Retries + record.Attempts;
-        var isRetry = !isHopeless && record.Retries < options.RetryTopics.Count;
+        var isRetry = !isPermanent && record.Retries < options.RetryTopics.Count;
         string? topic = null;
         if (isRetry)
         {
             topic = options.RetryTopics[record.Retries].Name;
         }
-        else if (isHopeless || record.Retries > 0 || record.Faults >= options.MaxAttempts)
+        else if (isPermanent || record.Retries > 0 || record.Faults >= options.MaxAttempts)
         {
             topic = options.DeadLetterTopic;
         }
 
-        // The other headers already name the partition and offset of an unreadable record.
-        var cause = isHopeless ? error.InnerException ?? error : error;
+        // For an unreadable record, report the serde's error. The outer exception adds the partition and offset, which
+        // have their own headers.
+        var cause = isPermanent ? error.InnerException ?? error : error;
         if (isFault
             && topic is not null
             && await TrySendAsync(original, topic, isRetry, cause, stopping).ConfigureAwait(false))
@@ -179,7 +181,7 @@ internal sealed partial class FailedRecords(
 
         if (record.Value is null)
         {
-            // A schedule needs a value.
+            // A scheduled record must have a value, so send a tombstone as an empty value with a marker header.
             headers.Add(new(RetryPrefix + Tombstone, "true"u8.ToArray()));
         }
 

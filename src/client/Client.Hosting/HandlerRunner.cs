@@ -6,8 +6,8 @@ using Milena.Model;
 namespace Milena.Client.Hosting;
 
 /// <summary>
-/// Runs the handlers of one consumer, each in a scope of its own and within its time limit. Logs a handler that works
-/// for long.
+/// Runs the handlers of one consumer, each in its own service scope and with the configured timeout. Logs a warning
+/// for slow handlers.
 /// </summary>
 internal sealed partial class HandlerRunner : IAsyncDisposable
 {
@@ -103,6 +103,7 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
         }
         catch (TimeoutException e) when (e != running.Exception?.InnerException)
         {
+            // The timeout came from WaitAsync, not from the handler: the handler has ignored the cancellation.
             await linked.CancelAsync().ConfigureAwait(false);
             throw new TimeoutException(
                 $"The handler has not ended within its HandlerTimeout of {limit}. It ignores its token, and is left running.");

@@ -20,7 +20,7 @@ internal sealed record ConsumerRegistration<TKey, TValue>(
     ISerde<TKey>? Keys,
     ISerde<TValue>? Values);
 
-/// <summary>A hosted consumer of any types, as the health check, the inbox and the other consumers see it.</summary>
+/// <summary>The non-generic view of a hosted consumer, for the health check, the inbox and other consumers.</summary>
 internal interface IHostedConsumer
 {
     string Group { get; }
@@ -35,8 +35,8 @@ internal interface IHostedConsumer
 /// Reads topics into a <see cref="Backlog"/> while the host runs, and runs the workers that empty it.
 /// </summary>
 /// <remarks>
-/// The reader waits for no handler, so commits and rebalances go on beside them. A permanent cluster error ends this
-/// service, and with it the host, unless <c>HostOptions.BackgroundServiceExceptionBehavior</c> says otherwise.
+/// The read loop never waits for a handler, so commits and rebalances continue while handlers run. A permanent cluster
+/// error stops this service and the host, unless <c>HostOptions.BackgroundServiceExceptionBehavior</c> prevents that.
 /// </remarks>
 internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, IHostedConsumer
 {
@@ -102,8 +102,8 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
     }
 
     /// <summary>
-    /// Stops all consumers of the host. The host stops its services in turn, so one consumer could use up the time of
-    /// all.
+    /// Stops all consumers of the host in parallel. The host stops its services one by one, so a single consumer could
+    /// otherwise use up the whole shutdown timeout.
     /// </summary>
     public override Task StopAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(_allConsumers.Select(consumer => consumer.StopAloneAsync(cancellationToken)));
@@ -113,25 +113,27 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         string[] retryTopics = [.. _options.RetryTopics.Select(topic => topic.Name)];
-        using var givingUp = new CancellationTokenSource();
+        // Cancelled if no broker is reachable during shutdown, so that the final commit and sends do not delay it.
+        using var abortOnOutage = new CancellationTokenSource();
         await using var outageCheck = _time.CreateTimer(
-            _ => GiveUpInOutage(givingUp), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        // A record is committed once it is in another topic, so that write must not depend on the application's acks or
-        // transactions.
+            _ => GiveUpInOutage(abortOnOutage), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        // A failed record's offset is committed once the record is in a retry or dead-letter topic. That write must
+        // therefore be durable, regardless of the application's acks and transaction settings.
         await using var sender = _client.With(
             _client.Options with { Producer = _client.Options.Producer.WithAllAcks() });
-        // A dead letter that is given up is not lost: its record is not committed.
-        _ = givingUp.Token.Register(() => _ = sender.AbortAsync());
+        // Aborting a dead-letter send loses nothing, because the original record's offset is not committed.
+        _ = abortOnOutage.Token.Register(() => _ = sender.AbortAsync());
         var failedRecords = new FailedRecords(sender, Group, _options, _time, _logger);
-        // Read bytes, so that a record that the serde cannot read can still be sent to the dead-letter topic. A member
-        // that left its group during a slow handler could not commit the record, and would process it again for ever.
+        // Read bytes, so that a record that the serde cannot read can still be sent to the dead-letter topic.
+        // Stay in the group during slow handlers: a member that left could not commit, and would reprocess the record
+        // forever.
         await using var consumer = _client.CreateConsumer<byte[], byte[]>(Group, _options.Consumer with
         {
             StaysWhileWorking = true,
             Work = _backlog,
             ReplayFrom = _options.ReplayFrom,
             OwnTopics = retryTopics,
-            GivenUp = givingUp.Token,
+            GivenUp = abortOnOutage.Token,
         });
         _consumer = consumer;
         consumer.Subscribe(
@@ -140,8 +142,8 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         await using var handlers = new HandlerRunner(_services, _options, _time, _logger);
         _handlers = handlers;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
-        // Stop the backlog at once, and not after the reader: workers would spin on records that they may no longer
-        // begin.
+        // Stop the backlog immediately on cancellation, without waiting for the read loop. Otherwise workers would
+        // spin, taking and returning records that they can no longer process.
         await using var stop = ending.Token.Register(_backlog.Stop);
         var worker = new Worker<TKey, TValue>(_registration, handlers, failedRecords, _time, _logger);
         var workers = Enumerable.Range(0, _options.Workers)
@@ -160,10 +162,10 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
 
         try
         {
-            await consumer.CommitAsync(givingUp.Token).ConfigureAwait(false);
+            await consumer.CommitAsync(abortOnOutage.Token).ConfigureAwait(false);
         }
         catch (Exception e)
-            when (e is ClientException || (e is OperationCanceledException && givingUp.IsCancellationRequested))
+            when (e is ClientException || (e is OperationCanceledException && abortOnOutage.IsCancellationRequested))
         {
             NotCommitted(_logger, Group, _client.Outage ?? e.Message);
         }
@@ -194,11 +196,11 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         return _handlers?.Slowest ?? _consumer?.StallReason;
     }
 
-    private void GiveUpInOutage(CancellationTokenSource givingUp)
+    private void GiveUpInOutage(CancellationTokenSource abortOnOutage)
     {
         if (_client.Outage is not null)
         {
-            givingUp.Cancel();
+            abortOnOutage.Cancel();
         }
     }
 
@@ -231,8 +233,8 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
                 continue;
             }
 
-            // An error here must end the consumer. The next read would make records committable that the backlog does
-            // not have.
+            // Keep this outside the try block: an error here must stop the consumer. Otherwise the next read would
+            // allow a commit of records that never reached the backlog.
             _backlog.Add(consumer, records.Select(failedRecords.Receive).OfType<PendingRecord>());
             _readError = null;
         }

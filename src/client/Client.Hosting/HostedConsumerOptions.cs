@@ -6,7 +6,7 @@ public sealed record HostedConsumerOptions
     private const int MaxDays = 10;
     private const int MaxScheduledDays = 365;
 
-    /// <summary>Null for the only client among the services.</summary>
+    /// <summary>The service key of the client to use. Null for the client that is registered without a key.</summary>
     public object? ClientKey { get; init; }
 
     /// <summary>
@@ -17,8 +17,8 @@ public sealed record HostedConsumerOptions
 
     /// <summary>How many calls of the handler may run at once, 1 or more.</summary>
     /// <remarks>
-    /// One worker keeps the order of each partition. Several keep the order of each key within its partition, and
-    /// records without a key have none.
+    /// A single worker preserves the order of each partition. Several workers preserve the order of each key within
+    /// its partition, and process records without a key in any order.
     /// </remarks>
     public int Workers { get; init; } = 1;
 
@@ -37,18 +37,18 @@ public sealed record HostedConsumerOptions
     public TimeSpan BatchWait { get; init; }
 
     /// <summary>
-    /// Topics in which a failed record waits for its next attempt, one after the other, while its partition continues.
-    /// This gives up the order of records. After the last one, it goes to <see cref="DeadLetterTopic"/>; without that,
-    /// it is repeated there until it succeeds.
+    /// The topics that a failed record passes through, in order. It waits in each for its next attempt while its
+    /// partition continues, so records lose their order. A record that fails in the last retry topic goes to
+    /// <see cref="DeadLetterTopic"/>. If that is not set, the record is retried until it succeeds.
     /// </summary>
     /// <remarks>The handler sees the record with its original topic, partition, offset and timestamp.</remarks>
     public IReadOnlyList<RetryTopic> RetryTopics { get; init; } = [];
 
     /// <summary>
-    /// Takes the group back to the first records at or after this time, once: restarts and rebalances continue where
-    /// the replay has got to. A partition without a committed offset begins there too. Null for no replay.
+    /// Rewinds the group once to the first records at or after this time. Restarts and rebalances resume the replay
+    /// instead of repeating it. A partition without a committed offset also starts at this time. Null for no replay.
     /// </summary>
-    /// <remarks>Give a fixed time. Each other time is a new replay.</remarks>
+    /// <remarks>Use a constant value, because every different value starts a new replay.</remarks>
     public DateTimeOffset? ReplayFrom { get; init; }
 
     /// <summary>
@@ -63,24 +63,24 @@ public sealed record HostedConsumerOptions
 
     /// <summary>The wait before a record is processed again, which doubles with each failure.</summary>
     /// <remarks>
-    /// The records that must stay behind it wait with it: those of its partition, or of its key. Others continue.
+    /// Later records that must keep their order (same partition or same key) wait too. All other records continue.
     /// </remarks>
     public TimeSpan RetryBackoff { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The longest of these waits.</summary>
+    /// <summary>The upper limit for the doubling of <see cref="RetryBackoff"/>.</summary>
     public TimeSpan RetryBackoffMax { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Where a record goes that has failed <see cref="MaxAttempts"/> times, with its key, value and headers, and the
-    /// reason in more headers. Null: it is tried until it succeeds. A record whose key or value cannot be read goes
-    /// there at once.
+    /// The topic that receives a record after <see cref="MaxAttempts"/> failures. The record keeps its key, value and
+    /// headers, and additional headers give the reason. A record that cannot be deserialized is sent there immediately.
+    /// If null, records are retried until they succeed.
     /// </summary>
     public string? DeadLetterTopic { get; init; }
 
     /// <summary>
-    /// Is called instead of the handler for a record whose key or value cannot be read; the exception has the bytes.
-    /// When it returns, the record counts as processed, and is no dead letter. When it throws, the record has failed
-    /// like any other.
+    /// Called instead of the handler for a record that cannot be deserialized. The exception contains the bytes. If the
+    /// callback returns, the record counts as processed and is not dead-lettered. If it throws, the record is treated
+    /// like any other failed record.
     /// </summary>
     public Func<UnreadableRecordException, IServiceProvider, CancellationToken, Task>? OnUnreadable { get; init; }
 
@@ -127,7 +127,7 @@ public sealed record RetryTopic(string Name, TimeSpan Delay)
 {
     /// <summary>
     /// A schedule topic whose target is <see cref="Name"/>. Failed records then wait there instead of in the consumer,
-    /// and enter the retry topic when they are due. Null for none. It needs Milena.
+    /// and enter the retry topic when they are due. Null for none. Schedule topics require Milena brokers.
     /// </summary>
     public string? ScheduleTopic { get; init; }
 }

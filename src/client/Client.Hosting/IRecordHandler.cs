@@ -1,9 +1,9 @@
 namespace Milena.Client.Hosting;
 
-/// <summary>Processes the records of a hosted consumer. Made again for each record, with its scoped services.</summary>
+/// <summary>Processes the records of a hosted consumer. It is created in a new scope for each record.</summary>
 public interface IRecordHandler<TKey, TValue>
 {
-    /// <summary>When it returns, the record counts as processed; when it throws, the record comes again.</summary>
+    /// <summary>Processes one record. If this method throws, the record is retried.</summary>
     /// <param name="stopping">
     /// Cancelled when the host stops, and after <see cref="HostedConsumerOptions.HandlerTimeout"/>.
     /// </param>
@@ -11,12 +11,12 @@ public interface IRecordHandler<TKey, TValue>
 }
 
 /// <summary>
-/// Processes the records of a hosted consumer in batches. Made again for each batch, with its scoped services.
+/// Processes the records of a hosted consumer in batches. It is created in a new scope for each batch.
 /// </summary>
 public interface IBatchHandler<TKey, TValue>
 {
     /// <summary>
-    /// When it returns, all records count as processed; when it throws, each comes again in a batch of its own.
+    /// Processes a batch. If this method throws, each record is retried in a separate batch.
     /// </summary>
     /// <param name="records">
     /// From 1 to <see cref="HostedConsumerOptions.BatchSize"/> records of any partitions, in the order of reading.
@@ -47,6 +47,7 @@ public interface IConsumerMiddleware
 /// The record, or the records of the batch, with the keys and values that the handler gets.
 /// </param>
 /// <param name="Attempt">
-/// 1 for the first attempt at the first record. Attempts outside retry topics are counted again after a rebalance.
+/// The attempt number of the first record, starting at 1. A rebalance resets the count, except for the attempts that
+/// moved the record to a retry topic.
 /// </param>
 public sealed record HandlerContext(string Group, IReadOnlyList<ConsumedRecord<object, object>> Records, int Attempt);

@@ -4,8 +4,8 @@ namespace Milena.Client.Hosting;
 /// The settings of a client among the services, for <c>services.Configure&lt;MilenaOptions&gt;(…)</c>.
 /// </summary>
 /// <remarks>
-/// They begin as <c>AddMilenaClient</c> says; changes come on top, whatever the order of the calls. The options of a
-/// client whose key is a string have that string as their name. They are read once, and checked when the host starts.
+/// <c>AddMilenaClient</c> sets the initial values, and <c>Configure</c> overrides them regardless of call order. For a
+/// client with a string key, that key is the options name. The options are read once and validated at startup.
 /// </remarks>
 public sealed class MilenaOptions
 {

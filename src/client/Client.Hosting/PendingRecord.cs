@@ -3,7 +3,7 @@ using Milena.Model;
 namespace Milena.Client.Hosting;
 
 /// <summary>A record that was read and is not finished. Only the worker that has taken it may change it.</summary>
-/// <param name="read">The record as it lies in the partition that is committed.</param>
+/// <param name="read">The record as it was consumed, possibly from a retry topic. Its offset gets committed.</param>
 internal sealed class PendingRecord(ConsumedRecord<byte[], byte[]> read)
 {
     public ConsumedRecord<byte[], byte[]> Read { get; } = read;
@@ -14,7 +14,7 @@ internal sealed class PendingRecord(ConsumedRecord<byte[], byte[]> read)
     /// <summary>How many retry topics the record has entered.</summary>
     public int Retries { get; init; }
 
-    /// <summary>How long the record must still wait when it is added or given back.</summary>
+    /// <summary>The delay before the next attempt, from when the record is added or returned to the backlog.</summary>
     public TimeSpan Wait { get; set; }
 
     /// <summary>The attempts that have failed since the record was read.</summary>

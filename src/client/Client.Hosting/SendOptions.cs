@@ -12,19 +12,19 @@ public sealed record SendOptions<TKey, TValue>
     /// <summary>Writes the key. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</summary>
     public ISerde<TKey>? Keys { get; init; }
 
-    /// <summary>Writes the value. Null as for <see cref="Keys"/>.</summary>
+    /// <summary>Writes the value. Null for the default format.</summary>
     public ISerde<TValue>? Values { get; init; }
 
     /// <summary>The record's headers; null for none.</summary>
     public IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers { get; init; }
 
     /// <summary>
-    /// When the record is to appear in the target of the schedule topic to which it is sent. Null for an ordinary
-    /// record.
+    /// For a record that is sent to a schedule topic, the time at which it is delivered to the target topic. Null for
+    /// an ordinary record.
     /// </summary>
     /// <remarks>
-    /// It excludes <see cref="Partition"/> and <see cref="Timestamp"/>. Sending fails if the topic is no schedule
-    /// topic.
+    /// Cannot be combined with <see cref="Partition"/> or <see cref="Timestamp"/>. Sending fails if the topic is not a
+    /// schedule topic.
     /// </remarks>
     public DateTimeOffset? DeliverAt { get; init; }
 

@@ -28,15 +28,16 @@ public static partial class TopicServices
     private static partial void Differs(ILogger logger, string topic, int partitions, int wanted);
 
     /// <summary>
-    /// Works before the start, because a consumer would have the brokers create a missing topic with their defaults.
+    /// Creates the topics before hosted services start. Otherwise a consumer could cause the brokers to auto-create a
+    /// missing topic with default settings.
     /// </summary>
     private sealed class Creator(MilenaClient client, IReadOnlyCollection<NewTopic> topics, ILogger logger)
         : IHostedLifecycleService
     {
         public async Task StartingAsync(CancellationToken cancellationToken)
         {
-            // Describe them first, because a broker may not know a new topic yet. Missing topics are errors of the
-            // result.
+            // Describe the topics before creating any, because a broker may not know a newly created topic yet.
+            // Missing topics appear as errors in the result and do not throw.
             var existing = await client.Admin.DescribeTopicsAsync(
                 topics.Select(topic => topic.Name).Distinct(), cancellation: cancellationToken)
                 .ConfigureAwait(false);

@@ -10,7 +10,8 @@ namespace Milena.Client.Hosting;
 /// Takes records from the backlog, reads their keys and values, and calls the middleware and the handler.
 /// </summary>
 /// <remarks>
-/// A single record is a batch of one. A batch that fails counts against no record: each comes again alone.
+/// A single record is treated as a batch of one. If a larger batch fails, no record's attempt count increases. Instead,
+/// each record is retried individually.
 /// </remarks>
 internal sealed partial class Worker<TKey, TValue>(
     ConsumerRegistration<TKey, TValue> registration,
@@ -26,7 +27,7 @@ internal sealed partial class Worker<TKey, TValue>(
 
     /// <summary>Works until the backlog is stopped.</summary>
     /// <param name="ending">
-    /// Cancels the handlers. A worker that fails outside its handler cancels it, which ends the whole consumer.
+    /// Cancels the handlers. If a worker fails outside a handler, it cancels this source to stop the whole consumer.
     /// </param>
     public async Task RunAsync(Backlog backlog, CancellationTokenSource ending)
     {
@@ -54,7 +55,7 @@ internal sealed partial class Worker<TKey, TValue>(
 
     private async Task ProcessAsync(List<PendingRecord> records, CancellationToken stopping)
     {
-        var isHopeless = false;
+        var isPermanentFailure = false;
         try
         {
             stopping.ThrowIfCancellationRequested();
@@ -79,7 +80,7 @@ internal sealed partial class Worker<TKey, TValue>(
             }
             else if (records.Count > 1)
             {
-                // The readable records come again in batches, and the others alone.
+                // Leave the batch unfinished. Readable records are retried in batches, unreadable ones individually.
                 return;
             }
             else if (registration.Options.OnUnreadable is { } handle)
@@ -93,7 +94,7 @@ internal sealed partial class Worker<TKey, TValue>(
             }
             else
             {
-                isHopeless = true;
+                isPermanentFailure = true;
                 throw registration.Options.DeadLetterTopic is null ? unreadable.WithAdvice(HowToSkip) : unreadable;
             }
 
@@ -106,8 +107,8 @@ internal sealed partial class Worker<TKey, TValue>(
         }
         catch (Exception e) when (stopping.IsCancellationRequested)
         {
-            // Libraries report a cancelled call with errors of any type, so this is no fault of the records. The group
-            // will read them again.
+            // Libraries report cancellation with exceptions of any type, so do not count this as a failure of the
+            // records. The group will read them again.
             Interrupted(logger, e is OperationCanceledException ? LogLevel.Debug : LogLevel.Warning, _group, e);
         }
         catch (Exception e) when (records.Count > 1)
@@ -117,7 +118,7 @@ internal sealed partial class Worker<TKey, TValue>(
         }
         catch (Exception e)
         {
-            await failed.FailAsync(records[0], e, isHopeless, stopping).ConfigureAwait(false);
+            await failed.FailAsync(records[0], e, isPermanentFailure, stopping).ConfigureAwait(false);
         }
     }
 
@@ -177,7 +178,7 @@ internal sealed partial class Worker<TKey, TValue>(
         var record = pending.Original;
         if (!registration.Topics.Contains(record.Topic))
         {
-            // To skip the record would lose it, because the group commits its offset for all members.
+            // Skipping the record would lose it: its offset would be committed for the whole group.
             throw new InvalidOperationException(
                 $"The retry topic '{pending.Read.Topic}' holds a record of the topic '{record.Topic}', which this consumer does not read. "
                     + "Consumers with different topics need retry topics of their own.");
@@ -185,17 +186,17 @@ internal sealed partial class Worker<TKey, TValue>(
 
         await PrepareAsync(registration.Keys!, record.Key, isKey: true).ConfigureAwait(false);
         await PrepareAsync(registration.Values!, record.Value, isKey: false).ConfigureAwait(false);
-        var isAtKey = true;
+        var isReadingKey = true;
         try
         {
             var key = Read(registration.Keys!, record.Key, isKey: true);
-            isAtKey = false;
+            isReadingKey = false;
             return (WithKeyAndValue(record, key, Read(registration.Values!, record.Value, isKey: false)), null);
         }
         catch (Exception e) when (!Causes.IsOutOfMemory(e))
         {
             return (null,
-                UnreadableRecordException.FromSerdeError(record, isAtKey, isAtKey ? typeof(TKey) : typeof(TValue), e));
+                UnreadableRecordException.FromSerdeError(record, isReadingKey, isReadingKey ? typeof(TKey) : typeof(TValue), e));
         }
 
         ValueTask PrepareAsync<T>(ISerde<T> serde, byte[]? bytes, bool isKey)

@@ -49,8 +49,8 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
             if (_completedRead is { } read)
             {
                 _completedRead = null;
-                // An error waits for demand, so that it does not overtake the processing of the last element. Here it
-                // fails the stage.
+                // Rethrow a read error, which fails the stage. This happens only on demand, so that the failure does
+                // not reach downstream while the previous element is still being processed.
                 read.GetAwaiter().GetResult();
                 Push(_outlet, _elements.Current);
                 StartNextRead();

@@ -5,8 +5,8 @@ using Milena.Model;
 namespace Milena.Akka.Persistence.Storage;
 
 /// <summary>
-/// Up to which sequence number the events of a persistence id count as deleted: a number as text, under
-/// <c>deleted/ID</c>.
+/// Stores the deletion mark of each persistence id: the sequence number up to which its events count as deleted.
+/// The mark is stored as text in the state topic, under the key <c>deleted/ID</c>.
 /// </summary>
 internal sealed class Deletions(Topics topics)
 {
@@ -33,7 +33,7 @@ internal sealed class Deletions(Topics topics)
             }
             catch (VersionConflictException)
             {
-                // Another actor system has moved the mark, perhaps not as far.
+                // Another actor system has advanced the mark, but possibly not far enough. Read it again.
             }
         }
     }

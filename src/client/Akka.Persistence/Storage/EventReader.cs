@@ -22,7 +22,7 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         }
 
         var version = await FindStartVersionAsync(persistenceId, from, cancellation).ConfigureAwait(false);
-        var hasBegun = false;
+        var hasReadEvent = false;
         while (true)
         {
             var records = topics.Keys.ReadAsync<string, byte[]>(
@@ -31,12 +31,12 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
             {
                 var stored = new StoredEvent(record);
                 var sequenceNr = stored.SequenceNr;
-                if (!hasBegun && sequenceNr > from && !stored.IsFirst)
+                if (!hasReadEvent && sequenceNr > from && !stored.IsFirst)
                 {
                     await RequireEarlierEventAsync(stored, cancellation).ConfigureAwait(false);
                 }
 
-                hasBegun = true;
+                hasReadEvent = true;
                 if (sequenceNr >= from && sequenceNr <= toSequenceNr)
                 {
                     yield return stored;
@@ -60,7 +60,8 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
     }
 
     /// <summary>
-    /// A gap behind a stored event comes from rejections. Records are only removed from the start of a partition.
+    /// Throws unless an earlier event of the same persistence id is still stored. Records are only removed from the
+    /// start of a partition, so if an earlier event exists, the missing sequence numbers belong to rejected events.
     /// </summary>
     private async Task RequireEarlierEventAsync(StoredEvent stored, CancellationToken cancellation)
     {
@@ -87,7 +88,7 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
             return 0;
         }
 
-        // The events below low come before the wanted one, and those from high on do not.
+        // Invariant: events with a version below `low` precede the target event; those at or above `high` do not.
         var low = 0L;
         var high = (await ReadPageAsync(0, maxRecords: 0).ConfigureAwait(false)).Version + 1;
         while (low < high)

@@ -6,8 +6,8 @@ using Milena.Model;
 namespace Milena.Akka.Persistence.Storage;
 
 /// <summary>
-/// Appends events only behind the event that their writer has seen last, so that of two incarnations only one can
-/// write.
+/// Writes events with optimistic concurrency: an append succeeds only if the actor has seen the last stored event.
+/// If two incarnations (instances) of a persistent actor run at once, only one of them can write.
 /// </summary>
 internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions deletions)
 {
@@ -23,13 +23,14 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     private readonly KeyQueue _queue = new();
 
     /// <summary>
-    /// Saves a read before each append. An entry may be outdated: the broker then refuses its version.
+    /// Caches the last stored event of each persistence id, to avoid a read before each append. A stale entry is safe,
+    /// because the broker rejects an append with an outdated version.
     /// </summary>
     private readonly ConcurrentDictionary<string, Head> _heads = new();
 
     private int _addedHeads;
 
-    /// <param name="snapshotSequenceNr">Of the snapshot from which the actor recovers, or 0.</param>
+    /// <param name="snapshotSequenceNr">The sequence number of the snapshot that the actor has loaded, or 0.</param>
     /// <param name="deletedTo">The deletion mark, if it has been read.</param>
     /// <returns>The highest sequence number that is stored or deleted.</returns>
     public Task<long> RecoverAsync(
@@ -38,8 +39,9 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         async () =>
         {
             await topics.OpenAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
-            // The mark outlives events that are removed from the topic, and would hide new events with their numbers.
-            // It is read first, so that it does not cover an event that the actor has not seen.
+            // The deletion mark remains when events are removed from the topic. New events must be numbered above
+            // the mark, or they would count as deleted. Read the mark before the last event, so that the mark cannot
+            // include an event that the actor has not seen.
             var deleted = deletedTo
                 ?? await deletions.ReadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
             var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
@@ -61,7 +63,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
                 .ConfigureAwait(false);
         });
 
-    /// <param name="writes">Of one incarnation, in the order of their sequence numbers.</param>
+    /// <param name="writes">The writes of one incarnation, in the order of their sequence numbers.</param>
     /// <returns>For each write, why it was rejected; null if it is stored.</returns>
     /// <exception cref="FencedException">Another incarnation has written.</exception>
     public Task<Exception?[]> WriteAsync(
@@ -81,8 +83,8 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         var persistenceId = actor.PersistenceId;
         if (writes[0].LowestSequenceNr > actor.NextSequenceNr)
         {
-            // Only a rejection may leave a gap. The write before this one has failed, and the actor does not know it
-            // yet.
+            // Only rejected events may leave a gap in the sequence numbers. This gap means that the previous write
+            // has failed and the actor has not been notified yet.
             throw new InvalidOperationException(
                 $"Event {writes[0].LowestSequenceNr} of '{persistenceId}' is not stored, because event {actor.NextSequenceNr} has failed.");
         }
@@ -122,8 +124,8 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     {
         foreach (var persistent in GetEvents(write))
         {
-            // An error here is no fault of the event, so it fails the write. After a rejection, the actor would go on
-            // without the event.
+            // Prepare outside the try block: an error here is not caused by the event, so it must fail the write.
+            // If it were reported as a rejection, the actor would continue without the event.
             await payloads.PrepareAsync(StoredEvent.GetPayload(persistent), topics.Events, cancellation)
                 .ConfigureAwait(false);
             try

@@ -48,11 +48,11 @@ internal static class FieldComparer
 
     private static string? FindDifferingPath(JsonNode? left, JsonNode? right, string path) => (left, right) switch
     {
-        (JsonObject members, JsonObject others) when members.Count == others.Count =>
-            members.Select(member => FindDifferingPath(member.Value, others[member.Key], $"{path}/{member.Key}"))
+        (JsonObject leftMembers, JsonObject rightMembers) when leftMembers.Count == rightMembers.Count =>
+            leftMembers.Select(member => FindDifferingPath(member.Value, rightMembers[member.Key], $"{path}/{member.Key}"))
                 .FirstOrDefault(IsFound),
-        (JsonArray items, JsonArray others) when items.Count == others.Count =>
-            items.Select((item, index) => FindDifferingPath(item, others[index], $"{path}/{index}"))
+        (JsonArray leftItems, JsonArray rightItems) when leftItems.Count == rightItems.Count =>
+            leftItems.Select((item, index) => FindDifferingPath(item, rightItems[index], $"{path}/{index}"))
                 .FirstOrDefault(IsFound),
         _ => JsonNode.DeepEquals(left, right) ? null : path,
     };
@@ -85,7 +85,7 @@ internal static class FieldComparer
         }
     }
 
-    /// <summary>The JSON of a collection has only its items.</summary>
+    /// <summary>Throws for a collection type that has public data members, because JSON stores only its items.</summary>
     private static void RejectMembersOfCollections(JsonTypeInfo type)
     {
         if (type.Kind is not (JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary))
@@ -93,11 +93,11 @@ internal static class FieldComparer
             return;
         }
 
-        var lost = GetComparedFields(type.Type).Select(found => found.Member).FirstOrDefault(IsPublicApplicationMember);
-        if (lost is not null)
+        var unserializedMember = GetComparedFields(type.Type).Select(found => found.Member).FirstOrDefault(IsPublicApplicationMember);
+        if (unserializedMember is not null)
         {
             throw new JsonException(
-                $"A {type.Type.Name} is stored as its items, without {lost.Name}. Move that member, or mark it [JsonIgnore].");
+                $"A {type.Type.Name} is stored as its items, without {unserializedMember.Name}. Move that member, or mark it [JsonIgnore].");
         }
     }
 
@@ -108,8 +108,8 @@ internal static class FieldComparer
     }
 
     /// <returns>
-    /// Each field with its automatic property, or else with itself. Members that are ignored or have a converter are
-    /// left out.
+    /// Each field, paired with the auto-property that it backs, or with itself if it is not a backing field. Members
+    /// that are ignored or have a converter are left out.
     /// </returns>
     private static IEnumerable<(FieldInfo Field, MemberInfo Member)> GetComparedFields(Type type)
     {

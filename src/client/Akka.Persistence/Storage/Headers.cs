@@ -13,7 +13,7 @@ internal static class Headers
     /// <summary>Marks the first event of a persistence id, which need not have the sequence number 1.</summary>
     public const string First = "akka.first";
 
-    /// <summary>What an event adapter has named the event.</summary>
+    /// <summary>The manifest that an event adapter has assigned to the event.</summary>
     public const string AdapterManifest = "akka.adapter.manifest";
 
     /// <summary>The name of a type that was added to the options.</summary>
@@ -22,7 +22,7 @@ internal static class Headers
     public const string SerializerId = "akka.serializer.id";
     public const string SerializerManifest = "akka.serializer.manifest";
 
-    /// <summary>Throws for half of a surrogate pair, which the default encoding replaces in silence.</summary>
+    /// <summary>Throws for an unpaired surrogate, which the default encoding silently replaces.</summary>
     public static UTF8Encoding StrictUtf8 { get; } =
         new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 

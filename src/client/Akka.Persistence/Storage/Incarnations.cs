@@ -4,20 +4,21 @@ using Akka.Actor;
 namespace Milena.Akka.Persistence.Storage;
 
 /// <summary>
-/// What the journal and the snapshot store tell each other about one persistent actor. Akka's messages order their
-/// accesses.
+/// The state that the journal and the snapshot store share for one instance of a persistent actor. It needs no lock,
+/// because Akka's messages order all accesses.
 /// </summary>
 internal sealed class Incarnation(string persistenceId)
 {
     public string PersistenceId => persistenceId;
 
-    /// <summary>The deletion mark from before the actor's snapshot was loaded, until the replay begins.</summary>
+    /// <summary>The deletion mark, read before the actor's snapshot was loaded. Cleared when the replay begins.</summary>
     public long? DeletedTo { get; set; }
 
     /// <summary>
-    /// The last stored event that the actor has recovered or written, or 0; null if it uses another journal.
+    /// The sequence number of the last stored event that the actor has recovered or written, or 0 if there is none.
+    /// Null if the actor uses another journal.
     /// </summary>
-    /// <remarks>The actor's own number can be higher, because a rejected event uses one up.</remarks>
+    /// <remarks>The actor's own sequence number can be higher, because a rejected event consumes a number.</remarks>
     public long? StoredTo { get; set; }
 
     /// <summary>
@@ -26,7 +27,8 @@ internal sealed class Incarnation(string persistenceId)
     public long? NextSequenceNr { get; set; }
 
     /// <summary>
-    /// The actor's number after its recovery. A snapshot or the deletion mark may be ahead of the events.
+    /// The actor's sequence number after recovery. It exceeds that of the last stored event if a snapshot or the
+    /// deletion mark is ahead of the events.
     /// </summary>
     public long RecoveredTo { get; set; }
 
@@ -38,7 +40,9 @@ internal sealed class Incarnations
 {
     private readonly ConditionalWeakTable<IActorRef, Incarnation> _byActor = [];
 
-    /// <returns>A blank one if the actor is unknown, or asks about another persistence id than its own.</returns>
+    /// <returns>
+    /// The actor's incarnation, or a new, untracked one if the actor is null or has a different persistence id.
+    /// </returns>
     public Incarnation GetOrCreate(IActorRef? actor, string persistenceId)
     {
         if (actor is null)

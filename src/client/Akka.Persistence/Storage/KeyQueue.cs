@@ -1,7 +1,8 @@
 namespace Milena.Akka.Persistence.Storage;
 
 /// <summary>
-/// Runs the calls of each persistence id in their order, so that a restarted actor sees what it had begun to write.
+/// Runs the calls for each persistence id one at a time and in order, so that the recovery of a restarted actor sees
+/// the writes that were pending before the restart.
 /// </summary>
 internal sealed class KeyQueue
 {
@@ -22,7 +23,7 @@ internal sealed class KeyQueue
 
         try
         {
-            // The plug-in's actor serves all persistence ids, so it must not run their serializers.
+            // Always yield, so that serializers do not run on the plug-in's actor, which serves all persistence ids.
             await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             return await call().ConfigureAwait(false);
         }

@@ -7,10 +7,10 @@ using Milena.Client;
 
 namespace Milena.Akka.Persistence.Storage;
 
-/// <summary>JSON of public properties and fields, for events that must come back whole in a recovery.</summary>
+/// <summary>Serializes public properties and fields as JSON, and rejects values that would lose data.</summary>
 /// <remarks>
-/// System.Text.Json writes members that it cannot set, and skips them in silence when it reads. So each value is read
-/// back first.
+/// System.Text.Json writes members that it cannot set, and silently skips them when it reads. To detect this, each
+/// value is deserialized again and compared with the original before it is stored.
 /// </remarks>
 internal sealed class PlainJson<T> : ISerde<T>
 {
@@ -20,7 +20,7 @@ internal sealed class PlainJson<T> : ISerde<T>
         TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(UsePrivateSetters),
     };
 
-    /// <exception cref="JsonException">The value would be read as another one.</exception>
+    /// <exception cref="JsonException">The value does not survive a round trip through JSON.</exception>
     public void Write(T value, IBufferWriter<byte> destination)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(value, _options);

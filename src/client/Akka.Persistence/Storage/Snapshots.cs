@@ -6,17 +6,17 @@ using Milena.Model;
 namespace Milena.Akka.Persistence.Storage;
 
 /// <summary>
-/// Snapshots in the compacted topic: their bytes under <c>part/GUID/N</c>, and a list of them under
-/// <c>snapshots/ID</c>.
+/// Stores snapshots in the compacted state topic. The bytes of a snapshot are split into parts with the keys
+/// <c>part/GUID/N</c>. The list of a persistence id's snapshots has the key <c>snapshots/ID</c>.
 /// </summary>
 /// <remarks>
-/// A snapshot exists while the list names it. Its parts are written before and deleted after the list changes, and are
-/// never overwritten. So a crash or a second incarnation cannot damage a snapshot. A crash between the two steps leaves
-/// unused parts behind.
+/// A snapshot exists only while it is in the list. Its parts are written before it is added to the list, are deleted
+/// after it is removed, and are never overwritten. A crash or a second incarnation therefore cannot damage a snapshot.
+/// A crash between changing the parts and changing the list only leaves unused parts behind.
 /// </remarks>
 internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions deletions, int maxSnapshots)
 {
-    /// <summary>Half of the default limit of a request.</summary>
+    /// <summary>The maximum size of a part: half of the default request size limit.</summary>
     private const int PartBytes = 512 << 10;
 
     private readonly KeyQueue _queue = new();
@@ -43,8 +43,8 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         var isListed = false;
         while (!isListed)
         {
-            // Each attempt writes new parts: a conflict may answer the retry of an append that has succeeded, and
-            // another actor system may have deleted those parts since.
+            // Each attempt writes new parts. A version conflict can be the response to a retried append whose first
+            // try succeeded. The old parts were then listed, and another actor system may have deleted them since.
             var entry = await WritePartsAsync(metadata, record, cancellation).ConfigureAwait(false);
             attempts.Add(entry);
             isListed = await TryUpdateListAsync(
@@ -95,7 +95,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
                 return new SelectedSnapshot(metadata, snapshot);
             }
 
-            // Another actor system may have deleted it since the list was read.
+            // A part is missing. Another actor system may have deleted the snapshot, so read the list again.
             incomplete = entry;
         }
     }
@@ -106,8 +106,8 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
 
     private Entry[] InsertEntry(Entry[] entries, Entry saved)
     {
-        // The late snapshot of an outdated incarnation must not displace a newer one, behind which the events may be
-        // deleted.
+        // A late snapshot from an outdated incarnation must not evict a newer snapshot, because the events that the
+        // newer snapshot covers may already be deleted.
         var newer = entries.Where(entry => entry.SequenceNr > saved.SequenceNr).ToList();
         var older = entries.Where(entry => entry.SequenceNr < saved.SequenceNr)
             .TakeLast(maxSnapshots - 1 - newer.Count);
@@ -199,7 +199,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         return last is null ? null : last with { Value = bytes.ToArray() };
     }
 
-    /// <summary>One snapshot in the list. Its JSON is stored data.</summary>
+    /// <summary>One snapshot in the list. It is stored as JSON, so its property names must not change.</summary>
     /// <param name="Ticks">Its timestamp, as <see cref="DateTime.Ticks"/> in UTC.</param>
     public sealed record Entry(long SequenceNr, long Ticks, Guid Id, int Parts);
 }

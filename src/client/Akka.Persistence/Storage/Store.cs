@@ -12,7 +12,9 @@ internal sealed class PersistenceSetup(Action<PersistenceOptions> configure) : S
     public Action<PersistenceOptions> Configure => configure;
 }
 
-/// <summary>What the journal, the snapshot store and the queries of one section of the configuration share.</summary>
+/// <summary>
+/// The services shared by the journal, the snapshot store and the queries that use the same configuration section.
+/// </summary>
 internal sealed class Store
 {
     private Store(ExtendedActorSystem system, string path)

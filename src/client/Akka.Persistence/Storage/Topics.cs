@@ -6,7 +6,7 @@ using Milena.Model;
 namespace Milena.Akka.Persistence.Storage;
 
 /// <summary>
-/// The topic of events and the compacted topic beside it. Creates them if they are missing, and checks them.
+/// The events topic and the compacted state topic. Creates them if they are missing, and validates their settings.
 /// </summary>
 internal sealed class Topics(MilenaClient client, PersistenceOptions options)
 {
@@ -66,7 +66,7 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
     }
 
     /// <summary>Must complete before the keys of a persistence id are used.</summary>
-    /// <exception cref="ArgumentException">The id is too long, or would share its key with other ids.</exception>
+    /// <exception cref="ArgumentException">The id is too long, or cannot be encoded in UTF-8 without loss.</exception>
     public ValueTask<int> OpenAsync(string persistenceId, CancellationToken cancellation) =>
         Utf8.FromUtf16(persistenceId, stackalloc byte[MaxIdBytes], out _, out _, replaceInvalidSequences: false) switch
         {
@@ -115,7 +115,8 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
                 $"Akka.Persistence needs {string.Join(", ", missingSettings)} on the topic '{topic}'.");
         }
 
-        // The client finds a new topic only when the broker that it asks knows it too.
+        // This empty read checks that the client can find the topic. It fails until the broker that the client
+        // queries has learned of a new topic.
         await Keys.ReadPageAsync<string, byte[]>(topic, topic, maxRecords: 0, cancellation: cancellation)
             .ConfigureAwait(false);
         return (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false))

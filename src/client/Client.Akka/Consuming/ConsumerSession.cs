@@ -7,7 +7,10 @@ using Milena.Platform;
 
 namespace Milena.Client.Akka;
 
-/// <summary>The consumer of one running source: it fills inboxes, follows its group, commits, and leaves.</summary>
+/// <summary>
+/// Runs the consumer of one source: buffers fetched records in inboxes, handles rebalances, commits offsets, and
+/// finally leaves the group.
+/// </summary>
 /// <remarks>
 /// Shutdown order: the source stops emitting; the emitted records are processed, within
 /// <see cref="ConsumerSettings{TKey, TValue}.StopTimeout"/>; they are committed; the consumer leaves its group. After a
@@ -72,8 +75,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     public RecordInbox<TKey, TValue> Inbox =>
         _sharedInbox ?? throw new InvalidOperationException("Each partition has an inbox of its own.");
 
-    /// <param name="attributes">Their supervision strategy decides about records that cannot be read.</param>
-    /// <param name="opened">Called with each partition that this source is given.</param>
+    /// <param name="attributes">Provide the supervision strategy for records that cannot be read.</param>
+    /// <param name="opened">Called for each partition that is assigned to this source.</param>
     /// <param name="stop">Ends the source: with an error, or null to complete it.</param>
     public void Start(
         Attributes attributes,
@@ -215,9 +218,9 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             _consumer.Assign(partitions.Keys);
             foreach (var (partition, offset) in partitions)
             {
-                if (offset is { } first)
+                if (offset is { } startOffset)
                 {
-                    _consumer.Seek(partition, first);
+                    _consumer.Seek(partition, startOffset);
                 }
             }
 
@@ -236,6 +239,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     private async Task DeliverAsync(IReadOnlyList<ConsumedRecord<TKey, TValue>> batch)
     {
         ConsumedRecord<TKey, TValue>[] records = [.. batch];
+        // Split the batch into runs of consecutive records from the same partition.
         var end = 0;
         while (end < records.Length)
         {
@@ -269,9 +273,9 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
     private async Task OnPartitionsAssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
-        if (_subscription.OffsetsOnAssign is { } find)
+        if (_subscription.OffsetsOnAssign is { } getStartOffsets)
         {
-            foreach (var (partition, offset) in await find(partitions).ConfigureAwait(false))
+            foreach (var (partition, offset) in await getStartOffsets(partitions).ConfigureAwait(false))
             {
                 _consumer.Seek(partition, offset);
             }
@@ -317,8 +321,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             await CommitQuietlyAsync([.. revokedLeases.Select(holder => holder.Lease)]).ConfigureAwait(false);
         }
 
-        // Wait for a commit that is under way, also of lost partitions. After a rejoin, the group would accept its
-        // offsets again.
+        // Wait for any commit in progress, even if the partitions were lost. Otherwise the consumer could rejoin
+        // first, and the group would then accept the stale offsets of that commit.
         using (await HoldAsync().ConfigureAwait(false))
         {
             revokedLeases.ForEach(holder => _leases.TryRemove(holder.Lease.Partition, out _));

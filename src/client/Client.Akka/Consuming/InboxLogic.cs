@@ -4,8 +4,8 @@ using Akka.Streams.Stage;
 namespace Milena.Client.Akka;
 
 /// <summary>Emits the records of an inbox to a stream, one per pull.</summary>
-/// <param name="inbox">Read by nothing else meanwhile.</param>
-/// <param name="convert">Makes the element of a record.</param>
+/// <param name="inbox">The inbox to read. This stage must be its only reader.</param>
+/// <param name="convert">Converts a record to a stream element.</param>
 /// <param name="ended">
 /// Called at the end with the error; null if there are no more records, or the stream was cancelled normally.
 /// </param>
@@ -77,7 +77,7 @@ internal abstract class SourceLogic<TOut> : OutGraphStageLogic
 
     public override void PostStop() => _ended(_failure);
 
-    /// <summary>The stream wants an element.</summary>
+    /// <summary>Called when downstream requests an element.</summary>
     protected abstract void EmitNext();
 
     protected void End(Exception? failure)

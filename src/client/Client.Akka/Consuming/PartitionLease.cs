@@ -44,7 +44,7 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
     public ILeaseCommitter Committer => committer;
 
     /// <summary>
-    /// The offset after the record that was emitted before the last one; 0 for none. For the source's thread only.
+    /// The offset of the second-to-last emitted record plus one; 0 if there is none. Use only on the source's thread.
     /// </summary>
     public long PreviousEndOffset { get; private set; }
 
@@ -72,7 +72,7 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
         }
     }
 
-    /// <summary>What was processed and is not committed; null for nothing.</summary>
+    /// <summary>The offset to commit next; null if all processed records are committed.</summary>
     public CommittedOffset? Uncommitted
     {
         get
@@ -84,7 +84,7 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
         }
     }
 
-    /// <summary>Whether the stream may have this record; from <see cref="End"/> on it may not.</summary>
+    /// <summary>Marks a record as emitted. Returns false after <see cref="End"/>: the record must be dropped.</summary>
     public bool TryMarkEmitted(long offset)
     {
         lock (_lock)

@@ -5,13 +5,13 @@ using Milena.Model;
 
 namespace Milena.Client.Akka;
 
-/// <summary>One source for each partition, which completes when the group takes the partition away.</summary>
+/// <summary>Emits one source per assigned partition. Each completes when its partition is revoked.</summary>
 /// <remarks>
-/// If a partition's stream is cancelled without an error, a new source is emitted that continues after it. If one
-/// stream fails, all fail, because a new source would skip the record that failed.
+/// If a partition's stream is cancelled without an error, a new source is emitted that continues with the next record.
+/// If one stream fails, all streams fail, because a new source would skip the record that failed.
 /// </remarks>
 /// <param name="isCommittable">Whether the streams commit the records that they have processed.</param>
-/// <param name="convert">Makes the element of a record.</param>
+/// <param name="convert">Converts a record to a stream element.</param>
 internal sealed class PartitionedSource<TKey, TValue, TOut>(
     ConsumerSettings<TKey, TValue> settings, Subscription subscription, bool isCommittable,
     Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert)

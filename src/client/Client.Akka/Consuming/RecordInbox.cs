@@ -10,10 +10,12 @@ namespace Milena.Client.Akka;
 /// does it take part in its group. So a stream that stalls for an hour remains a member.
 /// </remarks>
 /// <param name="capacity">How many records may wait. The last batch may exceed this.</param>
-/// <param name="pause">Pauses or resumes partitions.</param>
+/// <param name="pause">Pauses partitions if called with true, and resumes them if called with false.</param>
 internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable<TopicPartition>, bool> pause)
 {
     private readonly Lock _lock = new();
+
+    // A run is a sequence of consecutive records from one partition.
     private readonly Queue<(PartitionLease Lease, ArraySegment<ConsumedRecord<TKey, TValue>> Records)> _runs = [];
     private readonly HashSet<PartitionLease> _leases = [];
     private readonly SemaphoreSlim _capacityFreed = new(0);
@@ -35,9 +37,9 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
     private bool IsFull => _bufferedCount >= capacity || _isEnded;
 
     /// <summary>Sets the callback that notifies the source of new records. Replaces the previous callback.</summary>
-    public void Listen(Action? news) => _onChanged = news;
+    public void Listen(Action? onChanged) => _onChanged = onChanged;
 
-    /// <summary>Takes records of this partition too.</summary>
+    /// <summary>Registers a partition, so that it is paused and resumed with this inbox.</summary>
     public void Open(PartitionLease lease)
     {
         lock (_lock)
@@ -74,7 +76,7 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
         _onChanged?.Invoke();
     }
 
-    /// <summary>Waits a while for space. A short wait costs less than to pause all partitions.</summary>
+    /// <summary>Waits briefly for free capacity, which is cheaper than pausing all partitions.</summary>
     public async Task WaitForCapacityAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         while (IsFull && !_isPaused && await _capacityFreed.WaitAsync(timeout, cancellation).ConfigureAwait(false))
@@ -119,7 +121,7 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
         _onChanged?.Invoke();
     }
 
-    /// <summary>The next record that the stream may have.</summary>
+    /// <summary>Takes the next record to emit. Skips the records of revoked partitions.</summary>
     public bool TryTake(out PartitionLease lease, out ConsumedRecord<TKey, TValue> record)
     {
         while (!_isDropped)

@@ -5,7 +5,7 @@ namespace Milena.Client.Akka;
 
 /// <summary>One source for all partitions.</summary>
 /// <param name="isCommittable">Whether the stream commits the records that it has processed.</param>
-/// <param name="convert">Makes the element of a record.</param>
+/// <param name="convert">Converts a record to a stream element.</param>
 internal sealed class RecordSource<TKey, TValue, TOut>(
     ConsumerSettings<TKey, TValue> settings, Subscription subscription, bool isCommittable,
     Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert)

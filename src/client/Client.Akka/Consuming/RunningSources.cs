@@ -11,7 +11,8 @@ namespace Milena.Client.Akka;
 internal sealed class RunningSources : IExtension
 {
     /// <summary>
-    /// The part of the shutdown phase, 5 s by default, in which streams may finish. The rest is for leaving the groups.
+    /// The fraction of the shutdown phase's timeout (5 s by default) in which streams may finish. The remaining time
+    /// is reserved for leaving the groups.
     /// </summary>
     private const double DrainShare = 0.6;
 
@@ -28,6 +29,7 @@ internal sealed class RunningSources : IExtension
     public static RunningSources Of(IMaterializer materializer) =>
         ((ActorMaterializer)materializer).System.WithExtension<RunningSources, Provider>();
 
+    /// <summary>Tracks a source until it has shut down.</summary>
     public async void Add(IConsumerControl source)
     {
         lock (_running)

@@ -9,7 +9,7 @@ namespace Milena.Client.Akka;
 /// Only the oldest message is awaited. Records are acknowledged in batches, so the following messages are usually
 /// complete too. <c>SelectAsync</c> would wake the stream for each one, at three times the CPU time.
 /// </remarks>
-/// <param name="parallelism">How many messages are in progress.</param>
+/// <param name="parallelism">The maximum number of messages in flight.</param>
 internal sealed class SendStage<TKey, TValue, TPassThrough>(
     int parallelism, Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send)
     : GraphStage<FlowShape<ProducerMessage<TKey, TValue, TPassThrough>, ProducerResult<TKey, TValue, TPassThrough>>>
@@ -131,8 +131,9 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(
 
         public ProducerResult<TKey, TValue, TPassThrough> Result => new(_message, _positions);
 
+        /// <summary>Collects the results of completed sends, and returns whether a send is still pending.</summary>
         /// <param name="wake">
-        /// If the result is true, this is called once when the method should be called again.
+        /// Called once when the pending send completes. The caller should then call this method again.
         /// </param>
         public bool IsInProgress(Action wake)
         {

@@ -1,11 +1,11 @@
 namespace Milena.Client.Akka;
 
 /// <summary>
-/// Commits the records of messages together with the offsets that they were made of. For one caller at a time.
+/// Commits output records and the offsets of their input records in one transaction. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// No transaction stays open between two calls, and a source gives up no partition during a call. So a message is
-/// either committed before its partition moves, or it is dropped, and the partition's next reader makes it again.
+/// No transaction stays open between two calls, and revocations are blocked during a call. A message is therefore
+/// either committed before its input partition is revoked, or dropped and produced again by the partition's next owner.
 /// </remarks>
 /// <param name="transactionalId">Null for an id that no other producer has.</param>
 internal sealed class TransactionWriter<TKey, TValue>(
@@ -25,8 +25,8 @@ internal sealed class TransactionWriter<TKey, TValue>(
         IEnumerable<ProducerMessage<TKey, TValue, PartitionOffset>> messages)
     {
         var results = new List<ProducerResult<TKey, TValue, PartitionOffset>>();
-        // Messages may come from merged sources. Each source has a place in its group, and so a transaction, of its
-        // own.
+        // Messages may come from merged sources. Each source is a separate group member, so each needs its own
+        // transaction.
         var sources = messages.GroupBy(message => message.PassThrough.Lease.Committer).ToList();
         try
         {
@@ -43,8 +43,7 @@ internal sealed class TransactionWriter<TKey, TValue>(
         }
         catch (Exception e)
         {
-            // A stream may restart its sink alone. The sources must not go on, or the next commit would skip these
-            // messages.
+            // A stream may restart only its sink. Fail the sources too, or the next commit would skip these messages.
             sources.ForEach(sourceMessages => sourceMessages.Key.Abandon(e));
             throw;
         }
@@ -60,8 +59,8 @@ internal sealed class TransactionWriter<TKey, TValue>(
         var offsets = new Dictionary<PartitionLease, CommittedOffset>();
         foreach (var position in positions)
         {
-            // The sink cannot tell a record that is filtered out from one that is late or lost, so a commit may pass
-            // neither.
+            // Require every emitted record, in order. The sink cannot distinguish a filtered-out record from a late
+            // or lost one, so it must never commit past a missing record.
             var end = offsets.TryGetValue(position.Lease, out var next)
                 ? next.Offset
                 : position.Lease.CommittedEndOffset;
@@ -108,7 +107,8 @@ internal sealed class TransactionWriter<TKey, TValue>(
         await transaction.CommitAsync().ConfigureAwait(false);
         foreach (var (lease, offset) in offsets)
         {
-            // In this order, the source never sees an offset that it would have to commit itself.
+            // Mark the offset as committed first. Otherwise the source could see it as processed but uncommitted,
+            // and commit it outside the transaction.
             lease.MarkCommitted(offset.Offset);
             lease.MarkProcessed(offset);
         }

@@ -57,8 +57,8 @@ internal static class AuthorizedOperations
 {
     private const int NotRequested = int.MinValue;
 
-    /// <param name="bits">Bit n stands for the operation n.</param>
-    /// <returns>Null if the broker does not say.</returns>
+    /// <param name="bits">Bit n is set if the operation with the numeric value n is allowed.</param>
+    /// <returns>Null if the broker did not report the operations.</returns>
     public static IReadOnlySet<AclOperation>? Of(int bits)
     {
         if (bits == NotRequested)

@@ -4,8 +4,8 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// Executes admin calls: groups the entities by the broker that is responsible for them, and retries those whose error
-/// is temporary.
+/// Executes admin calls: groups the entities (such as topics, partitions or groups) by the broker that is responsible
+/// for them, and retries the entities that fail with a transient error.
 /// </summary>
 internal sealed class AdminCalls(ClusterLink cluster)
 {
@@ -55,6 +55,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
     /// <summary>
     /// Executes a call about the whole cluster, or about entities that are known only from the response.
     /// </summary>
+    /// <remarks>The call has a single result, which is recorded under the empty string as its key.</remarks>
     /// <exception cref="ClientException">The cluster refuses, or does not respond in time.</exception>
     public async Task<T> OnceAsync<T>(
         string action,
@@ -89,8 +90,8 @@ internal sealed class AdminCalls(ClusterLink cluster)
             var brokers = await ListBrokersAsync(cancellation).ConfigureAwait(false);
             var results = await ForEachAsync(action, brokers, Routes.Broker<int>(broker => broker), send, cancellation)
                 .ConfigureAwait(false);
-            // If a broker has left, start over: other brokers take over its groups and transactions, and may have
-            // responded before they did.
+            // If a broker has left, start over. Other brokers take over its groups and transactions, and their
+            // responses may date from before that takeover.
             if (!results.Errors.Values.Any(error => error.Code == ErrorCode.BrokerNotAvailable))
             {
                 results.ThrowIfFailed();
@@ -106,7 +107,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
             Routes.Any,
             async request =>
             {
-                var topics = await Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false);
+                var topics = await Routes.FindTopicsAsync(names: null, cancellation).ConfigureAwait(false);
                 var partitions = topics.Values.SelectMany(
                     topic => topic.Partitions.Select(
                         partition => new TopicPartition(topic.Name!, partition.PartitionIndex)));

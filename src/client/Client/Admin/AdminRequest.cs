@@ -47,7 +47,7 @@ internal sealed class AdminRequest<TKey, TValue>(
         // Throws before anything is sent if the broker does not support the API.
         connection.VersionOf(key);
         WasSent = true;
-        // The response is not disposed: byte fields of it may be part of a result.
+        // Do not dispose the response, because a result may still refer to its byte buffers.
         return (await connection.AskAsync<T>(key, request, timeout, cancellation).ConfigureAwait(false)).Message;
     }
 

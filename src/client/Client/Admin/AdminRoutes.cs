@@ -4,11 +4,12 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>
-/// Finds the brokers that are responsible for the entities without a result. It may fail some entities itself.
+/// Groups the pending entities of an admin call (such as topics or groups) by the broker that is responsible for them.
+/// It may record an error for an entity that cannot be routed.
 /// </summary>
 /// <exception cref="IOException">The broker that would provide this information cannot be reached now.</exception>
 internal delegate Task<IEnumerable<BrokerBatch<TKey>>> AdminRoute<TKey>(
-    PendingKeys<TKey> open, CancellationToken cancellation)
+    PendingKeys<TKey> pending, CancellationToken cancellation)
     where TKey : notnull;
 
 /// <summary>A broker and the entities that are requested from it.</summary>
@@ -28,14 +29,14 @@ internal sealed class AdminRoutes(ClusterLink cluster)
     private const short FirstVersionWithBatchedCoordinators = 4;
 
     /// <summary>
-    /// Any broker, for requests that it serves from its own metadata. They use a separate connection: queued behind a
-    /// request that waits for the controller, they would make a live broker look dead.
+    /// Routes to any broker, for requests that a broker serves from its own metadata. These use a separate connection.
+    /// Otherwise they could queue behind a request that waits for the controller, and make a live broker look dead.
     /// </summary>
-    public Task<IEnumerable<BrokerBatch<TKey>>> Any<TKey>(PendingKeys<TKey> open, CancellationToken cancellation)
-        where TKey : notnull => RouteAllToBroker(PickAnyBroker(), open, ConnectionUse.Calls);
+    public Task<IEnumerable<BrokerBatch<TKey>>> Any<TKey>(PendingKeys<TKey> pending, CancellationToken cancellation)
+        where TKey : notnull => RouteAllToBroker(PickAnyBroker(), pending, ConnectionUse.Calls);
 
     /// <summary>The broker that accepts requests for the controller.</summary>
-    public Task<IEnumerable<BrokerBatch<TKey>>> Controller<TKey>(PendingKeys<TKey> open, CancellationToken cancellation)
+    public Task<IEnumerable<BrokerBatch<TKey>>> Controller<TKey>(PendingKeys<TKey> pending, CancellationToken cancellation)
         where TKey : notnull
     {
         if (!cluster.View.Brokers.ContainsKey(cluster.View.ControllerId))
@@ -43,14 +44,14 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             throw new IOException("The cluster has no controller now.");
         }
 
-        return RouteAllToBroker(cluster.View.ControllerId, open, ConnectionUse.Administration);
+        return RouteAllToBroker(cluster.View.ControllerId, pending, ConnectionUse.Administration);
     }
 
-    /// <summary>The broker that the entity itself names; any broker if that is null.</summary>
+    /// <summary>Routes each entity to the broker that the selector returns, or to any broker for null.</summary>
     public AdminRoute<TKey> Broker<TKey>(Func<TKey, int?> brokerOf)
-        where TKey : notnull => async (open, cancellation) =>
+        where TKey : notnull => async (pending, cancellation) =>
     {
-        var brokers = open.Open.ToDictionary(key => key, brokerOf);
+        var brokers = pending.Open.ToDictionary(key => key, brokerOf);
         if (brokers.Values.Any(IsUnknownBroker))
         {
             await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
@@ -59,17 +60,17 @@ internal sealed class AdminRoutes(ClusterLink cluster)
         var anyBroker = PickAnyBroker();
         foreach (var (key, broker) in brokers.Where(entry => IsUnknownBroker(entry.Value)))
         {
-            open.FailPending([key], ErrorCode.BrokerNotAvailable, $"Broker {broker} is not in the cluster now.");
+            pending.FailPending([key], ErrorCode.BrokerNotAvailable, $"Broker {broker} is not in the cluster now.");
         }
 
-        return GroupByBroker(open.Open, key => brokers[key] ?? anyBroker);
+        return GroupByBroker(pending.Open, key => brokers[key] ?? anyBroker);
     };
 
     /// <summary>The coordinator of a group or a transactional producer.</summary>
     public AdminRoute<TKey> Coordinator<TKey>(CoordinatorKind kind, Func<TKey, string> idOf)
-        where TKey : notnull => async (open, cancellation) =>
+        where TKey : notnull => async (pending, cancellation) =>
     {
-        var keys = open.Open.ToLookup(idOf);
+        var keys = pending.Open.ToLookup(idOf);
         var coordinatorByKey = new Dictionary<TKey, int>();
         foreach (var coordinator in await FindCoordinatorsAsync(kind, [.. keys.Select(key => key.Key)], cancellation)
             .ConfigureAwait(false))
@@ -82,7 +83,7 @@ internal sealed class AdminRoutes(ClusterLink cluster)
                 }
                 else
                 {
-                    open.Reject(key, coordinator.ErrorCode, coordinator.ErrorMessage);
+                    pending.Reject(key, coordinator.ErrorCode, coordinator.ErrorMessage);
                 }
             }
         }
@@ -92,12 +93,12 @@ internal sealed class AdminRoutes(ClusterLink cluster)
 
     /// <summary>The leader of a partition.</summary>
     public AdminRoute<TKey> Leader<TKey>(Func<TKey, TopicPartition> partitionOf)
-        where TKey : notnull => async (open, cancellation) =>
+        where TKey : notnull => async (pending, cancellation) =>
     {
         var topics = await FindTopicsAsync(
-            [.. open.Open.Select(key => partitionOf(key).Topic).Distinct()], cancellation).ConfigureAwait(false);
+            [.. pending.Open.Select(key => partitionOf(key).Topic).Distinct()], cancellation).ConfigureAwait(false);
         var leaderByKey = new Dictionary<TKey, int>();
-        foreach (var key in open.Open)
+        foreach (var key in pending.Open)
         {
             var name = partitionOf(key);
             var topic = topics.GetValueOrDefault(name.Topic);
@@ -108,16 +109,16 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             }
             else if (partition is not null)
             {
-                open.Reject(key, ErrorCode.LeaderNotAvailable, "The partition has no leader.");
+                pending.Reject(key, ErrorCode.LeaderNotAvailable, "The partition has no leader.");
             }
             else if (topic is { ErrorCode: ErrorCode.None })
             {
                 var message = $"The topic has no partition above {topic.Partitions.Count - 1}.";
-                open.Reject(key, ErrorCode.UnknownTopicOrPartition, message);
+                pending.Reject(key, ErrorCode.UnknownTopicOrPartition, message);
             }
             else
             {
-                open.Reject(key, topic?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition, null);
+                pending.Reject(key, topic?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition, null);
             }
         }
 
@@ -141,9 +142,9 @@ internal sealed class AdminRoutes(ClusterLink cluster)
     }
 
     private static Task<IEnumerable<BrokerBatch<TKey>>> RouteAllToBroker<TKey>(
-        int broker, PendingKeys<TKey> open, ConnectionUse use)
+        int broker, PendingKeys<TKey> pending, ConnectionUse use)
         where TKey : notnull =>
-            Task.FromResult<IEnumerable<BrokerBatch<TKey>>>([new BrokerBatch<TKey>(broker, open.Open, use)]);
+            Task.FromResult<IEnumerable<BrokerBatch<TKey>>>([new BrokerBatch<TKey>(broker, pending.Open, use)]);
 
     private static IEnumerable<BrokerBatch<TKey>> GroupByBroker<TKey>(
         IEnumerable<TKey> keys, Func<TKey, int> brokerOf) =>

@@ -141,7 +141,7 @@ public static class ClusterAdministration
                 cancellation);
 
         /// <summary>Adds a node to the voters of the metadata quorum.</summary>
-        /// <param name="directoryId">As <see cref="DescribeQuorumAsync"/> lists the node among the observers.</param>
+        /// <param name="directoryId">The node's directory id, from the observers in <see cref="DescribeQuorumAsync"/>.</param>
         /// <param name="endpoints">Where the node listens for the other voters.</param>
         /// <exception cref="ClientException">The node is already a voter, or does not respond.</exception>
         public Task AddVoterAsync(
@@ -173,7 +173,7 @@ public static class ClusterAdministration
                 changes: true);
 
         /// <summary>Removes a node from the voters of the metadata quorum. It remains an observer.</summary>
-        /// <param name="directoryId">As <see cref="DescribeQuorumAsync"/> lists the voter.</param>
+        /// <param name="directoryId">The voter's directory id, from <see cref="DescribeQuorumAsync"/>.</param>
         /// <exception cref="ClientException">There is no such voter.</exception>
         public Task RemoveVoterAsync(int node, Guid directoryId, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<bool>(

@@ -41,7 +41,7 @@ public enum FeatureChange : sbyte
 }
 
 /// <summary>The nodes that keep the cluster's metadata.</summary>
-/// <param name="HighWatermark">The end of what a majority of the voters holds.</param>
+/// <param name="HighWatermark">The offset up to which a majority of the voters has replicated the log.</param>
 /// <param name="Observers">Nodes that follow and do not vote.</param>
 public sealed record QuorumDescription(
     int Leader,

@@ -17,7 +17,7 @@ public static class ConfigAdministration
         /// The settings of several resources, by name. The result has an error for each resource that is refused.
         /// </summary>
         /// <param name="names">The settings wanted, null for all.</param>
-        /// <param name="includeSynonyms">Whether to list the layers that have a value for each setting.</param>
+        /// <param name="includeSynonyms">Whether to list each source (topic, broker, default) that has a value.</param>
         /// <param name="includeDocumentation">Whether to describe each setting.</param>
         public Task<Results<ConfigResource, IReadOnlyDictionary<string, ConfigEntry>>> DescribeConfigsAsync(
             IEnumerable<ConfigResource> resources,
@@ -31,12 +31,12 @@ public static class ConfigAdministration
                 admin.Calls.Routes.Broker<ConfigResource>(resource => resource.BrokerId),
                 async request =>
                 {
-                    const short firstWithDocumentation = 3;
+                    const short firstVersionWithDocumentation = 3;
                     var response = await request.RequestAsync(new DescribeConfigsRequest
                     {
                         IncludeSynonyms = includeSynonyms,
                         IncludeDocumentation = includeDocumentation
-                            && request.VersionOf(ApiKey.DescribeConfigs) >= firstWithDocumentation,
+                            && request.VersionOf(ApiKey.DescribeConfigs) >= firstVersionWithDocumentation,
                         Resources =
                         [
                             .. request.Keys.Select(resource => new DescribeConfigsRequest.DescribeConfigsResource

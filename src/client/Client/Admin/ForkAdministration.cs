@@ -3,7 +3,10 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Reads <see cref="TopicForks"/>. Clusters without mirrors have none, and are not asked.</summary>
+/// <summary>
+/// Reads <see cref="TopicForks"/>: the points at which a mirrored topic diverged from its source in a cutover. Brokers
+/// without mirroring support have no forks, so no request is sent to them.
+/// </summary>
 internal static class ForkAdministration
 {
     extension(AdminClient admin)
@@ -66,7 +69,8 @@ internal static class ForkAdministration
             }).ConfigureAwait(false);
             foreach (var result in response.Results)
             {
-                // Only versions without forks deny this request to a client that may read the topic.
+                // Treat an authorization error as "no forks". Brokers that support forks return this setting to any
+                // client that may read the topic, so only older brokers deny the request.
                 var error = result.ErrorCode == ErrorCode.TopicAuthorizationFailed ? ErrorCode.None : result.ErrorCode;
                 var forks = TopicForks.Parse(result.Configs.Find(config => config.Name == TopicForks.Setting)?.Value);
                 foreach (var key in topics[result.ResourceName])

@@ -122,7 +122,7 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         {
             var members = group.Members.Select(member => new MemberDescription(
                 member.MemberId,
-                null,
+                InstanceId: null,
                 member.ClientId,
                 member.ClientHost,
                 [.. member.Assignment.TopicPartitions.SelectMany(
@@ -167,7 +167,7 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
                 member.ClientHost,
                 [.. member.Assignment.ActiveTasks.SelectMany(GetTaskPartitions)]));
             CompleteGroupIfFound(group.ErrorCode, group.ErrorMessage, new GroupDescription(
-                group.GroupId, group.GroupState, "streams", "streams", "", request.Broker, [.. members],
+                group.GroupId, group.GroupState, "streams", "streams", Assignor: "", request.Broker, [.. members],
                 AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
     }

@@ -213,7 +213,7 @@ public static class GroupOffsetAdministration
     private static async Task<Dictionary<Guid, string>> FetchTopicNamesByIdAsync(
         AdminClient admin, CancellationToken cancellation)
     {
-        var topics = await admin.Calls.Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false);
+        var topics = await admin.Calls.Routes.FindTopicsAsync(names: null, cancellation).ConfigureAwait(false);
         return topics.Values.ToDictionary(topic => topic.TopicId, topic => topic.Name!);
     }
 

@@ -4,10 +4,10 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>One of the directories that a broker keeps its logs in.</summary>
-/// <param name="Error">Null while it works.</param>
-/// <param name="TotalBytes">The size of its volume, null if the broker does not say.</param>
-/// <param name="UsableBytes">What is free on the volume, null if the broker does not say.</param>
-/// <param name="IsCordoned">Whether it takes no new partitions.</param>
+/// <param name="Error">The directory's error; null if it is healthy.</param>
+/// <param name="TotalBytes">The size of its volume; null if the broker does not report it.</param>
+/// <param name="UsableBytes">The free space on the volume; null if the broker does not report it.</param>
+/// <param name="IsCordoned">Whether the directory is closed to new partitions.</param>
 public sealed record LogDirectory(
     string Path,
     ErrorCode? Error,
@@ -31,8 +31,8 @@ public static class LogDirectoryAdministration
     extension(AdminClient admin)
     {
         /// <summary>The log directories of brokers, and the replicas in them.</summary>
-        /// <param name="brokers">Null for all.</param>
-        /// <param name="partitions">Those of interest, null for all.</param>
+        /// <param name="brokers">The brokers to query; null for all.</param>
+        /// <param name="partitions">The partitions whose replicas to list; null for all.</param>
         public async Task<Results<int, IReadOnlyList<LogDirectory>>> DescribeLogDirectoriesAsync(
             IReadOnlyCollection<int>? brokers = null, IReadOnlyCollection<TopicPartition>? partitions = null,
             CancellationToken cancellation = default) =>
@@ -60,7 +60,7 @@ public static class LogDirectoryAdministration
         /// Starts to move a replica to another log directory of its broker. <see cref="DescribeLogDirectoriesAsync"/>
         /// shows the progress.
         /// </summary>
-        /// <param name="directory">Its absolute path.</param>
+        /// <param name="directory">The absolute path of the target directory.</param>
         /// <exception cref="ClientException">The broker has no such directory or replica.</exception>
         public async Task MoveReplicaAsync(
             Replica replica, string directory, CancellationToken cancellation = default) =>
