@@ -13,7 +13,7 @@ public class ClientException(ErrorCode code, string message, Exception? inner = 
     public bool IsRetriable => Errors.IsRetriable(Code);
 }
 
-/// <summary>What a client does about an error code.</summary>
+/// <summary>Classifies errors for the client's retry logic.</summary>
 internal static class Errors
 {
     /// <summary>Whether the error is temporary, or is resolved by newer metadata.</summary>

@@ -7,7 +7,7 @@ using Milena.Wire;
 namespace Milena.Client;
 
 /// <summary>
-/// How a client works. Names in parentheses are those of the Java client's settings, whose defaults these are.
+/// The options of a client. Names in parentheses are the Java client's equivalent settings, with the same defaults.
 /// </summary>
 public sealed record ClientOptions
 {
@@ -20,7 +20,7 @@ public sealed record ClientOptions
     /// <summary>How long a call may take, including all retries (<c>default.api.timeout.ms</c>).</summary>
     public TimeSpan CallTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>How old the client's knowledge of leaders may get (<c>metadata.max.age.ms</c>).</summary>
+    /// <summary>The maximum age of cached metadata before it is refreshed (<c>metadata.max.age.ms</c>).</summary>
     public TimeSpan MetadataMaxAge { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
@@ -28,7 +28,7 @@ public sealed record ClientOptions
     /// </summary>
     public TimeSpan RetryBackoff { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The longest of these waits (<c>retry.backoff.max.ms</c>).</summary>
+    /// <summary>The maximum wait between retries (<c>retry.backoff.max.ms</c>).</summary>
     public TimeSpan RetryBackoffMax { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -62,7 +62,7 @@ public sealed record ClientOptions
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// The budget for the buffers of producers and consumers, in a client of a node's service; otherwise null.
+    /// The memory budget for producer and consumer buffers if a service inside a node uses this client; otherwise null.
     /// </summary>
     internal ServiceMemory? Memory { get; init; }
 }

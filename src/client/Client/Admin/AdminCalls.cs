@@ -72,7 +72,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
         async request =>
         {
             await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
-            request.Settle("", ErrorCode.None, null, [.. cluster.View.Brokers.Keys.Order()]);
+            request.Settle(key: "", ErrorCode.None, message: null, [.. cluster.View.Brokers.Keys.Order()]);
         },
         cancellation);
 
@@ -111,7 +111,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
                 var partitions = topics.Values.SelectMany(
                     topic => topic.Partitions.Select(
                         partition => new TopicPartition(topic.Name!, partition.PartitionIndex)));
-                request.Settle("", ErrorCode.None, null, [.. partitions]);
+                request.Settle(key: "", ErrorCode.None, message: null, [.. partitions]);
             },
             cancellation);
 

@@ -33,7 +33,7 @@ public static class ClusterAdministration
                         IncludeFencedBrokers = includeFenced,
                         IncludeClusterAuthorizedOperations = includeAuthorizedOperations
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, ToClusterDescription(response));
+                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, ToClusterDescription(response));
                 },
                 cancellation);
 
@@ -47,7 +47,7 @@ public static class ClusterAdministration
                 {
                     var response = await request.RequestAsync(new UnregisterBrokerRequest { BrokerId = broker })
                         .ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, true);
+                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, value: true);
                 },
                 cancellation,
                 changes: true);
@@ -66,7 +66,7 @@ public static class ClusterAdministration
                         ClientSoftwareName = "milena",
                         ClientSoftwareVersion = typeof(AdminClient).Assembly.GetName().Version!.ToString(3)
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, null, ToFeatureDescription(response));
+                    request.Settle(key: "", response.ErrorCode, message: null, ToFeatureDescription(response));
                 },
                 cancellation);
 
@@ -101,7 +101,7 @@ public static class ClusterAdministration
                     var rejected = response.Results.Find(result => result.ErrorCode != ErrorCode.None);
                     var code = rejected?.ErrorCode ?? response.ErrorCode;
                     var message = rejected?.ErrorMessage ?? response.ErrorMessage;
-                    request.Settle("", code, message, true);
+                    request.Settle(key: "", code, message, value: true);
                 },
                 cancellation,
                 changes: !validateOnly);
@@ -136,7 +136,7 @@ public static class ClusterAdministration
                         partition.HighWatermark,
                         partition.CurrentVoters.ConvertAll(ToQuorumReplica),
                         partition.Observers.ConvertAll(ToQuorumReplica));
-                    request.Settle("", partition.ErrorCode, partition.ErrorMessage, quorum);
+                    request.Settle(key: "", partition.ErrorCode, partition.ErrorMessage, quorum);
                 },
                 cancellation);
 
@@ -167,7 +167,7 @@ public static class ClusterAdministration
                             Port = checked((ushort)endpoint.Port)
                         })],
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, true);
+                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, value: true);
                 },
                 cancellation,
                 changes: true);
@@ -188,7 +188,7 @@ public static class ClusterAdministration
                             VoterId = node,
                             VoterDirectoryId = directoryId,
                         }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, true);
+                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, value: true);
                 },
                 cancellation,
                 changes: true);
@@ -204,7 +204,7 @@ public static class ClusterAdministration
             AllowAutoTopicCreation = false,
             IncludeClusterAuthorizedOperations = includeAuthorizedOperations
         }).ConfigureAwait(false);
-        request.Settle("", response.ErrorCode, null, ToClusterDescription(response));
+        request.Settle(key: "", response.ErrorCode, message: null, ToClusterDescription(response));
     }
 
     private static ClusterDescription ToClusterDescription(DescribeClusterResponse response)

@@ -101,7 +101,7 @@ public static class ConfigAdministration
                     foreach (var result in response.Responses)
                     {
                         var resource = new ConfigResource((ConfigResourceType)result.ResourceType, result.ResourceName);
-                        request.Settle(resource, result.ErrorCode, result.ErrorMessage, true);
+                        request.Settle(resource, result.ErrorCode, result.ErrorMessage, value: true);
                     }
                 },
                 cancellation).ConfigureAwait(false);
@@ -131,7 +131,7 @@ public static class ConfigAdministration
                     var resources = response.ConfigResources.Select(
                         resource =>
                             new ConfigResource((ConfigResourceType)resource.ResourceType, resource.ResourceName));
-                    request.Settle("", response.ErrorCode, null, [.. resources]);
+                    request.Settle(key: "", response.ErrorCode, message: null, [.. resources]);
                 },
                 cancellation);
     }

@@ -4,8 +4,8 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>
-/// Reads <see cref="TopicForks"/>: the points at which a mirrored topic diverged from its source in a cutover. Brokers
-/// without mirroring support have no forks, so no request is sent to them.
+/// Reads <see cref="TopicForks"/>: the points at which a mirrored topic diverged from its source in a forced cutover.
+/// Brokers without mirroring support have no forks, so no request is sent to them.
 /// </summary>
 internal static class ForkAdministration
 {
@@ -49,7 +49,7 @@ internal static class ForkAdministration
             {
                 foreach (var key in request.Keys)
                 {
-                    request.Settle(key, ErrorCode.None, null, TopicForks.None);
+                    request.Settle(key, ErrorCode.None, message: null, TopicForks.None);
                 }
 
                 return;

@@ -22,7 +22,7 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         await DescribeStreamsGroupsAsync().ConfigureAwait(false);
         foreach (var group in _remainingGroups.ToList())
         {
-            request.Settle(group, ErrorCode.GroupIdNotFound, "There is no such group.", null!);
+            request.Settle(group, ErrorCode.GroupIdNotFound, "There is no such group.", value: null!);
         }
     }
 

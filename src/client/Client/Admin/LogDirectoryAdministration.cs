@@ -86,7 +86,7 @@ public static class LogDirectoryAdministration
                         foreach (var result in topic.Partitions)
                         {
                             var partition = new TopicPartition(topic.TopicName, result.PartitionIndex);
-                            request.Settle(new Replica(partition, request.Broker), result.ErrorCode, null, true);
+                            request.Settle(new Replica(partition, request.Broker), result.ErrorCode, message: null, value: true);
                         }
                     }
                 },

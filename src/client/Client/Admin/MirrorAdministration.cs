@@ -6,7 +6,8 @@ using Milena.Wire;
 namespace Milena.Client;
 
 /// <summary>
-/// Mirrors of other clusters. Only Milena has them: other clusters give <see cref="ErrorCode.UnsupportedVersion"/>.
+/// Manages mirrors, which replicate topics from another cluster. Clusters other than Milena fail these calls with
+/// <see cref="ErrorCode.UnsupportedVersion"/>.
 /// </summary>
 public static class MirrorAdministration
 {
@@ -18,7 +19,7 @@ public static class MirrorAdministration
 
     extension(AdminClient admin)
     {
-        /// <summary>Asks all brokers about mirrors. What a silent broker would report is left out.</summary>
+        /// <summary>Merges all brokers' reports on mirrors. Brokers that do not respond are left out.</summary>
         /// <param name="name">Null for all mirrors.</param>
         /// <exception cref="ClientException">There is no such mirror, or no broker responds.</exception>
         public async Task<IReadOnlyList<MirrorDescription>> DescribeMirrorsAsync(
@@ -61,14 +62,15 @@ public static class MirrorAdministration
         /// later.
         /// </summary>
         /// <param name="settings">See <see cref="MirrorSettings"/>.</param>
-        /// <returns>The topics of the source that the settings choose now.</returns>
+        /// <returns>The source topics that currently match the settings.</returns>
         public Task<IReadOnlyList<string>> StartMirrorAsync(
             string name,
             IReadOnlyDictionary<string, string> settings,
             bool validateOnly = false,
             CancellationToken cancellation = default) =>
-            AlterMirrorAsync(admin, "start", MirrorAction.Start, name, null, validateOnly, request => request.Settings =
-                [.. settings.Select(setting => CreateSetting(setting.Key, setting.Value))], cancellation);
+            AlterMirrorAsync(
+                admin, "start", MirrorAction.Start, name, topics: null, validateOnly, request => request.Settings =
+                    [.. settings.Select(setting => CreateSetting(setting.Key, setting.Value))], cancellation);
 
         /// <summary>
         /// Changes settings of a mirror. A null value removes a setting. Topics that are mirrored already stay so.
@@ -79,25 +81,28 @@ public static class MirrorAdministration
             bool validateOnly = false,
             CancellationToken cancellation = default) =>
             AlterMirrorAsync(
-                admin, "change", MirrorAction.Change, name, null, validateOnly, request => request.Settings =
+                admin, "change", MirrorAction.Change, name, topics: null, validateOnly, request => request.Settings =
                     [.. settings.Select(setting => CreateSetting(setting.Key, setting.Value))], cancellation);
 
         /// <summary>Stops copying until <see cref="ResumeMirrorAsync"/>.</summary>
         /// <param name="topics">Null for the whole mirror.</param>
         public Task PauseMirrorAsync(
             string name, IEnumerable<string>? topics = null, CancellationToken cancellation = default) =>
-            AlterMirrorAsync(admin, "pause", MirrorAction.Pause, name, topics, validateOnly: false, null, cancellation);
+            AlterMirrorAsync(
+                admin, "pause", MirrorAction.Pause, name, topics, validateOnly: false, configureRequest: null,
+                cancellation);
 
         /// <summary>Ends a pause. A named topic that was deleted in this cluster is mirrored again.</summary>
         /// <param name="topics">Null for the whole mirror.</param>
         public Task ResumeMirrorAsync(
             string name, IEnumerable<string>? topics = null, CancellationToken cancellation = default) =>
             AlterMirrorAsync(
-                admin, "resume", MirrorAction.Resume, name, topics, validateOnly: false, null, cancellation);
+                admin, "resume", MirrorAction.Resume, name, topics, validateOnly: false, configureRequest: null,
+                cancellation);
 
         /// <summary>Removes a mirror. Topics that were cut over remain, and can no longer fail back.</summary>
         /// <param name="deleteTopics">
-        /// Deletes the topics that are not switched. Without it, such topics make the call fail.
+        /// Whether to delete the topics that were not cut over. If false, the call fails if there are such topics.
         /// </param>
         /// <returns>The deleted topics.</returns>
         public Task<IReadOnlyList<string>> StopMirrorAsync(
@@ -106,14 +111,14 @@ public static class MirrorAdministration
             bool validateOnly = false,
             CancellationToken cancellation = default) =>
             AlterMirrorAsync(
-                admin, "stop", MirrorAction.Stop, name, null, validateOnly, request => request.IsFinal = deleteTopics,
-                cancellation);
+                admin, "stop", MirrorAction.Stop, name, topics: null, validateOnly,
+                request => request.IsFinal = deleteTopics, cancellation);
 
         /// <summary>
-        /// Starts a cutover of several topics together. They end as switched, or as following with a note that says
-        /// why.
+        /// Starts a cutover of several topics together. On success they become writable (switched). Otherwise they keep
+        /// following the source, and <see cref="MirrorTopic.Note"/> gives the reason.
         /// </summary>
-        /// <param name="now">Switches with the records that are here, without asking the source.</param>
+        /// <param name="now">Forces the cutover with the records copied so far, without contacting the source.</param>
         /// <param name="patience">How long the cluster waits for the last records.</param>
         public Task BeginMirrorSwitchAsync(
             string name, IEnumerable<string> topics, bool now, TimeSpan patience, bool validateOnly = false,
@@ -220,7 +225,7 @@ public static class MirrorAdministration
 
                 var response =
                     await request.RequestAsync(new DescribeMirrorsRequest { Mirror = name }).ConfigureAwait(false);
-                request.Settle("", response.ErrorCode, null, response);
+                request.Settle(key: "", response.ErrorCode, message: null, response);
             },
             timeout.Token).ConfigureAwait(false);
         timeout.CancelAfter(StragglerTimeout);
@@ -239,7 +244,7 @@ public static class MirrorAdministration
         var settings = newest.Settings.ToDictionary(setting => setting.Name, setting => setting.Value);
         var topics = newest.Topics.ConvertAll(topic => ToMirrorTopic(topic, partitions[topic.TopicId]));
 
-        // Only the node that runs the mirror's supervisor reports rounds.
+        // A round is one pass of the periodic synchronization. Only the node that runs the supervisor reports rounds.
         var reportedRounds = reports.Find(report => report.Rounds.Count > 0)?.Rounds ?? [];
         var rounds = reportedRounds.ConvertAll(round => new MirrorRound(
             round.Kind,

@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>A group as a mirror sees it in its own cluster.</summary>
+/// <summary>The state of a consumer group in a mirror's target cluster.</summary>
 /// <param name="Type">Empty where the group does not exist.</param>
 /// <param name="Skipped">How many changes were skipped because the state that they were based on had changed.</param>
 /// <param name="Offsets">The group's offsets on mirrored topics.</param>
@@ -11,13 +11,13 @@ internal sealed record MirroredGroup(
     string Type, bool HasMembers, int Skipped, IReadOnlyDictionary<TopicPartition, MirroredOffset> Offsets);
 
 /// <param name="SourceOffset">The group's offset on the source when it was last read; -1 for none.</param>
-/// <param name="IsCopied">Whether a mirror wrote the offset, and no client.</param>
+/// <param name="IsCopied">True if a mirror wrote the offset; false if a client committed it.</param>
 /// <param name="IsRead">Whether members subscribe to the topic.</param>
 internal sealed record MirroredOffset(
     long Offset, string Metadata, long SourceOffset, bool IsCopied, bool IsRead = false);
 
 /// <param name="Former">The offset that the change is based on; null if there was none.</param>
-/// <param name="Next">Null keeps the offset, and only notes <paramref name="SourceOffset"/>.</param>
+/// <param name="Next">The new offset. Null keeps the offset and only updates <paramref name="SourceOffset"/>.</param>
 /// <param name="IsCopied">
 /// False where <paramref name="Next"/> only corrects an offset that a client has committed.
 /// </param>
@@ -48,9 +48,9 @@ internal static class MirrorCopyAdministration
     extension(AdminClient admin)
     {
         /// <summary>
-        /// Reads the offsets of groups on mirrored topics, after making some changes. Only Milena has this API.
+        /// Applies offset changes to groups, then returns their offsets on mirrored topics. Only Milena has this API.
         /// </summary>
-        /// <param name="changesOf">Null to read only.</param>
+        /// <param name="changesOf">Returns the changes for a group. Null to only read the offsets.</param>
         public Task<Results<string, MirroredGroup>> CopyGroupOffsetsAsync(
             IEnumerable<string> groups,
             bool areShare,
@@ -121,7 +121,7 @@ internal static class MirrorCopyAdministration
                         .Append(response.ErrorCode)
                         .Concat(fetched.Select(entry => entry.Error))
                         .FirstOrDefault(IsOffsetFetchFailure);
-                    request.Settle("", error, null, fetched.ToDictionary(entry => entry.Partition, ToStableOffset));
+                    request.Settle(key: "", error, message: null, fetched.ToDictionary(entry => entry.Partition, ToStableOffset));
                 },
                 cancellation);
 
@@ -147,7 +147,7 @@ internal static class MirrorCopyAdministration
                 },
                 cancellation);
 
-        /// <summary>Gives a user the password that these keys were made of. Only Milena has this API.</summary>
+        /// <summary>Sets a user's SCRAM keys directly, without knowing the password. Only Milena has this API.</summary>
         public Task SetScramKeysAsync(ScramKeys keys, CancellationToken cancellation) =>
             admin.Calls.OnceAsync<bool>(
                 $"change the password of the user '{keys.User}'",
@@ -163,7 +163,7 @@ internal static class MirrorCopyAdministration
                         StoredKey = keys.StoredKey,
                         ServerKey = keys.ServerKey,
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, true);
+                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, value: true);
                 },
                 cancellation);
     }

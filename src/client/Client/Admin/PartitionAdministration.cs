@@ -8,7 +8,7 @@ public static class PartitionAdministration
 {
     extension(AdminClient admin)
     {
-        /// <summary>One offset of each partition of a topic, such as all ends.</summary>
+        /// <summary>Looks up an offset, such as the end offset, for each partition of a topic.</summary>
         /// <param name="readCommitted">Whether <see cref="OffsetSpec.Latest"/> means the last stable offset.</param>
         /// <exception cref="ClientException">There is no such topic, or a partition cannot be asked.</exception>
         public async Task<IReadOnlyDictionary<int, FoundOffset>> ListOffsetsAsync(
@@ -64,7 +64,7 @@ public static class PartitionAdministration
                         foreach (var result in topic.Partitions)
                         {
                             var partition = new TopicPartition(topic.Name, result.PartitionIndex);
-                            request.Settle(partition, result.ErrorCode, null, result.LowWatermark);
+                            request.Settle(partition, result.ErrorCode, message: null, result.LowWatermark);
                         }
                     }
                 },
@@ -78,7 +78,7 @@ public static class PartitionAdministration
             CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 "elect a leader of",
-                // With null in the request, the response would name none of those that succeeded.
+                // List all partitions explicitly. For a null list, the response would omit those that succeeded.
                 partitions ?? await admin.Calls.ListPartitionsAsync(cancellation).ConfigureAwait(false),
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -110,7 +110,7 @@ public static class PartitionAdministration
                             var code = result.ErrorCode == ErrorCode.ElectionNotNeeded
                                 ? ErrorCode.None
                                 : result.ErrorCode;
-                            request.Settle(partition, code, result.ErrorMessage, true);
+                            request.Settle(partition, code, result.ErrorMessage, value: true);
                         }
                     }
                 },
@@ -157,7 +157,7 @@ public static class PartitionAdministration
                         foreach (var result in topic.Partitions)
                         {
                             var partition = new TopicPartition(topic.Name, result.PartitionIndex);
-                            request.Settle(partition, result.ErrorCode, result.ErrorMessage, true);
+                            request.Settle(partition, result.ErrorCode, result.ErrorMessage, value: true);
                         }
                     }
                 },
@@ -165,7 +165,7 @@ public static class PartitionAdministration
                 changes: true).ConfigureAwait(false);
 
         /// <summary>The moves of partitions that are in progress.</summary>
-        /// <param name="partitions">Those of interest, null for all.</param>
+        /// <param name="partitions">The partitions to list; null for all.</param>
         public Task<IReadOnlyDictionary<TopicPartition, Reassignment>> ListReassignmentsAsync(
             IReadOnlyCollection<TopicPartition>? partitions = null, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<IReadOnlyDictionary<TopicPartition, Reassignment>>(
@@ -183,7 +183,7 @@ public static class PartitionAdministration
                                 PartitionIndexes = [.. topic.Select(partition => partition.Partition)],
                             }).ToList(),
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, ReadReassignments(response));
+                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, ReadReassignments(response));
                 },
                 cancellation);
     }
@@ -238,7 +238,7 @@ public static class PartitionAdministration
         var partitionsBySupport = request.Keys.ToLookup(partition => partitions[partition].FirstVersion <= version);
         foreach (var partition in partitionsBySupport[false])
         {
-            request.Settle(partition, ErrorCode.UnsupportedVersion, "The broker is too old for this request.", null!);
+            request.Settle(partition, ErrorCode.UnsupportedVersion, "The broker is too old for this request.", value: null!);
         }
 
         var supported = partitionsBySupport[true];
@@ -272,7 +272,7 @@ public static class PartitionAdministration
             foreach (var result in topic.Partitions)
             {
                 var partition = new TopicPartition(topic.Name, result.PartitionIndex);
-                request.Settle(partition, result.ErrorCode, null, ToFoundOffset(result));
+                request.Settle(partition, result.ErrorCode, message: null, ToFoundOffset(result));
             }
         }
     }

@@ -35,7 +35,7 @@ public readonly record struct OffsetSpec
     internal short FirstVersion { get; }
 
     /// <summary>The first record whose timestamp is at or after this time.</summary>
-    public static OffsetSpec At(DateTimeOffset time) => new(Math.Max(0, time.ToUnixTimeMilliseconds()), 1);
+    public static OffsetSpec At(DateTimeOffset time) => new(Math.Max(0, time.ToUnixTimeMilliseconds()), firstVersion: 1);
 }
 
 /// <summary>The offset that a leader has found in a partition.</summary>
@@ -43,7 +43,7 @@ public readonly record struct OffsetSpec
 /// <param name="Timestamp">
 /// The timestamp of the record found; null if the start or end of the log was requested.
 /// </param>
-/// <param name="LeaderEpoch">That of the record found, -1 where the broker does not say.</param>
+/// <param name="LeaderEpoch">The leader epoch of the record found; -1 if the broker does not report it.</param>
 public sealed record FoundOffset(long? Offset, DateTimeOffset? Timestamp, int LeaderEpoch);
 
 /// <summary>Which replica is to lead a partition.</summary>

@@ -5,18 +5,19 @@ namespace Milena.Client;
 /// <summary>
 /// Tracks the entities of one call that have no final result yet, and the errors of those that failed. Thread-safe.
 /// </summary>
-/// <param name="action">What is done to each, for the messages: "create the topic".</param>
+/// <param name="action">The operation's description for error messages, such as "create the topic".</param>
 /// <param name="changes">
 /// Whether the call changes state, so that a retry may fail because of an earlier attempt whose response was lost.
 /// </param>
+/// <param name="isNew">Whether an entity's topic is so new that an "unknown topic" error should be retried.</param>
 internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys, bool changes, Func<TKey, bool> isNew)
     where TKey : notnull
 {
     private const string UnknownOutcomeHint =
         " An earlier try of this call got no response, so that this may be its own effect.";
 
-    // No key is added later, so the keys keep the caller's order. An OrderedDictionary would move all later keys at
-    // each removal.
+    // A Dictionary preserves the caller's key order here, because keys are only removed and never added. An
+    // OrderedDictionary would be slower, because each removal shifts all later keys.
     private readonly Dictionary<TKey, (ErrorCode Code, string? Message)> _lastErrorByPendingKey =
         new(keys.Distinct().Select(key => KeyValuePair.Create(key, (ErrorCode.None, (string?)null))));
     private readonly HashSet<TKey> _keysWithUnknownOutcome = [];
@@ -36,7 +37,7 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
         }
     }
 
-    /// <summary>A request is about to be made for these entities.</summary>
+    /// <summary>Clears the last errors of these entities before a request is sent for them.</summary>
     public void BeginAttempt(IEnumerable<TKey> entities)
     {
         lock (Access)
@@ -58,7 +59,7 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     }
 
     /// <summary>
-    /// Records a broker's error for one entity. The entity fails, or stays open for a retry if the error is temporary.
+    /// Records a broker's error for one entity. The entity fails, or stays pending if the error is temporary.
     /// </summary>
     public void Reject(TKey key, ErrorCode code, string? message)
     {
@@ -86,8 +87,8 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
         }
     }
 
-    /// <summary>Marks the given entities for a retry, if they are still open.</summary>
-    /// <param name="wasSent">Whether the broker may have done what it was asked for.</param>
+    /// <summary>Marks the given entities for a retry, if they are still pending.</summary>
+    /// <param name="wasSent">Whether the request was sent, so that the broker may have executed it.</param>
     public void Postpone(IEnumerable<TKey> entities, string reason, bool wasSent)
     {
         lock (Access)
@@ -103,7 +104,7 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
         }
     }
 
-    /// <summary>Fails the given entities, if they are still open.</summary>
+    /// <summary>Fails the given entities, if they are still pending.</summary>
     /// <param name="code">Null to use the last temporary error of each entity.</param>
     public void FailPending(IEnumerable<TKey> entities, ErrorCode? code = null, string? message = null)
     {
@@ -164,7 +165,7 @@ internal sealed class PendingKeys<TKey, TValue>(
 {
     private readonly Dictionary<TKey, TValue> _values = [];
 
-    /// <summary>Only valid when nothing is open.</summary>
+    /// <summary>The call's results. Valid only when no entity is pending.</summary>
     public Results<TKey, TValue> Results => new(_values, Errors);
 
     public void SetResult(TKey key, TValue value)

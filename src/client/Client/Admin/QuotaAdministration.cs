@@ -71,7 +71,7 @@ public static class QuotaAdministration
                             entry.Values.ToDictionary(quota => quota.Key, quota => quota.Value));
                     }
 
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, quotas);
+                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, quotas);
                 },
                 cancellation);
 
@@ -102,7 +102,7 @@ public static class QuotaAdministration
                         Entries = [new() { Entity = [.. parts], Ops = [.. operations] }],
                     }).ConfigureAwait(false);
                     var result = response.Entries.Single();
-                    request.Settle("", result.ErrorCode, result.ErrorMessage, true);
+                    request.Settle(key: "", result.ErrorCode, result.ErrorMessage, value: true);
                 },
                 cancellation);
     }

@@ -49,7 +49,7 @@ public sealed class Results<TKey, TValue> : Results<TKey>
 
     /// <summary>The response for one entity.</summary>
     /// <exception cref="ClientException">This entity failed.</exception>
-    /// <exception cref="KeyNotFoundException">The call was not about it.</exception>
+    /// <exception cref="KeyNotFoundException">The entity was not part of the call.</exception>
     public TValue this[TKey key]
     {
         get

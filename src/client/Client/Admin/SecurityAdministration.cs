@@ -40,11 +40,11 @@ public static class SecurityAdministration
                         (AclPermission)acl.PermissionType,
                         (AclPattern)resource.PatternType,
                         acl.Host)));
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, [.. rules]);
+                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, [.. rules]);
                 },
                 cancellation);
 
-        /// <summary>Adds rules. One that exists already counts as added.</summary>
+        /// <summary>Adds rules. Adding a rule that already exists succeeds.</summary>
         public async Task<Results<AclRule>> CreateAclsAsync(
             IEnumerable<AclRule> rules, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<AclRule, bool>(
@@ -71,7 +71,7 @@ public static class SecurityAdministration
                     }).ConfigureAwait(false);
                     foreach (var (rule, result) in request.Keys.Zip(response.Results))
                     {
-                        request.Settle(rule, result.ErrorCode, result.ErrorMessage, true);
+                        request.Settle(rule, result.ErrorCode, result.ErrorMessage, value: true);
                     }
                 },
                 cancellation).ConfigureAwait(false);
@@ -121,7 +121,7 @@ public static class SecurityAdministration
                 cancellation);
 
         /// <summary>
-        /// The users who can log in by SCRAM, and with which mechanisms; the passwords stay with the brokers.
+        /// Lists the users that have SCRAM credentials, with their mechanisms. Passwords are not returned.
         /// </summary>
         public Task<IReadOnlyDictionary<string, IReadOnlyList<ScramCredential>>> DescribeScramUsersAsync(
             CancellationToken cancellation = default) =>
@@ -140,12 +140,12 @@ public static class SecurityAdministration
                         users.Add(result.User, [.. credentials]);
                     }
 
-                    request.Settle("", response.ErrorCode, response.ErrorMessage, users);
+                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, users);
                 },
                 cancellation);
 
-        /// <summary>Gives a user a password, in place of the one that the user may have for this mechanism.</summary>
-        /// <param name="iterations">How often it is hashed, 4096 to 16384.</param>
+        /// <summary>Sets or replaces a user's password for a SCRAM mechanism.</summary>
+        /// <param name="iterations">The number of hash iterations, from 4096 to 16384.</param>
         /// <exception cref="ClientException">The cluster refuses it.</exception>
         public Task SetScramPasswordAsync(
             string user,
@@ -199,7 +199,7 @@ public static class SecurityAdministration
                 async request =>
                 {
                     var result = (await request.RequestAsync(alteration).ConfigureAwait(false)).Results.Single();
-                    request.Settle("", result.ErrorCode, result.ErrorMessage, true);
+                    request.Settle(key: "", result.ErrorCode, result.ErrorMessage, value: true);
                 },
                 cancellation,
                 changes: true);

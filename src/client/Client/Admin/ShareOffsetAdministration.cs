@@ -67,7 +67,7 @@ public static class ShareOffsetAdministration
                         foreach (var result in topic.Partitions)
                         {
                             var partition = new TopicPartition(topic.TopicName, result.PartitionIndex);
-                            request.Settle(partition, result.ErrorCode, result.ErrorMessage, true);
+                            request.Settle(partition, result.ErrorCode, result.ErrorMessage, value: true);
                         }
                     }
                 },
@@ -95,7 +95,7 @@ public static class ShareOffsetAdministration
                     {
                         foreach (var topic in response.Responses)
                         {
-                            request.Settle(topic.TopicName, topic.ErrorCode, topic.ErrorMessage, true);
+                            request.Settle(topic.TopicName, topic.ErrorCode, topic.ErrorMessage, value: true);
                         }
                     }
                 },
@@ -111,7 +111,8 @@ public static class ShareOffsetAdministration
             return group.ErrorCode;
         }
 
-        // A partition whose state cannot be read now must not look like one that the group has never read.
+        // Report partition errors. Otherwise a partition whose state is temporarily unreadable would look as if the
+        // group had never read it.
         return group.Topics
             .SelectMany(topic => topic.Partitions)
             .Select(partition => partition.ErrorCode)

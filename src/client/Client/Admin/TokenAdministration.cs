@@ -15,7 +15,7 @@ public static class TokenAdministration
         /// <param name="renewers">Principals that may renew it besides the owner, such as <c>User:alice</c>.</param>
         /// <param name="maxLifetime">Null for the brokers' setting.</param>
         /// <exception cref="ClientException">
-        /// The cluster has no tokens, or this connection is not logged in.
+        /// The cluster does not support delegation tokens, or this connection is not authenticated.
         /// </exception>
         public Task<DelegationToken> CreateDelegationTokenAsync(
             IReadOnlyCollection<string>? renewers = null,
@@ -48,14 +48,14 @@ public static class TokenAdministration
                         DateTimeOffset.FromUnixTimeMilliseconds(response.ExpiryTimestampMs),
                         DateTimeOffset.FromUnixTimeMilliseconds(response.MaxTimestampMs),
                         [.. renewers ?? []]);
-                    request.Settle("", response.ErrorCode, null, token);
+                    request.Settle(key: "", response.ErrorCode, message: null, token);
                 },
                 cancellation,
                 changes: true);
 
         /// <summary>Extends the lifetime of a token.</summary>
-        /// <param name="period">From now on; null for the brokers' setting.</param>
-        /// <returns>When it expires now.</returns>
+        /// <param name="period">The new lifetime, counted from now; null for the brokers' setting.</param>
+        /// <returns>The new expiry time.</returns>
         /// <exception cref="ClientException">There is no such token, or this client may not renew it.</exception>
         public Task<DateTimeOffset> RenewDelegationTokenAsync(
             ReadOnlyMemory<byte> hmac, TimeSpan? period = null, CancellationToken cancellation = default) =>
@@ -70,12 +70,12 @@ public static class TokenAdministration
                         RenewPeriodMs = ToProtocolDuration(period)
                     }).ConfigureAwait(false);
                     var expiry = DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, response.ExpiryTimestampMs));
-                    request.Settle("", response.ErrorCode, null, expiry);
+                    request.Settle(key: "", response.ErrorCode, message: null, expiry);
                 },
                 cancellation);
 
         /// <summary>Makes a token expire.</summary>
-        /// <param name="after">Null for at once.</param>
+        /// <param name="after">The time until the token expires; null to expire it immediately.</param>
         /// <exception cref="ClientException">There is no such token, or this client may not expire it.</exception>
         public Task ExpireDelegationTokenAsync(
             ReadOnlyMemory<byte> hmac, TimeSpan? after = null, CancellationToken cancellation = default) =>
@@ -89,7 +89,7 @@ public static class TokenAdministration
                         Hmac = hmac,
                         ExpiryTimePeriodMs = ToProtocolDuration(after)
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, null, true);
+                    request.Settle(key: "", response.ErrorCode, message: null, value: true);
                 },
                 cancellation,
                 changes: true);
@@ -112,7 +112,7 @@ public static class TokenAdministration
                                 PrincipalName = name.Name
                             }).ToList(),
                     }).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, null, [.. response.Tokens.Select(ToDelegationToken)]);
+                    request.Settle(key: "", response.ErrorCode, message: null, [.. response.Tokens.Select(ToDelegationToken)]);
                 },
                 cancellation);
     }

@@ -33,7 +33,7 @@ public static class TopicAdministration
         }
 
         /// <summary>
-        /// Creates the topics that do not exist. The others stay as they are, and need no right to create them.
+        /// Creates the topics that do not exist. Existing topics are left unchanged and require no Create permission.
         /// </summary>
         /// <exception cref="ClientException">
         /// A missing topic cannot be created, or the cluster does not respond.
@@ -93,10 +93,10 @@ public static class TopicAdministration
         public async Task DeleteTopicAsync(string name, CancellationToken cancellation = default) =>
             (await admin.DeleteTopicsAsync([name], cancellation).ConfigureAwait(false)).ThrowIfFailed();
 
-        /// <summary>Deletes a topic by its id, so that a later one of the same name stays.</summary>
+        /// <summary>Deletes a topic by its id, so that a recreated topic with the same name is not affected.</summary>
         /// <exception cref="ClientException">
         /// There is no such topic, or it cannot be deleted. <see cref="ErrorCode.UnsupportedVersion"/>: the cluster is
-        /// older than Kafka 2.8, which brought such ids.
+        /// older than Kafka 2.8, which introduced topic ids.
         /// </exception>
         public async Task DeleteTopicAsync(Guid id, CancellationToken cancellation = default)
         {
@@ -132,7 +132,7 @@ public static class TopicAdministration
                             admin.Calls.OnTopicDeleting(name);
                         }
 
-                        request.Settle(topic.TopicId, topic.ErrorCode, topic.ErrorMessage, true);
+                        request.Settle(topic.TopicId, topic.ErrorCode, topic.ErrorMessage, value: true);
                     }
                 },
                 cancellation,
@@ -173,7 +173,7 @@ public static class TopicAdministration
                     var response = await request.RequestAsync(deletion).ConfigureAwait(false);
                     foreach (var topic in response.Responses)
                     {
-                        request.Settle(topic.Name!, topic.ErrorCode, topic.ErrorMessage, true);
+                        request.Settle(topic.Name!, topic.ErrorCode, topic.ErrorMessage, value: true);
                     }
                 },
                 cancellation,
@@ -196,7 +196,7 @@ public static class TopicAdministration
                         .Where(topic => includeInternal || !topic.IsInternal)
                         .OrderBy(topic => topic.Name, StringComparer.Ordinal)
                         .Select(topic => new TopicListing(topic.Name!, topic.TopicId, topic.IsInternal));
-                    request.Settle("", response.ErrorCode, null, [.. listings]);
+                    request.Settle(key: "", response.ErrorCode, message: null, [.. listings]);
                 },
                 cancellation);
 
@@ -269,7 +269,7 @@ public static class TopicAdministration
                     }).ConfigureAwait(false);
                     foreach (var topic in response.Results)
                     {
-                        request.Settle(topic.Name, topic.ErrorCode, topic.ErrorMessage, true);
+                        request.Settle(topic.Name, topic.ErrorCode, topic.ErrorMessage, value: true);
                     }
                 },
                 cancellation,
@@ -421,7 +421,7 @@ public static class TopicAdministration
             var operations = AuthorizedOperations.Of(topic.TopicAuthorizedOperations);
             var description =
                 new TopicDescription(topic.Name!, topic.TopicId, topic.IsInternal, [.. partitions], operations);
-            request.Settle(topic.Name!, topic.ErrorCode, null, description);
+            request.Settle(topic.Name!, topic.ErrorCode, message: null, description);
         }
     }
 

@@ -6,8 +6,8 @@ namespace Milena.Client;
 public sealed record NewTopic(string Name, int? Partitions = null, int? ReplicationFactor = null)
 {
     /// <summary>
-    /// The brokers of each partition, the preferred leader first. In place of the two numbers; null lets the cluster
-    /// choose.
+    /// A manual replica assignment: the brokers of each partition, the preferred leader first. It replaces
+    /// <see cref="Partitions"/> and <see cref="ReplicationFactor"/>. Null lets the cluster choose.
     /// </summary>
     public IReadOnlyList<IReadOnlyList<int>>? Replicas { get; init; }
 
@@ -16,8 +16,8 @@ public sealed record NewTopic(string Name, int? Partitions = null, int? Replicat
 }
 
 /// <summary>
-/// What a topic was created with. Where the client may not read the topic's settings, the numbers are -1 and
-/// <paramref name="Configs"/> is null.
+/// The properties of a created topic. If the client may not read the topic's settings, the partition count and the
+/// replication factor are -1, and <paramref name="Configs"/> is null.
 /// </summary>
 /// <param name="Id">Empty if the broker is older than Kafka 2.8.</param>
 public sealed record CreatedTopic(

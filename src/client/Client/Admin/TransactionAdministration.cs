@@ -3,13 +3,13 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>A transactional id in the list of all, with the state of its transaction.</summary>
+/// <summary>An entry in the list of transactional ids, with the state of its transaction.</summary>
 /// <param name="State">As the broker names it: Ongoing, CompleteCommit and so on.</param>
 public sealed record TransactionListing(string TransactionalId, long ProducerId, string State);
 
 /// <summary>A transactional id with its producer and its transaction.</summary>
 /// <param name="Started">Null if no transaction is open.</param>
-/// <param name="Partitions">Those that the open transaction has written to.</param>
+/// <param name="Partitions">The partitions that the open transaction has written to.</param>
 public sealed record TransactionDescription(
     string TransactionalId, string State, long ProducerId, int ProducerEpoch, TimeSpan Timeout, DateTimeOffset? Started,
     IReadOnlyList<TopicPartition> Partitions);
@@ -18,7 +18,7 @@ public sealed record TransactionDescription(
 /// <param name="LastSequence">
 /// Null if the broker reports none for the producer. The same holds for <paramref name="LastTimestamp"/>.
 /// </param>
-/// <param name="CoordinatorEpoch">That of its last marker, null for none.</param>
+/// <param name="CoordinatorEpoch">The coordinator epoch of its last transaction marker; null for none.</param>
 /// <param name="TransactionStart">The first offset of its open transaction, null for none.</param>
 public sealed record ProducerState(
     long ProducerId,
@@ -54,7 +54,7 @@ public static class TransactionAdministration
                     var listings = response.TransactionStates.ConvertAll(
                         state =>
                             new TransactionListing(state.TransactionalId, state.ProducerId, state.TransactionState));
-                    request.Settle(request.Broker, response.ErrorCode, null, listings);
+                    request.Settle(request.Broker, response.ErrorCode, message: null, listings);
                 },
                 cancellation).ConfigureAwait(false);
             return [.. transactions.DistinctBy(transaction => transaction.TransactionalId)
@@ -85,7 +85,7 @@ public static class TransactionAdministration
                             TimeSpan.FromMilliseconds(state.TransactionTimeoutMs),
                             ToTimestampOrNull(state.TransactionStartTimeMs),
                             [.. partitions]);
-                        request.Settle(state.TransactionalId, state.ErrorCode, null, description);
+                        request.Settle(state.TransactionalId, state.ErrorCode, message: null, description);
                     }
                 },
                 cancellation);
@@ -127,7 +127,7 @@ public static class TransactionAdministration
         /// Aborts a hanging transaction in one partition: a transaction that its coordinator has forgotten, and that
         /// blocks read-committed consumers.
         /// </summary>
-        /// <param name="producer">As <see cref="DescribeProducersAsync"/> lists it, with an open transaction.</param>
+        /// <param name="producer">A producer with an open transaction, from <see cref="DescribeProducersAsync"/>.</param>
         /// <exception cref="ClientException">
         /// The producer's state has changed meanwhile, or this client is not authorized.
         /// </exception>
@@ -157,7 +157,7 @@ public static class TransactionAdministration
                         ],
                     }).ConfigureAwait(false);
                     var result = response.Markers.Single().Topics.Single().Partitions.Single();
-                    request.Settle(partition, result.ErrorCode, null, true);
+                    request.Settle(partition, result.ErrorCode, message: null, value: true);
                 },
                 cancellation).ConfigureAwait(false);
             results.ThrowIfFailed();
@@ -182,7 +182,7 @@ public static class TransactionAdministration
                             TransactionalId = id,
                             TransactionTimeoutMs = request.TimeoutMs,
                         }).ConfigureAwait(false);
-                    request.Settle(id, response.ErrorCode, null, true);
+                    request.Settle(id, response.ErrorCode, message: null, value: true);
                 })),
                 cancellation).ConfigureAwait(false);
     }

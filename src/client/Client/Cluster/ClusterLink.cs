@@ -12,6 +12,7 @@ namespace Milena.Client;
 /// </summary>
 internal enum ConnectionUse
 {
+    /// <summary>Short requests that a broker answers immediately, such as metadata requests.</summary>
     Calls,
     Producing,
     Fetching,
@@ -40,8 +41,8 @@ internal sealed partial class ClusterLink(
     private static readonly TimeSpan MissingTopicGracePeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The topics in use, and whether brokers may auto-create each. Once a topic was found, only a new use may create
-    /// it again after its deletion.
+    /// The topics in use, and whether brokers may auto-create each. The flag is cleared once a topic is found, so that
+    /// a refresh does not recreate it after a deletion. <see cref="GetTopicAsync"/> sets the flag again.
     /// </summary>
     private readonly ConcurrentDictionary<string, bool> _autoCreateByTopic = new();
     private readonly Dictionary<(int Broker, ConnectionUse Use, int Lane), Task<IBrokerConnection>> _connections = [];
@@ -89,7 +90,7 @@ internal sealed partial class ClusterLink(
     /// There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.
     /// </exception>
     /// <param name="calledAt">
-    /// When the call began, if it first had to wait for other calls. The timeout counts from then; null for now.
+    /// The timestamp from which the timeout is measured, if the caller was queued behind other calls. Null for now.
     /// </param>
     public ValueTask<TopicView> GetTopicAsync(string topic, CancellationToken cancellation, long? calledAt = null)
     {
@@ -172,7 +173,7 @@ internal sealed partial class ClusterLink(
     /// </summary>
     public int OpenLane() => Interlocked.Increment(ref _lastLaneId);
 
-    /// <summary>Closes the connections that were opened for a lane; what still waits on them fails.</summary>
+    /// <summary>Closes the connections that were opened for a lane. Their pending requests fail.</summary>
     public async Task CloseLaneAsync(int lane)
     {
         List<Task<IBrokerConnection>> connections = [];
@@ -196,7 +197,7 @@ internal sealed partial class ClusterLink(
     /// <exception cref="ClientException">No broker responds.</exception>
     public Task RefreshAsync(CancellationToken cancellation) => RefreshAsync(isFullRefresh: true, cancellation);
 
-    /// <summary>Asks one broker, once.</summary>
+    /// <summary>Sends a request to one broker, without retries.</summary>
     /// <exception cref="IOException">It cannot be reached, or the connection is lost.</exception>
     /// <exception cref="TimeoutException">It did not respond in time.</exception>
     public async Task<Answer<T>> RequestAsync<T>(
@@ -227,7 +228,7 @@ internal sealed partial class ClusterLink(
     /// <summary>Notes that a broker did not respond. Requests that any broker can serve then try it last.</summary>
     public void MarkUnresponsive(int broker) => _unresponsiveBrokers[broker] = true;
 
-    /// <summary>The known brokers in random order, those that did not respond last.</summary>
+    /// <summary>The known brokers in random order, with unresponsive brokers at the end.</summary>
     public IEnumerable<BrokerView> GetCandidateBrokers()
     {
         var known = View.Brokers.Values.ToArray();
@@ -235,8 +236,8 @@ internal sealed partial class ClusterLink(
         return known.OrderBy(broker => _unresponsiveBrokers.ContainsKey(broker.Id));
     }
 
-    /// <summary>Asks any broker that responds.</summary>
-    /// <exception cref="ClientException">None does, or all refuse the login.</exception>
+    /// <summary>Sends a request to one broker after another until one of them responds.</summary>
+    /// <exception cref="ClientException">No broker responds, or all reject the authentication.</exception>
     public async Task<Answer<T>> QueryAnyAsync<T>(ApiKey key, IRequestMessage request, CancellationToken cancellation)
         where T : IResponseMessage
     {
@@ -352,9 +353,9 @@ internal sealed partial class ClusterLink(
     }
 
     /// <param name="isNewUse">
-    /// Whether a topic that was deleted may be created again. Null is returned only where it may not.
+    /// Whether a deleted topic may be auto-created again. If false, the result is null for a deleted topic.
     /// </param>
-    /// <param name="mayCreate">Whether a topic that never was in use may be created.</param>
+    /// <param name="mayCreate">Whether a topic that this client has not used before may be auto-created.</param>
     private async Task<TopicView?> FindTopicAsync(
         string topic, bool isNewUse, long? calledAt, CancellationToken cancellation, bool mayCreate = true)
     {
@@ -420,11 +421,11 @@ internal sealed partial class ClusterLink(
         isFullRefresh |= View.Brokers.Count == 0;
         lock (_lock)
         {
-            var underWay = _refreshTask is { IsCompleted: false } ? _refreshTask : Task.CompletedTask;
+            var runningRefresh = _refreshTask is { IsCompleted: false } ? _refreshTask : Task.CompletedTask;
             var needsWiderRefresh = isFullRefresh && !_isFullRefresh;
-            if (underWay.IsCompleted || needsWiderRefresh)
+            if (runningRefresh.IsCompleted || needsWiderRefresh)
             {
-                _refreshTask = FetchMetadataAsync(underWay, isFullRefresh);
+                _refreshTask = FetchMetadataAsync(runningRefresh, isFullRefresh);
                 _isFullRefresh = isFullRefresh;
             }
 

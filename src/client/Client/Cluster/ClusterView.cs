@@ -4,8 +4,8 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <param name="LeaderEpoch">-1 where the broker does not say.</param>
-/// <param name="Replicas">The brokers that hold it.</param>
+/// <param name="LeaderEpoch">-1 if the broker does not report it.</param>
+/// <param name="Replicas">The brokers that hold a replica of the partition.</param>
 internal readonly record struct PartitionView(
     int Index, int Leader, int LeaderEpoch, IReadOnlyList<int>? Replicas = null);
 
@@ -40,7 +40,11 @@ internal sealed record ClusterView(
     FrozenDictionary<string, ErrorCode> Problems, int ControllerId)
 {
     public static ClusterView Empty { get; } =
-        new(FrozenDictionary<int, BrokerView>.Empty, FrozenDictionary<string, TopicView>.Empty, FrozenDictionary<string, ErrorCode>.Empty, -1);
+        new(
+            FrozenDictionary<int, BrokerView>.Empty,
+            FrozenDictionary<string, TopicView>.Empty,
+            FrozenDictionary<string, ErrorCode>.Empty,
+            ControllerId: -1);
 
     public static ClusterView FromResponse(MetadataResponse response)
     {

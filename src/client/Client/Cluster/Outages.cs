@@ -3,10 +3,11 @@ using Milena.Wire;
 
 namespace Milena.Client;
 
-/// <summary>Logs once that a broker has accepted no connection for a second, and once that it is back.</summary>
+/// <summary>Logs one warning when a broker has been unreachable for a second, and one message when it returns.</summary>
 /// <remarks>
-/// Calls retry for a minute or more, and consumers forever, so only the log shows the cause meanwhile. The bootstrap
-/// addresses count as one broker, and only until the cluster is known: afterwards they are other names of its brokers.
+/// Calls retry for a minute or more, and consumers retry forever, so until then only the log shows what is wrong. All
+/// bootstrap addresses are tracked together as one broker. They are ignored once the cluster's brokers are known,
+/// because they are only aliases of those brokers.
 /// </remarks>
 internal sealed partial class Outages(
     Func<ClusterView> view, IReadOnlyList<BrokerView> bootstrap, TimeProvider time, ILogger logger)
@@ -19,7 +20,7 @@ internal sealed partial class Outages(
     /// <summary>By broker id. The message is null until it is logged.</summary>
     private readonly Dictionary<int, (long Since, string? Message)> _outagesByBroker = [];
 
-    /// <summary>Why the client reaches no broker at all; null while it may reach one.</summary>
+    /// <summary>The outage messages if all brokers are unreachable; otherwise null.</summary>
     public string? OfAll
     {
         get
@@ -35,7 +36,7 @@ internal sealed partial class Outages(
     }
 
     /// <summary>
-    /// Follows an attempt to connect. Never throws: the caller that waits for the connection gets its error.
+    /// Observes a connection attempt. Never throws, because the code that awaits the connection receives the error.
     /// </summary>
     public async Task WatchAsync(BrokerView broker, Task connecting, CancellationToken closing)
     {

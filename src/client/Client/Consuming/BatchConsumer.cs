@@ -4,7 +4,8 @@ using Milena.Platform;
 namespace Milena.Client;
 
 /// <summary>
-/// Reads the record batches of one partition at a time in the buffers of the fetch, without a group. Not thread-safe.
+/// Reads raw record batches directly from the fetch buffers, from one partition at a time and without a group. Not
+/// thread-safe.
 /// </summary>
 internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options) : IAsyncDisposable
 {
@@ -28,11 +29,12 @@ internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options
 
     /// <summary>Waits for a batch, or for anything else that may have moved <see cref="Position"/>.</summary>
     /// <returns>
-    /// The records are decompressed, and valid until the next call of any method. They are empty without a batch, and
-    /// for a marker or an aborted batch. The first batch may begin before the offset that was sought.
+    /// The batch header and the decompressed records, which are valid until the next call of any method. The records
+    /// are empty if no batch arrived, and for a transaction marker or an aborted batch. The first batch after
+    /// <see cref="Seek"/> may begin before the requested offset.
     /// </returns>
     /// <exception cref="UnreadableRecordException">
-    /// The batch is damaged. Only <see cref="Seek"/> continues from there.
+    /// The batch is corrupt. Call <see cref="Seek"/> to continue reading.
     /// </exception>
     public async ValueTask<(RecordBatchHeader Header, ReadOnlyMemory<byte> Records)> NextAsync(
         CancellationToken cancellation)

@@ -2,7 +2,7 @@ namespace Milena.Client;
 
 /// <summary>How far a group has read a partition.</summary>
 /// <param name="Offset">The next offset to read: the offset of the last processed record plus one.</param>
-/// <param name="Metadata">A note that the group keeps with it.</param>
+/// <param name="Metadata">Application metadata that is stored with the offset.</param>
 /// <param name="LeaderEpoch">The leader epoch of the last record, used to detect log truncation; -1 if unknown.</param>
 public readonly record struct CommittedOffset(long Offset, string Metadata = "", int LeaderEpoch = -1);
 

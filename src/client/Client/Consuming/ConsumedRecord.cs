@@ -8,12 +8,12 @@ public sealed record ConsumedRecord<TKey, TValue>(
     string Topic, int Partition, long Offset, DateTimeOffset Timestamp, TKey? Key, TValue? Value,
     IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
 {
-    // These override the null checks of Key and Value, and are set only where they differ from them. So a consumed
-    // record equals one that is constructed from the same parts.
+    // Explicit values of HasKey and HasValue. Each stays null unless it differs from the null check of Key or Value.
+    // This keeps record equality: a consumed record equals one that is constructed from the same arguments.
     private readonly bool? _hasKey;
     private readonly bool? _hasValue;
 
-    /// <summary>The type's default where <see cref="HasKey"/> is false.</summary>
+    /// <summary>The key, or the type's default value if <see cref="HasKey"/> is false.</summary>
     public TKey? Key
     {
         get;
@@ -24,7 +24,7 @@ public sealed record ConsumedRecord<TKey, TValue>(
         }
     } = Key;
 
-    /// <summary>The type's default where <see cref="HasValue"/> is false.</summary>
+    /// <summary>The value, or the type's default value if <see cref="HasValue"/> is false.</summary>
     public TValue? Value
     {
         get;
@@ -36,8 +36,7 @@ public sealed record ConsumedRecord<TKey, TValue>(
     } = Value;
 
     /// <summary>
-    /// False for a record without a key, also where the type has no null. Unless it is set, whether the key is not
-    /// null.
+    /// Whether the record has a key. This also works for non-nullable key types. Defaults to <c>Key is not null</c>.
     /// </summary>
     public bool HasKey
     {
@@ -46,7 +45,7 @@ public sealed record ConsumedRecord<TKey, TValue>(
     }
 
     /// <summary>
-    /// False for a tombstone, also where the type has no null. Unless it is set, whether the value is not null.
+    /// False for a tombstone. This also works for non-nullable value types. Defaults to <c>Value is not null</c>.
     /// </summary>
     public bool HasValue
     {

@@ -170,9 +170,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         ReadBatchStartingWith(await NextAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent));
 
     /// <summary>
-    /// As <see cref="NextBatchAsync"/>, but returns no records when a broker has responded without any. The positions
-    /// may have moved all the same:
-    /// transaction markers, aborted records and compaction leave offsets without a record.
+    /// Like <see cref="NextBatchAsync"/>, but returns an empty list when a broker responds without records. Positions
+    /// may still have advanced, because transaction markers, aborted records and compaction leave offsets unused.
     /// </summary>
     internal async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> PollAsync(CancellationToken cancellation)
     {
@@ -183,8 +182,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     /// <summary>
-    /// Continues the last read with what remains of its partition's fetch, without serdes and without an object for
-    /// each record.
+    /// Passes the remaining records of the current partition's fetch to a visitor, as part of the last read. It uses no
+    /// serdes and allocates no object per record.
     /// </summary>
     /// <exception cref="UnreadableRecordException">A batch is damaged.</exception>
     internal void VisitRemaining(Func<TopicPartition, RecordVisitor> visitorOf)
@@ -210,8 +209,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     /// <summary>
-    /// Reads nothing, but commits and takes part in rebalances. Returns when there is news, or after
-    /// <see cref="Wake"/>.
+    /// Commits and takes part in rebalances without reading records. Returns when the consumer's state has changed, or
+    /// after <see cref="Wake"/>.
     /// </summary>
     internal async Task IdleAsync(CancellationToken cancellation)
     {
@@ -479,7 +478,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     /// <param name="mayEndEmpty">
-    /// Whether to return null once a wait has brought no record, or a position has moved without one.
+    /// Whether to return null if a wait ends without a record, or if a position has advanced without a record.
     /// </param>
     private async ValueTask<ConsumedRecord<TKey, TValue>> WaitForNextAsync(
         bool mayEndEmpty, CancellationToken cancellation)
@@ -568,7 +567,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     {
         position.ReturnedOffset = nextOffset;
 
-        // Set again: since the batch was returned, a transaction may have taken the position before this record.
+        // Set the flag again. A transaction may have cleared it since the batch was returned, and that transaction's
+        // offset does not include this record.
         position.HasGiven = true;
         _unprocessedPositions.Add(position);
     }

@@ -18,7 +18,7 @@ public abstract class Assignor
     /// </summary>
     public static Assignor Range { get; } = new RangeAssignor();
 
-    /// <summary>All partitions of all topics in turn.</summary>
+    /// <summary>Distributes the partitions of all topics to the members in round-robin order.</summary>
     public static Assignor RoundRobin { get; } = new RoundRobinAssignor();
 
     /// <summary>
@@ -35,12 +35,12 @@ public abstract class Assignor
 
     /// <summary>
     /// Whether members keep their partitions during a rebalance. A partition that moves is then unassigned for one
-    /// round before its new owner gets it.
+    /// rebalance before its new owner gets it.
     /// </summary>
     public virtual bool IsCooperative => false;
 
     /// <summary>Data that this member sends to the leader's assignor.</summary>
-    /// <param name="assigned">What the member was given last; null before the first time.</param>
+    /// <param name="assigned">The member's previous assignment; null before its first one.</param>
     /// <param name="generation">The generation of that assignment; -1 for none.</param>
     public virtual byte[]? UserData(IReadOnlyCollection<TopicPartition>? assigned, int generation) => null;
 
@@ -86,7 +86,7 @@ public sealed record MemberSubscription(string MemberId, IReadOnlyList<string> T
 }
 
 /// <summary>A topic whose partitions are to be assigned.</summary>
-/// <param name="Partitions">How many it has.</param>
+/// <param name="Partitions">The number of partitions.</param>
 public sealed record AssignableTopic(int Partitions)
 {
     /// <summary>The racks that hold a replica, for each partition; null if brokers have no racks.</summary>

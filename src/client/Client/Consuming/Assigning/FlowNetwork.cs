@@ -45,8 +45,8 @@ internal sealed class FlowNetwork
     public int GetFlow(int edge) => _residualCapacity[edge ^ 1];
 
     /// <summary>
-    /// Whether the source could send more to this node than the solution does: the source's side of the smallest
-    /// minimum cut.
+    /// Whether the node is still reachable from the source in the residual graph after <see cref="Solve"/>. Such nodes
+    /// form the source side of a minimum cut.
     /// </summary>
     public bool IsBeforeBottleneck(int node) => _distance[node] != Unreached;
 

@@ -12,9 +12,15 @@ internal readonly record struct AssignmentUnit(
 /// their owner.
 /// </summary>
 /// <remarks>
-/// Members with the same topics and rack form a cohort, and units with the same subscribers and racks form a pool. The
-/// flow networks have an edge for each pool and cohort, not for each partition and member, so a usual group needs time
-/// in proportion to its members plus its partitions.
+/// <para>
+/// Members with the same topics and rack form a cohort. Units (see <see cref="AssignmentUnit"/>) with the same
+/// subscribers and racks form a pool. A member's load is its number of units. The problem is split into independent
+/// subproblems, called tiers, until the loads in each differ by at most one. Each is then solved as a min-cost flow.
+/// </para>
+/// <para>
+/// The flow networks connect pools to cohorts instead of partitions to members. For a typical group, the running time
+/// is therefore linear in the number of members plus partitions.
+/// </para>
 /// </remarks>
 internal sealed class PartitionBalancer
 {
@@ -30,7 +36,7 @@ internal sealed class PartitionBalancer
     }
 
     /// <param name="units">
-    /// Each needs a subscriber. Neighbours in this list go to different members where the goals leave a choice.
+    /// The units to assign. Each must have a subscriber. Adjacent units go to different members if the goals allow it.
     /// </param>
     /// <returns>For each unit, the index of its member.</returns>
     public static int[] Balance(IReadOnlyList<MemberSubscription> members, IReadOnlyList<AssignmentUnit> units)
@@ -132,22 +138,23 @@ internal sealed class PartitionBalancer
     }
 
     /// <summary>
-    /// Divides a tier into the members that must take at least a certain load and those that need take no more than it.
+    /// Splits a tier at a pivot load. Members of the upper tier must take at least that load, and members of the lower
+    /// tier take at most that load.
     /// </summary>
     /// <remarks>
-    /// With every member limited to that load, the pools before the bottleneck have more units than their subscribers
-    /// can take. These members are full, so no even assignment gives them a unit of another pool, and the two parts can
-    /// be solved apart.
+    /// Computes a maximum flow with every member limited to the pivot load. The pools on the source side of the minimum
+    /// cut have more units than their subscribers can take. Those subscribers are already full, so a balanced
+    /// assignment never gives them a unit of another pool. The two sides can therefore be solved independently.
     /// </remarks>
     private static Tier[] SplitTier(Tier tier)
     {
-        var load = Math.Clamp(tier.UnitCount / tier.MemberCount, tier.MinLoad + 1, tier.MaxLoad - 1);
+        var pivotLoad = Math.Clamp(tier.UnitCount / tier.MemberCount, tier.MinLoad + 1, tier.MaxLoad - 1);
         var network = new FlowNetwork();
         var cohortNodes = tier.Cohorts.ToDictionary(cohort => cohort, _ => network.AddNode());
         var poolNodes = tier.Pools.ToDictionary(pool => pool, _ => network.AddNode());
         foreach (var cohort in tier.Cohorts)
         {
-            var capacity = (int)Math.Min(int.MaxValue, (long)load * cohort.Members.Count);
+            var capacity = (int)Math.Min(int.MaxValue, (long)pivotLoad * cohort.Members.Count);
             network.AddEdge(cohortNodes[cohort], FlowNetwork.Sink, capacity);
         }
 
@@ -163,14 +170,14 @@ internal sealed class PartitionBalancer
         network.Solve();
         var cohorts = tier.Cohorts.ToLookup(cohort => network.IsBeforeBottleneck(cohortNodes[cohort]));
         var pools = tier.Pools.ToLookup(pool => network.IsBeforeBottleneck(poolNodes[pool]));
-        var upperTier = new Tier([.. cohorts[true]], [.. pools[true]], MinLoad: load, tier.MaxLoad);
-        var lowerTier = new Tier([.. cohorts[false]], [.. pools[false]], tier.MinLoad, MaxLoad: load);
+        var upperTier = new Tier([.. cohorts[true]], [.. pools[true]], MinLoad: pivotLoad, tier.MaxLoad);
+        var lowerTier = new Tier([.. cohorts[false]], [.. pools[false]], tier.MinLoad, MaxLoad: pivotLoad);
         return [upperTier, lowerTier];
     }
 
     /// <summary>
-    /// Assigns a tier whose loads differ by at most one. Every complete flow is then even, and the costs decide among
-    /// them.
+    /// Assigns a tier whose loads differ by at most one. Every maximum flow is then a balanced assignment, and the edge
+    /// costs select the one with the fewest cross-rack reads and moves.
     /// </summary>
     /// <remarks>
     /// A unit flows from its pool to its owner, or through a cohort to any of its members at the cost of a move.
@@ -203,11 +210,11 @@ internal sealed class PartitionBalancer
         var movedUnitsByCohort = tier.Cohorts.ToDictionary(cohort => cohort, _ => new List<int>());
         foreach (var (pool, toOwners, toCohorts) in routes)
         {
-            var kept = toOwners.SelectMany(route => PickEvenly(route.Units, network.GetFlow(route.Edge))).ToList();
-            kept.ForEach(unit => _assignees[unit] = _units[unit].Owner);
+            var unmovedUnits = toOwners.SelectMany(route => PickEvenly(route.Units, network.GetFlow(route.Edge))).ToList();
+            unmovedUnits.ForEach(unit => _assignees[unit] = _units[unit].Owner);
             var quotas = toCohorts.Select(route => (route.Cohort, network.GetFlow(route.Edge)));
             DistributeRoundRobin(
-                pool.Units.Except(kept), quotas, (unit, cohort) => movedUnitsByCohort[cohort].Add(unit));
+                pool.Units.Except(unmovedUnits), quotas, (unit, cohort) => movedUnitsByCohort[cohort].Add(unit));
         }
 
         foreach (var cohort in tier.Cohorts)
@@ -245,7 +252,7 @@ internal sealed class PartitionBalancer
         }
     }
 
-    /// <summary>Picks at even distances, so that a member that must release units keeps a part of each topic.</summary>
+    /// <summary>Picks evenly spaced units, so that a member that must release some keeps a part of each topic.</summary>
     private static IEnumerable<int> PickEvenly(List<int> units, int count) =>
         Enumerable.Range(0, count).Select(index => units[(int)((long)index * units.Count / count)]);
 
@@ -265,6 +272,7 @@ internal sealed class PartitionBalancer
         }
     }
 
+    /// <summary>The members that have the same topics and rack.</summary>
     /// <param name="rack">An index into <see cref="Pool.RemoteReads"/>; -1 for none.</param>
     private sealed class Cohort(int number, List<string> topics, int rack)
     {
@@ -277,6 +285,7 @@ internal sealed class PartitionBalancer
         public List<int> Members { get; } = [];
     }
 
+    /// <summary>The units that have the same subscribers and replica racks.</summary>
     /// <param name="RemoteReads">For each rack, how many partitions of a unit have no replica there.</param>
     private sealed record Pool(List<int> Units, List<Cohort> Subscribers, int[] RemoteReads);
 
@@ -285,8 +294,8 @@ internal sealed class PartitionBalancer
         Pool Pool, List<(List<int> Units, int Edge)> ToOwners, List<(Cohort Cohort, int Edge)> ToCohorts);
 
     /// <summary>
-    /// In every even assignment, these members get exactly these pools, and each gets a number of units within these
-    /// bounds.
+    /// An independent subproblem. In every balanced assignment, the members of its cohorts get exactly the units of its
+    /// pools, and each member gets between MinLoad and MaxLoad units.
     /// </summary>
     private sealed record Tier(List<Cohort> Cohorts, List<Pool> Pools, int MinLoad, int MaxLoad)
     {

@@ -4,8 +4,8 @@ namespace Milena.Client;
 
 /// <remarks>
 /// Topics with the same subscribers and partition count are co-partitioned: partition 3 of all of them goes to one
-/// member. If members have racks, the ranges change as little as is needed for the fewest reads from another rack
-/// (KIP-881).
+/// member. If members have racks, the assignment minimizes cross-rack reads (KIP-881), and otherwise stays as close to
+/// contiguous ranges as possible.
 /// </remarks>
 internal sealed class RangeAssignor : Assignor
 {
@@ -55,7 +55,7 @@ internal sealed class RangeAssignor : Assignor
     }
 
     /// <returns>
-    /// For each partition, the index of its member. The first members take the partitions that do not divide evenly.
+    /// For each partition, the index of its member. If there is a remainder, the first members get one extra partition.
     /// </returns>
     private static int[] AssignContiguousRanges(int partitions, int members)
     {

@@ -4,7 +4,7 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>
-/// The partitions that a member reports as its own, and the generation in which it got them; -1 if it does not say.
+/// The partitions that a member reports as its own, and the generation in which it got them (-1 if not reported).
 /// </summary>
 internal sealed record OwnershipClaim(IReadOnlyList<TopicPartition> Partitions, int Generation)
 {
@@ -66,8 +66,8 @@ internal sealed record OwnershipClaim(IReadOnlyList<TopicPartition> Partitions, 
 }
 
 /// <summary>
-/// The common part of both sticky assignors: settles who owns each partition, and lets <see cref="PartitionBalancer"/>
-/// decide.
+/// The base of both sticky assignors. Determines each partition's current owner, then computes the new assignment with
+/// <see cref="PartitionBalancer"/>.
 /// </summary>
 internal abstract class StickyAssignorBase : Assignor
 {
@@ -170,8 +170,8 @@ internal sealed class CooperativeStickyAssignor : StickyAssignorBase
     }
 
     /// <remarks>
-    /// Before version 2 of the subscription, only the user data has the generation: alone from Java, after the
-    /// partitions from librdkafka.
+    /// Before version 2 of the subscription, the generation is only in the user data. The Java client writes just the
+    /// generation there, while librdkafka writes it after the list of partitions.
     /// </remarks>
     protected override OwnershipClaim ClaimOf(MemberSubscription member)
     {
