@@ -25,7 +25,7 @@ internal sealed partial class ConsumerCommits(
 
     public bool IsAutomatic => committer is not null && options.AutoCommitInterval > TimeSpan.Zero;
 
-    /// <summary>What to commit for a partition that was read up to an offset.</summary>
+    /// <summary>Returns the offset to commit for a read position. It never passes a record still in progress.</summary>
     public CommittedOffset GetCommittableOffset(TopicPartition partition, long offset, int leaderEpoch)
     {
         var readOffset = new CommittedOffset(offset, LeaderEpoch: leaderEpoch);
@@ -116,7 +116,7 @@ internal sealed partial class ConsumerCommits(
     }
 
     /// <summary>
-    /// Gives offsets of partitions that this consumer reads to a transaction, also while its group rebalances.
+    /// Adds offsets of this consumer's partitions to a transaction. Retries if a rebalance changes the generation.
     /// </summary>
     /// <exception cref="InvalidOperationException">The consumer has no group.</exception>
     /// <exception cref="ClientException">The group refuses. The transaction can only be aborted.</exception>
@@ -142,8 +142,9 @@ internal sealed partial class ConsumerCommits(
                 {
                     await id.SendOffsetsAsync(transaction, () => membership.Metadata!, offsets, cancellation)
                         .ConfigureAwait(false);
-                    // The request names topics without their ids. Checked after it, because the group drops the offsets
-                    // of a topic deleted later.
+                    // The request identifies topics only by name, so its offsets may now apply to a recreated topic.
+                    // Reset such offsets to 0. Checking after the request leaves no gap: if a topic is deleted even
+                    // later, the group drops its offsets.
                     var recreated = await committer.FindRecreatedAsync(topicIds, cancellation).ConfigureAwait(false);
                     if (recreated.Count > 0)
                     {
@@ -188,8 +189,8 @@ internal sealed partial class ConsumerCommits(
     }
 
     /// <summary>
-    /// A partition that was revoked since the given time while no transaction had the position of its returned records;
-    /// null if there is none.
+    /// Finds a partition that was revoked since the given time, before the offset of its returned records was added to
+    /// a transaction. Returns null if there is none.
     /// </summary>
     /// <param name="timestamp">A value of <see cref="Stopwatch.GetTimestamp"/>.</param>
     public TopicPartition? FindRevokedSince(long timestamp)
@@ -239,9 +240,8 @@ internal sealed partial class ConsumerCommits(
     }
 
     /// <summary>
-    /// The id of the topic that each partition was read from; empty where it is not known. A partition that is not
-    /// being fetched does not notice that its topic was created again, and its offset would skip records of the new
-    /// topic.
+    /// The id of the topic that each partition was read from; empty if unknown. Commits check these ids, because the
+    /// consumer notices a recreated topic only while fetching it, and an old offset would skip the new topic's records.
     /// </summary>
     private Dictionary<TopicPartition, Guid> GetFetchedTopicIds(IEnumerable<TopicPartition> partitions) =>
         partitions.ToDictionary(partition => partition, partition => fetcher.Find(partition)?.TopicId ?? Guid.Empty);

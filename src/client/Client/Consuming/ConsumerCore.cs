@@ -4,12 +4,14 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// Runs a consumer's housekeeping in steps: the work of <see cref="Rebalancer"/>, and automatic commits.
+/// Runs a consumer's housekeeping. One pass, called a step, runs the <see cref="Rebalancer"/> and starts an auto-commit
+/// if one is due.
 /// </summary>
 /// <remarks>
-/// The reader calls <see cref="StepAsync"/> between two records if <see cref="NeedsStep"/> is set, which background
-/// tasks and a timer do. Partitions are assigned and revoked only in a step, so the application never gets a record of
-/// a revoked partition. A step continues if its caller cancels the wait, and the next caller waits for the same step.
+/// Background tasks and a timer set <see cref="NeedsStep"/>. The reader (the application's call for records) then calls
+/// <see cref="StepAsync"/> between two records. Partitions are assigned and revoked only in a step, so the application
+/// never gets a record of a revoked partition. If the caller cancels its wait, the step keeps running, and the next
+/// caller waits for the same step.
 /// </remarks>
 internal sealed partial class ConsumerCore : IAsyncDisposable
 {
@@ -83,8 +85,8 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     public bool IsClosing => _isDisposed;
 
     /// <summary>
-    /// Says what keeps the consumer from reading without an error: a missing topic, or a rebalance or failing fetch
-    /// that has lasted for longer than <see cref="ConsumerOptions.MaxPollInterval"/>. Null if nothing does.
+    /// Returns why the consumer is stalled even though it throws no error: a missing topic, or a rebalance or failing
+    /// fetch that has lasted longer than <see cref="ConsumerOptions.MaxPollInterval"/>. Null if it is not stalled.
     /// </summary>
     public string? FindStallReason()
     {
@@ -125,7 +127,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
     }
 
-    /// <summary>Follows another subscription from the next step on.</summary>
+    /// <summary>Replaces the subscription. The change takes effect in the next step.</summary>
     public void Subscribe(SubscriptionState subscription)
     {
         ThrowIfDisposed();
@@ -169,7 +171,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         }
     }
 
-    /// <summary>Does what is due between two records.</summary>
+    /// <summary>Starts a step unless one is running, and waits for it.</summary>
     /// <param name="cancellation">Cancels only the wait. The next caller receives the result of the step.</param>
     public async Task StepAsync(CancellationToken cancellation)
     {
@@ -264,7 +266,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         Commits.StartAutoCommitIfDue();
     }
 
-    /// <summary>Leaves as a step of its own, after the step that is running.</summary>
+    /// <summary>Waits for the running step, then leaves the group in a separate step.</summary>
     private async Task LeaveAfterCurrentStepAsync()
     {
         while (true)

@@ -50,13 +50,13 @@ public sealed class UnreadableRecordException(
     /// <summary>Where reading can continue.</summary>
     public long NextOffset { get; } = nextOffset;
 
-    /// <summary>The bytes as they were sent; null if there are none, or where they are damaged.</summary>
+    /// <summary>The raw key; null if the record has no key or the batch is damaged.</summary>
     public byte[]? Key { get; init; }
 
-    /// <summary>As <see cref="Key"/>.</summary>
+    /// <summary>The raw value; null for a tombstone or if the batch is damaged.</summary>
     public byte[]? Value { get; init; }
 
-    /// <summary>None if the batch is damaged.</summary>
+    /// <summary>The record's headers; empty if the batch is damaged.</summary>
     public IReadOnlyList<KeyValuePair<string, byte[]?>> Headers { get; init; } = [];
 
     /// <summary>Null if the batch is damaged.</summary>

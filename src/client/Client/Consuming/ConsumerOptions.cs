@@ -20,8 +20,8 @@ public enum GroupProtocol
 }
 
 /// <summary>
-/// How records are read. Names in parentheses are those of the Java client's settings, whose defaults these are unless
-/// the text says otherwise.
+/// The options of a consumer. Names in parentheses are the Java client's equivalent settings. The defaults are the same
+/// unless noted otherwise.
 /// </summary>
 public sealed record ConsumerOptions
 {
@@ -47,7 +47,7 @@ public sealed record ConsumerOptions
     /// The assignors that this member offers, in order of preference. The group picks one that all members offer
     /// (<c>partition.assignment.strategy</c>).
     /// </summary>
-    /// <remarks>Members keep reading during a rebalance when all that are offered are cooperative.</remarks>
+    /// <remarks>Members keep reading during a rebalance only if all offered assignors are cooperative.</remarks>
     public IReadOnlyList<Assignor> Assignors { get; init; } = [Assignor.Range, Assignor.CooperativeSticky];
 
     /// <summary>
@@ -59,26 +59,29 @@ public sealed record ConsumerOptions
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// How long a member may work between two calls for records, and take to join again (<c>max.poll.interval.ms</c>).
+    /// The maximum time between two calls for records, and for rejoining in a rebalance (<c>max.poll.interval.ms</c>).
     /// </summary>
     public TimeSpan MaxPollInterval { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Whether the member keeps its place however long it works on a record. Rebalances then wait for it.
+    /// Whether the member stays in its group however long it processes a record. Rebalances then wait for it.
     /// </summary>
     internal bool StaysWhileWorking { get; init; }
 
-    /// <summary>Null for a reader that processes each record before it asks for the next.</summary>
+    /// <summary>
+    /// Tracks the records that workers are still processing. Null if each record is processed before the next is read.
+    /// </summary>
     internal IRecordsInProgress? Work { get; init; }
 
-    /// <summary>Ends the consumer's own commits and its attempt to leave the group.</summary>
+    /// <summary>Cancels the consumer's automatic commits and its attempt to leave the group.</summary>
     internal CancellationToken GivenUp { get; init; }
 
-    /// <summary>The time of a <see cref="Replay"/>; null for none.</summary>
+    /// <summary>The time to which a <see cref="Replay"/> rewinds the group; null for no replay.</summary>
     internal DateTimeOffset? ReplayFrom { get; init; }
 
     /// <summary>
-    /// Topics that the reader fills for itself. They are not replayed, and their offset reset is the earliest record.
+    /// Topics that this consumer's owner writes itself, such as retry topics. They are excluded from replays, and
+    /// always reset to the earliest offset.
     /// </summary>
     internal IReadOnlyCollection<string> OwnTopics { get; init; } = [];
 
@@ -117,7 +120,7 @@ public sealed record ConsumerOptions
     public TimeSpan MaxWait { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The most that one response holds, except for a first batch that is larger (<c>fetch.max.bytes</c>).
+    /// The maximum size of a fetch response. The first batch may exceed it (<c>fetch.max.bytes</c>).
     /// </summary>
     public int MaxBytes { get; init; } = 50 << 20;
 
@@ -129,6 +132,6 @@ public sealed record ConsumerOptions
     /// </summary>
     public long MaxWaitingBytes { get; init; } = 64 << 20;
 
-    /// <summary>Whether records are checked for damage on the way (<c>check.crcs</c>).</summary>
+    /// <summary>Whether to verify the CRC of each fetched batch (<c>check.crcs</c>).</summary>
     public bool CheckCrcs { get; init; } = true;
 }

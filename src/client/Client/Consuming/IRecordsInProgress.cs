@@ -3,19 +3,19 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// The records that a reader has taken from its consumer and handed to workers. Asking for further records does not
-/// make them processed.
+/// Tracks the records that were read from a consumer and handed to workers. Unlike other records, they do not count as
+/// processed when the next records are read.
 /// </summary>
 internal interface IRecordsInProgress
 {
     /// <summary>
-    /// What may be committed: <paramref name="read"/>, or the offset of an earlier record that is not finished.
+    /// Returns the offset that is safe to commit: <paramref name="read"/>, or that of the earliest unfinished record.
     /// </summary>
     CommittedOffset Limit(TopicPartition partition, CommittedOffset read);
 
     /// <summary>
-    /// Ends the work on partitions that go to other members. The consumer commits them afterwards, unless they are
-    /// lost.
+    /// Waits until the workers have stopped processing partitions that are being revoked. The consumer then commits
+    /// their offsets, unless the partitions are lost.
     /// </summary>
     Task FinishAsync(IReadOnlyCollection<TopicPartition> partitions, bool areLost);
 

@@ -26,7 +26,7 @@ public readonly record struct OffsetReset
     /// <summary>At the end, so that only new records are read.</summary>
     public static OffsetReset Latest { get; } = new(Kind.Latest);
 
-    /// <summary>Nowhere: reading fails with an <see cref="OffsetLostException"/>.</summary>
+    /// <summary>Disables the reset: reading fails with an <see cref="OffsetLostException"/>.</summary>
     public static OffsetReset None { get; } = new(Kind.None);
 
     /// <summary>At the first record that is not older than this, or at the end if there is none (KIP-1106).</summary>

@@ -7,10 +7,10 @@ namespace Milena.Client;
 /// Keeps a consumer's partitions in line with its subscription and its group, and runs the rebalance callbacks.
 /// </summary>
 /// <remarks>
-/// <see cref="StepAsync"/> and <see cref="LeaveAsync"/> run only as steps of <see cref="ConsumerCore"/>, so never
-/// concurrently.
+/// <see cref="StepAsync"/> and <see cref="LeaveAsync"/> never run concurrently. <see cref="ConsumerCore"/> calls them
+/// from its housekeeping passes (steps), which run one at a time between records.
 /// </remarks>
-/// <param name="requestStep">Called when a join has ended.</param>
+/// <param name="requestStep">Schedules another step. Called when a join has ended.</param>
 internal sealed class Rebalancer(
     ClusterLink cluster,
     ConsumerOptions options,
@@ -273,7 +273,7 @@ internal sealed class Rebalancer(
             await work.FinishAsync(partitions, areLost: false).ConfigureAwait(false);
         }
 
-        // Only the consumer can commit for workers, so it does here even without an interval.
+        // Workers cannot commit their own progress, so commit it here even if auto-commit is disabled.
         if (commits.IsAutomatic || options.Work is not null)
         {
             await commits.CommitFinalAsync(partitions).ConfigureAwait(false);

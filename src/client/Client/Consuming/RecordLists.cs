@@ -3,10 +3,10 @@ namespace Milena.Client;
 internal static class RecordLists
 {
     /// <summary>
-    /// Grows the list before a record is read for it. A record counts as read at once, so it would be lost if the list
-    /// could not grow afterwards.
+    /// Makes room for one more record. Call it before reading the record: reading advances the position, so the record
+    /// would be lost if growing the list then ran out of memory.
     /// </summary>
-    /// <returns>False if it has <paramref name="max"/> records.</returns>
+    /// <returns>False if the list already has <paramref name="max"/> records.</returns>
     public static bool TryEnsureCapacity<T>(this List<T> records, int max)
     {
         if (records.Count >= max)

@@ -4,8 +4,8 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// Counts the buffers of a service's consumer in <see cref="ServiceMemory"/>, and keeps them small while memory is
-/// short.
+/// Charges the fetch buffers of a consumer that runs inside a node to <see cref="ServiceMemory"/>, and keeps them small
+/// while memory is low.
 /// </summary>
 /// <remarks>
 /// Thread-safe. A consumer can always fetch one more batch, so a lack of memory slows it and does not stop it.
@@ -13,8 +13,8 @@ namespace Milena.Client;
 internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
 {
     /// <summary>
-    /// This much of a fetch is counted only when it arrives. A broker sends a first batch of this size under any limit,
-    /// and idle consumers would otherwise hold the budget.
+    /// The part of a fetch that is not reserved in advance, but charged when the response arrives. A broker may send a
+    /// first batch of this size regardless of the limit. Reserving it would also let idle consumers tie up the budget.
     /// </summary>
     private const int UnreservedBytes = 1 << 20;
 
@@ -26,7 +26,7 @@ internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
 
     public bool IsShort => memory.IsShort;
 
-    /// <summary>The bytes of decompressed records at which a batch for the application ends.</summary>
+    /// <summary>The size limit, in decompressed bytes, of a batch that is returned to the application.</summary>
     public int MaxBatchBytes => IsShort ? LowMemoryBufferBytes : DefaultBufferBytes;
 
     /// <summary>Reserves memory for a fetch, by the size of the broker's last response.</summary>
@@ -62,7 +62,7 @@ internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
         // A batch does not state its decompressed size, so the bound doubles until the batch fits.
         for (var bound = DefaultBufferBytes; ; bound *= 2)
         {
-            // A buffer that grows exists twice for a moment.
+            // Reserve twice the bound, because the old and the new array both exist while the buffer grows.
             var reserved = bound == DefaultBufferBytes ? 0 : 2L * bound;
             ReserveOrThrow(reserved);
             try

@@ -20,13 +20,14 @@ internal sealed class FetchSession
     private int _id;
     private int _epoch;
 
+    /// <summary>A partition's fetch parameters, as they were last sent to the broker.</summary>
     private readonly record struct Sent(Guid TopicId, long Offset, int Epoch, int MaxBytes);
 
-    /// <summary>For a single request, of which the broker keeps nothing.</summary>
+    /// <summary>Creates an instance for a single request, for which the broker keeps no session.</summary>
     public static FetchSession CreateSessionless() => new() { _epoch = SessionlessEpoch };
 
     /// <summary>Fills a request with the changes to the partitions that are to be fetched.</summary>
-    /// <param name="wanted">In the order in which they are served when not all fit into the response.</param>
+    /// <param name="wanted">The partitions to fetch, in priority order in case the response cannot hold all.</param>
     public void FillRequest(
         FetchRequest request, IReadOnlyList<PartitionPosition> wanted, ClusterView view, int maxPartitionBytes)
     {
@@ -66,8 +67,8 @@ internal sealed class FetchSession
         {
             _sent[partition] = state;
             _topicNamesById[state.TopicId] = partition.Topic;
-            // A topic may appear repeatedly. Grouping by topic would let an idle partition pull its busy siblings ahead
-            // of all other topics.
+            // Keep the priority order, even if a topic then appears several times. Idle partitions come first, so
+            // grouping by topic would move the busy partitions of the same topic ahead of all other topics.
             if (request.Topics.Count == 0 || request.Topics[^1].Topic != partition.Topic)
             {
                 request.Topics.Add(new() { Topic = partition.Topic, TopicId = state.TopicId });
@@ -107,7 +108,7 @@ internal sealed class FetchSession
         ];
     }
 
-    /// <summary>Which topic a part of a response is about; null if it was not requested.</summary>
+    /// <summary>Resolves the name of a topic in a response; null if the topic was not requested.</summary>
     public string? GetTopicName(FetchResponse.FetchableTopicResponse topic) =>
         string.IsNullOrEmpty(topic.Topic) ? _topicNamesById.GetValueOrDefault(topic.TopicId) : topic.Topic;
 

@@ -13,7 +13,7 @@ internal delegate void RecordVisitor(in RecordView record, long timestampMs);
 /// <param name="aborted">
 /// The aborted transactions to skip; null unless the consumer reads committed records only.
 /// </param>
-/// <param name="release">Gives the memory back.</param>
+/// <param name="release">Releases the memory of the response.</param>
 internal sealed class FetchedRecords(
     PartitionPosition position,
     ReadOnlyMemory<byte> batches,
@@ -49,7 +49,8 @@ internal sealed class FetchedRecords(
 
     /// <summary>Gives the next record to <paramref name="read"/>, which must not keep its bytes.</summary>
     /// <remarks>
-    /// After any other exception, such as a lack of memory, the next call begins with the same record.
+    /// After an exception other than <see cref="UnreadableRecordException"/>, such as an out-of-memory error, the next
+    /// call reads the same record again.
     /// </remarks>
     /// <returns>False at the end.</returns>
     /// <exception cref="UnreadableRecordException">
@@ -116,7 +117,7 @@ internal sealed class FetchedRecords(
     }
 
     /// <summary>
-    /// Lets the next call of <see cref="TryRead"/> begin with the record that the last one has returned.
+    /// Rewinds by one record, so that the next call of <see cref="TryRead"/> returns the same record again.
     /// </summary>
     public void StepBack()
     {

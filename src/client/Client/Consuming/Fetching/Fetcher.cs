@@ -8,15 +8,19 @@ namespace Milena.Client;
 /// Prefetches records of the assigned partitions while the application reads earlier ones.
 /// </summary>
 /// <remarks>
-/// Each broker has one regular request in flight, which it may hold for <see cref="ConsumerOptions.MaxWait"/>.
-/// Partitions that are resumed, moved or assigned meanwhile go into short extra requests on a second connection. The
-/// next regular request waits for both, and so names all partitions. This class decides which broker is asked for what,
-/// and when; <see cref="PartitionFetch"/> sends the requests. Its lock guards all positions. Errors in the background
-/// are either retried or thrown by <see cref="Take"/>.
+/// <para>
+/// Each broker has one regular fetch in flight, which it may delay for up to <see cref="ConsumerOptions.MaxWait"/>.
+/// Partitions that are resumed, repositioned or assigned during that time use "extra" fetches: requests with a short
+/// wait on a second connection. The next regular fetch starts when both have completed, so it includes all partitions.
+/// </para>
+/// <para>
+/// This class schedules the requests, and <see cref="PartitionFetch"/> sends them. The lock of this class guards all
+/// positions. Background errors are either retried or thrown by <see cref="Take"/>.
+/// </para>
 /// </remarks>
 internal sealed partial class Fetcher : IAsyncDisposable
 {
-    // One response is read while the next one comes.
+    // The application reads one response while the next one is fetched.
     private const int MaxBufferedFetchesPerPartition = 2;
 
     /// <summary>A pseudo broker id for the group coordinator, from which committed offsets are fetched.</summary>
@@ -39,18 +43,18 @@ internal sealed partial class Fetcher : IAsyncDisposable
     private bool _isFull;
     private long _nextRetryAt = long.MaxValue;
 
-    /// <param name="committed">Asks the group for offsets; null without a group.</param>
-    /// <param name="news">Called when there is something to take.</param>
+    /// <param name="fetchOffsets">Fetches the group's committed offsets; null without a group.</param>
+    /// <param name="wakeReader">Called when <see cref="Take"/> may have records or an error.</param>
     public Fetcher(
         ClusterLink cluster,
         ConsumerOptions options,
         int lane,
-        Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? committed,
-        Action news)
+        Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? fetchOffsets,
+        Action wakeReader)
     {
         _cluster = cluster;
         _options = options;
-        _wakeReader = news;
+        _wakeReader = wakeReader;
         _stopping = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
         _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
         if (cluster.Options.Memory is { } budget)
@@ -59,7 +63,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
             _stopping.Token.Register(Memory.Dispose);
         }
 
-        _fetch = new PartitionFetch(cluster, options, lane, this, committed, _stopping.Token);
+        _fetch = new PartitionFetch(cluster, options, lane, this, fetchOffsets, _stopping.Token);
     }
 
     /// <summary>
@@ -124,8 +128,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
     /// <summary>Takes the oldest fetched records of a partition that is not paused.</summary>
     /// <param name="tellsFailures">
-    /// If false, a pending failure is left for a later call and null is returned. Returning records instead could delay
-    /// the failure forever.
+    /// Whether to throw a pending failure. If false, the failure is left for a later call and null is returned, because
+    /// returning records instead could delay the failure forever.
     /// </param>
     /// <exception cref="ClientException">A partition has an error that stops reading.</exception>
     public FetchedRecords? Take(bool tellsFailures)
@@ -215,7 +219,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
     }
 
     /// <summary>Queues fetched records, unless their position was dropped meanwhile.</summary>
-    /// <returns>False when it is not kept.</returns>
+    /// <returns>False if the position was dropped. The caller must then release the records.</returns>
     public bool TryAdd(FetchedRecords fetched, long nextOffset, int leaderEpoch)
     {
         lock (_lock)
@@ -245,8 +249,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// As <see cref="Fail"/>, for an error at the fetch offset. The application gets the records before that offset
-    /// first: it would lose them by seeking past the error.
+    /// Like <see cref="Fail"/>, but defers the error until the application has read the buffered records. Otherwise an
+    /// application that seeks past the error would lose those records.
     /// </summary>
     public void FailAfterRecords(PartitionPosition position, Exception error)
     {
@@ -307,14 +311,14 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        Task[] underWay;
+        Task[] pendingRequests;
         lock (_lock)
         {
             _stopping.Cancel();
-            underWay = [.. _inFlight.Values];
+            pendingRequests = [.. _inFlight.Values];
         }
 
-        await Task.WhenAll(underWay).ConfigureAwait(false);
+        await Task.WhenAll(pendingRequests).ConfigureAwait(false);
         Drop(_positions.Keys);
         _stopping.Dispose();
     }
@@ -394,8 +398,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// A broker takes no request while an extra one is in flight. Pseudo brokers hold no request back, so they get no
-    /// extra ones.
+    /// A real broker can get a request unless an extra fetch is in flight. The pseudo brokers (coordinator and no
+    /// leader) do not long-poll, so they need no extra fetches and get only one request at a time.
     /// </summary>
     private bool CanSendTo(int broker)
     {

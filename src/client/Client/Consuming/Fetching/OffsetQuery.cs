@@ -4,13 +4,14 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <param name="Offset">-1 if no record is at or after the requested time.</param>
-/// <param name="Timestamp">That of the record, in UTC milliseconds since 1970; -1 for none.</param>
+/// <param name="Timestamp">The record's timestamp, in UTC milliseconds since 1970; -1 for none.</param>
 /// <param name="LeaderEpoch">-1 where unknown.</param>
 internal readonly record struct QueriedOffset(ErrorCode Error, long Offset, long Timestamp, int LeaderEpoch);
 
 /// <summary>Asks leaders where a partition begins and ends, or which offset belongs to a time.</summary>
 internal static class OffsetQuery
 {
+    // The special ListOffsets timestamps for the latest and the earliest offset.
     public const long End = -1;
     public const long Start = -2;
 
@@ -48,7 +49,8 @@ internal static class OffsetQuery
                     Dictionary<TopicPartition, QueriedOffset> responses;
                     if (leader.Key < 0)
                     {
-                        var noLeader = new QueriedOffset(ErrorCode.LeaderNotAvailable, -1, -1, -1);
+                        var noLeader =
+                            new QueriedOffset(ErrorCode.LeaderNotAvailable, Offset: -1, Timestamp: -1, LeaderEpoch: -1);
                         responses = leader.ToDictionary(pair => pair.Key, _ => noLeader);
                     }
                     else
@@ -96,7 +98,7 @@ internal static class OffsetQuery
         }
     }
 
-    /// <summary>Asks one broker, once.</summary>
+    /// <summary>Sends one ListOffsets request to a leader, without retries.</summary>
     public static async Task<Dictionary<TopicPartition, QueriedOffset>> QueryLeaderAsync(
         ClusterLink cluster,
         int leader,

@@ -14,8 +14,8 @@ internal sealed partial class PartitionFetch(
     CancellationToken stopping)
 {
     /// <summary>
-    /// An extra fetch waits for this fraction of the usual time. So idle partitions cause at most this many for one
-    /// regular fetch.
+    /// An extra fetch covers partitions that the regular fetch in flight does not include. Its maximum wait is the
+    /// regular wait divided by this number, so idle partitions cause at most this many extra fetches per regular fetch.
     /// </summary>
     private const double ExtraFetchesPerWait = 50;
 
@@ -90,13 +90,13 @@ internal sealed partial class PartitionFetch(
     }
 
     /// <summary>
-    /// An offset is valid only in the topic where it was found. In a topic that was made again under the same name it
-    /// would skip records, so such a partition is read from its beginning.
+    /// Detects topics that were deleted and recreated with the same name. The old offset would skip records of the new
+    /// topic, so such a partition is read from its beginning.
     /// </summary>
     /// <returns>False when a position cannot be used with this view.</returns>
     private bool ValidateTopicIds(List<PartitionPosition> positions, ClusterView view)
     {
-        var areSame = true;
+        var allIdsMatch = true;
         foreach (var position in positions.Where(position => position.Stage == PositionStage.Known))
         {
             var id = view.Topics.GetValueOrDefault(position.Partition.Topic)?.Id ?? Guid.Empty;
@@ -108,7 +108,7 @@ internal sealed partial class PartitionFetch(
             if (id == position.FormerTopicId)
             {
                 // The view is from a broker that does not know the new topic yet.
-                areSame = false;
+                allIdsMatch = false;
             }
             else if (position.TopicId == Guid.Empty)
             {
@@ -116,12 +116,12 @@ internal sealed partial class PartitionFetch(
             }
             else
             {
-                areSame = false;
+                allIdsMatch = false;
                 ResetForRecreatedTopic(position, id);
             }
         }
 
-        return areSame;
+        return allIdsMatch;
     }
 
     private void ResetForRecreatedTopic(PartitionPosition position, Guid id)
@@ -129,15 +129,16 @@ internal sealed partial class PartitionFetch(
         if (options.OffsetReset == OffsetReset.None)
         {
             ResetOffset(
-                position, position.FetchOffset, null, $"The topic of {position.Partition} was deleted and made again");
+                position, position.FetchOffset, endOffset: null,
+                $"The topic of {position.Partition} was deleted and made again");
             return;
         }
 
         MadeAgain(_logger, position.Partition);
-        var first = PartitionPosition.CreateReplacement(position, new CommittedOffset(0));
-        first.TopicId = id;
-        first.FormerTopicId = position.TopicId;
-        fetcher.Replace(position, first);
+        var replacement = PartitionPosition.CreateReplacement(position, new CommittedOffset(0));
+        replacement.TopicId = id;
+        replacement.FormerTopicId = position.TopicId;
+        fetcher.Replace(position, replacement);
     }
 
     /// <returns>Whether newer metadata is needed.</returns>
@@ -166,7 +167,7 @@ internal sealed partial class PartitionFetch(
 
                     // Do not use the reported epoch for truncation checks: it belongs to the record at the offset, not
                     // to the preceding record.
-                    fetcher.RunLocked(() => position.SetOffset(response.Offset, -1));
+                    fetcher.RunLocked(() => position.SetOffset(response.Offset, epoch: -1));
                 }
                 else
                 {
@@ -214,7 +215,8 @@ internal sealed partial class PartitionFetch(
         foreach (var position in positions.Where(position => epochsToValidate.ContainsKey(position.Partition)))
         {
             var end = ends.GetValueOrDefault(
-                position.Partition, new QueriedOffset(ErrorCode.UnknownTopicOrPartition, -1, -1, -1));
+                position.Partition,
+                new QueriedOffset(ErrorCode.UnknownTopicOrPartition, Offset: -1, Timestamp: -1, LeaderEpoch: -1));
             if (end.Error != ErrorCode.None)
             {
                 needsMetadata |= HandlePartitionError(position, end.Error);
@@ -329,8 +331,8 @@ internal sealed partial class PartitionFetch(
     }
 
     /// <summary>
-    /// Whether a fetch session error needs newer metadata. A session that the broker no longer knows is restarted at
-    /// once, without it.
+    /// Returns whether a fetch session error requires a metadata refresh. A session that the broker no longer knows
+    /// needs none, and is restarted immediately.
     /// </summary>
     private static bool HandleSessionError(ErrorCode code, int broker) => code switch
     {
@@ -380,9 +382,9 @@ internal sealed partial class PartitionFetch(
 
         if (partialBatches.Count > 0)
         {
-            // Some brokers cut a first batch that does not fit, and then move its partition to the end of the session
-            // as if it had been served. A new session names such partitions first, and the first batch of a response is
-            // never cut (KIP-74).
+            // Some brokers truncate a partition's first batch if it does not fit, and then move the partition to the
+            // end of the session as if it had been served. Restart the session, so that such partitions are listed
+            // first: a broker never truncates the first batch of a response (KIP-74).
             session.Restart();
             if (!hasProgress)
             {
@@ -427,7 +429,7 @@ internal sealed partial class PartitionFetch(
     /// <returns>Whether newer metadata may help.</returns>
     private bool ApplyPartitionState(PartitionPosition position, FetchResponse.PartitionData partition)
     {
-        // Milena's broker says where a damaged range ends, so that an application can go on after it.
+        // A Milena broker reports the end of a corrupt range in SnapshotId, so that the application can seek past it.
         if (partition.ErrorCode == ErrorCode.CorruptMessage && partition.SnapshotId.EndOffset > position.FetchOffset)
         {
             fetcher.FailAfterRecords(position, new UnreadableRecordException(
@@ -491,7 +493,8 @@ internal sealed partial class PartitionFetch(
                 return false;
             case ErrorCode.OffsetOutOfRange:
                 ResetOffset(
-                    position, position.FetchOffset, null, $"{position.Partition} has no offset {position.FetchOffset}");
+                    position, position.FetchOffset, endOffset: null,
+                    $"{position.Partition} has no offset {position.FetchOffset}");
                 return false;
             case ErrorCode.UnknownServerError:
             case not ErrorCode.CorruptMessage when Errors.IsRetriable(code):

@@ -2,16 +2,16 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>What has to be known before records of a partition can be fetched.</summary>
+/// <summary>The lookup that is still needed before a partition can be fetched.</summary>
 internal enum PositionStage
 {
-    /// <summary>What the group has committed.</summary>
+    /// <summary>The group's committed offset must be fetched.</summary>
     Committed,
 
-    /// <summary>Which offset belongs to <see cref="PartitionPosition.Timestamp"/>.</summary>
+    /// <summary>The offset for <see cref="PartitionPosition.Timestamp"/> must be looked up.</summary>
     Timestamp,
 
-    /// <summary>Nothing: the offset is known.</summary>
+    /// <summary>The offset is known, so no lookup is needed.</summary>
     Known,
 }
 
@@ -77,7 +77,7 @@ internal sealed class PartitionPosition
 
     /// <summary>
     /// The timestamp since which all requests for the partition have failed; <see cref="long.MaxValue"/> if the last
-    /// has not.
+    /// request succeeded.
     /// </summary>
     public long FailingSince { get; set; } = long.MaxValue;
 
@@ -87,7 +87,7 @@ internal sealed class PartitionPosition
     /// </summary>
     public long Turn { get; set; }
 
-    /// <summary>The end of what readers may see, as of the last response; -1 before it.</summary>
+    /// <summary>The high watermark, or the last stable offset for read-committed; -1 before any response.</summary>
     public long EndOffset { get; set; } = -1;
 
     /// <summary>The next offset to return to the application; -1 while it is unknown.</summary>

@@ -57,7 +57,8 @@ internal sealed partial class ConsumerGroupMember(
         _mustJoin = false;
         _topics = topics;
         _owned = owned;
-        // A removed member stays lost until the reader has dropped its positions: other members may have read on.
+        // A removed member stays marked as lost until the consumer has dropped its positions. They may be stale,
+        // because other members may have consumed those partitions since.
         if (owned.Count == 0)
         {
             _isLost = false;
@@ -78,8 +79,8 @@ internal sealed partial class ConsumerGroupMember(
             await Task.WhenAny(target, _heartbeats).WaitAsync(_leaving.Token).ConfigureAwait(false);
             if (!target.IsCompleted)
             {
-                // The group has removed this member. Heartbeats have stopped, so no assignment will arrive: join again
-                // in the next round.
+                // The group has removed this member. Heartbeats have stopped, so no assignment will arrive. Tell the
+                // caller to join again.
                 _isLost = true;
                 _mustJoin = true;
                 return null;
@@ -130,22 +131,23 @@ internal sealed partial class ConsumerGroupMember(
     private async Task SendHeartbeatsAsync()
     {
         var stopping = _leaving.Token;
-        var reported = default(SentState);
+        var lastSent = default(SentState);
         var interval = TimeSpan.Zero;
-        HashSet<(Guid Topic, int Partition)>? accepted = null;
-        var reads = polls.Reads;
-        var readAt = cluster.Options.Time.GetTimestamp();
+        HashSet<(Guid Topic, int Partition)>? acceptedAssignment = null;
+        var lastPollCount = polls.Reads;
+        var lastPolledAt = cluster.Options.Time.GetTimestamp();
         var attempt = 0;
         while (!stopping.IsCancellationRequested)
         {
             try
             {
-                if (polls.IsWaiting || Volatile.Read(ref polls.Reads) != reads)
+                // Leave the group if the application has not polled within the maximum poll interval.
+                if (polls.IsWaiting || Volatile.Read(ref polls.Reads) != lastPollCount)
                 {
-                    reads = Volatile.Read(ref polls.Reads);
-                    readAt = cluster.Options.Time.GetTimestamp();
+                    lastPollCount = Volatile.Read(ref polls.Reads);
+                    lastPolledAt = cluster.Options.Time.GetTimestamp();
                 }
-                else if (cluster.Options.Time.GetElapsedTime(readAt) > options.MaxWork)
+                else if (cluster.Options.Time.GetElapsedTime(lastPolledAt) > options.MaxWork)
                 {
                     TooSlow(_logger, coordinator.Group, options.MaxWork);
                     // Drop the partitions before leaving: other members may get them before the response arrives.
@@ -158,7 +160,7 @@ internal sealed partial class ConsumerGroupMember(
                 var current = new SentState(_topics, _owned);
                 _mayBeRegistered = true;
                 using var response = await coordinator.RequestAsync(
-                    ConnectionUse.Group, CreateHeartbeatRequest(current, reported), stopping).ConfigureAwait(false);
+                    ConnectionUse.Group, CreateHeartbeatRequest(current, lastSent), stopping).ConfigureAwait(false);
                 if (response.Message.ErrorCode is ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId)
                 {
                     MarkRemoved();
@@ -168,23 +170,24 @@ internal sealed partial class ConsumerGroupMember(
                 ThrowIfRejected(response.Message);
                 _generation = new MemberGeneration(
                     response.Message.MemberId ?? _memberId, response.Message.MemberEpoch);
-                reported = current;
+                lastSent = current;
                 attempt = 0;
                 interval = TimeSpan.FromMilliseconds(response.Message.HeartbeatIntervalMs);
                 var assigned = response.Message.Assignment?.TopicPartitions
                     .SelectMany(topic => topic.Partitions, (topic, partition) => (topic.TopicId, partition))
                     .ToHashSet();
                 // The coordinator repeats an assignment until this member has reported it.
-                var isNew = assigned is not null && accepted?.SetEquals(assigned) != true;
+                var isNew = assigned is not null && acceptedAssignment?.SetEquals(assigned) != true;
                 if (isNew
                     && await TryAcceptAssignmentAsync(response.Message.Assignment!, stopping).ConfigureAwait(false))
                 {
-                    accepted = assigned;
+                    acceptedAssignment = assigned;
                 }
                 else if (isNew)
                 {
-                    // Send a full heartbeat next, because the coordinator serves it with the full assignment.
-                    reported = default;
+                    // The assignment has an unknown topic. Send a full heartbeat next, so that the coordinator responds
+                    // with the full assignment again.
+                    lastSent = default;
                     interval = cluster.Options.RetryBackoffMax;
                 }
             }
@@ -195,7 +198,7 @@ internal sealed partial class ConsumerGroupMember(
                 Retried(_logger, coordinator.Group, e.Message);
                 attempt++;
                 interval = cluster.Backoff.GetDelay(attempt);
-                reported = default;
+                lastSent = default;
             }
 
             await ((Task)_heartbeatSignal.WaitAsync(interval, stopping))

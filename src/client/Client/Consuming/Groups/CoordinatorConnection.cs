@@ -14,8 +14,8 @@ internal sealed partial class CoordinatorConnection(
     private const int UnknownBroker = -1;
 
     /// <summary>
-    /// Lookups that fail in a row before a warning. An election, or the creation of the coordinators' topic, takes
-    /// fewer.
+    /// The number of consecutive failed lookups after which a warning is logged. A normal leader election, or the
+    /// creation of the coordinators' internal topic, causes fewer failures than this.
     /// </summary>
     private const int FailedLookupsBeforeWarning = 30;
 
@@ -132,7 +132,7 @@ internal sealed partial class CoordinatorConnection(
         }
     }
 
-    /// <summary>The id of the broker that coordinates.</summary>
+    /// <summary>Returns the coordinator's broker id, and looks it up if it is not cached.</summary>
     public async Task<int> LocateAsync(CancellationToken cancellation)
     {
         var known = _coordinatorId;

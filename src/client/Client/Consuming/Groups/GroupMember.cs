@@ -8,7 +8,7 @@ namespace Milena.Client;
 /// <summary>
 /// A consumer's member id and generation. Replaced as a whole, so that no request mixes old and new values.
 /// </summary>
-/// <param name="Generation">-1 for no member.</param>
+/// <param name="Generation">-1 while the consumer is not a member.</param>
 internal sealed record MemberGeneration(string MemberId, int Generation)
 {
     public static MemberGeneration None { get; } = new("", -1);
@@ -34,9 +34,9 @@ internal sealed class PollTracker
 
 /// <summary>Membership in a group of the classic protocol: joins, sends heartbeats, and leaves.</summary>
 /// <remarks>
-/// The reader decides when to join, after it has revoked the partitions that it must. The rest runs in the background:
-/// the reader continues with the partitions that it keeps, and heartbeats are sent while the application processes a
-/// record.
+/// The reader (the application's call for records) starts a join after it has revoked the necessary partitions. The
+/// join and the heartbeats run in the background. The reader can therefore keep reading the partitions that it retains,
+/// and heartbeats continue while the application processes a record.
 /// </remarks>
 internal sealed partial class GroupMember(
     ClusterLink cluster,
@@ -61,6 +61,7 @@ internal sealed partial class GroupMember(
     private Task _joining = Task.CompletedTask;
     private (IReadOnlyCollection<TopicPartition> Partitions, int Generation)? _lastAssignment;
 
+    /// <inheritdoc/>
     public MemberGeneration Place => _generation;
 
     public bool IsCooperative { get; } = options.Assignors.All(assignor => assignor.IsCooperative);
@@ -79,6 +80,7 @@ internal sealed partial class GroupMember(
 
     public void Rejoin() => _mustJoin = true;
 
+    /// <inheritdoc/>
     public void Applied(IReadOnlyCollection<TopicPartition> owned, bool hasGivenUp)
     {
         if (hasGivenUp)
@@ -91,8 +93,8 @@ internal sealed partial class GroupMember(
     public async Task LeaveAsync(CancellationToken cancellation)
     {
         await _leaving.CancelAsync().ConfigureAwait(false);
-        // Wait for the join, which may still deliver a member id. Without leaving under that id, the group would wait
-        // for it until its session expires.
+        // Wait for the join, which may still deliver a member id. The leave request needs that id. Otherwise the group
+        // would wait for this member until its session expires.
         await _joining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopHeartbeatsAsync().ConfigureAwait(false);
         await SendLeaveAsync("The consumer was closed.", cancellation).ConfigureAwait(false);
@@ -104,12 +106,12 @@ internal sealed partial class GroupMember(
         await StopHeartbeatsAsync().ConfigureAwait(false);
         if (_isLost && owned.Count > 0)
         {
-            // The member was removed after the reader had last looked. The reader must drop its positions first: others
-            // may have read on.
+            // The member was removed after the reader last checked IsLost. The reader must drop its positions before
+            // joining, because other members may have consumed those partitions since.
             return null;
         }
 
-        // Clear the flags now, so that a later request to rejoin causes another round.
+        // Clear the flags now, so that a rejoin request that arrives during this join causes another join.
         _mustJoin = false;
         _isLost = false;
         try
@@ -177,7 +179,7 @@ internal sealed partial class GroupMember(
             when (Errors.IsLostConnection(e)
                 || e is ClientException or OperationCanceledException or ObjectDisposedException)
         {
-            // The member's session then ends by itself.
+            // The group removes the member anyway when its session expires.
             Retried(_logger, coordinator.Group, e.Message);
         }
     }
@@ -197,8 +199,8 @@ internal sealed partial class GroupMember(
         List<SyncGroupRequest.SyncGroupRequestAssignment> assignments = [];
         if (joined.Message.Leader == joined.Message.MemberId)
         {
-            // A static member that returns as the leader must skip the assignment, which is unchanged. It still
-            // computes one, to watch the topics again.
+            // When a static leader rejoins, the broker sets SkipAssignment, because the assignment is unchanged.
+            // Compute it anyway, so that this leader resumes watching the topics' partition counts.
             assignments = await _leader.AssignAsync(joined.Message, _leaving.Token).ConfigureAwait(false);
         }
         else
@@ -260,8 +262,8 @@ internal sealed partial class GroupMember(
     }
 
     /// <summary>
-    /// Joins without a member id. The group issues an id and then waits for that member, so a consumer that closes
-    /// meanwhile still needs the response to leave.
+    /// Sends the first join request, to which the group responds with a new member id. The group then waits for that
+    /// member. If the consumer closes meanwhile, it still waits briefly for the id, which it needs in order to leave.
     /// </summary>
     private async Task<Wire.Answer<JoinGroupResponse>> JoinWithoutMemberIdAsync(JoinGroupRequest request)
     {
@@ -292,7 +294,7 @@ internal sealed partial class GroupMember(
             case ErrorCode.None:
                 return true;
             case ErrorCode.MemberIdRequired:
-                _generation = new MemberGeneration(memberId, -1);
+                _generation = new MemberGeneration(memberId, Generation: -1);
                 return false;
             case ErrorCode.RebalanceInProgress:
                 return false;
@@ -309,8 +311,8 @@ internal sealed partial class GroupMember(
 
     private Task RunHeartbeatLoopAsync(MemberGeneration member, CancellationToken stopping)
     {
-        var reads = polls.Reads;
-        var readAt = cluster.Options.Time.GetTimestamp();
+        var lastPollCount = polls.Reads;
+        var lastPolledAt = cluster.Options.Time.GetTimestamp();
         var pause = options.HeartbeatInterval;
         var retryBackoff = Min(cluster.Options.RetryBackoffMax, pause);
         // Retry after every error, because the session expires without heartbeats.
@@ -330,12 +332,12 @@ internal sealed partial class GroupMember(
             while (true)
             {
                 await Task.Delay(pause, cluster.Options.Time, stopping).ConfigureAwait(false);
-                if (polls.IsWaiting || Volatile.Read(ref polls.Reads) != reads)
+                if (polls.IsWaiting || Volatile.Read(ref polls.Reads) != lastPollCount)
                 {
-                    reads = Volatile.Read(ref polls.Reads);
-                    readAt = cluster.Options.Time.GetTimestamp();
+                    lastPollCount = Volatile.Read(ref polls.Reads);
+                    lastPolledAt = cluster.Options.Time.GetTimestamp();
                 }
-                else if (cluster.Options.Time.GetElapsedTime(readAt) > options.MaxWork)
+                else if (cluster.Options.Time.GetElapsedTime(lastPolledAt) > options.MaxWork)
                 {
                     TooSlow(_logger, coordinator.Group, options.MaxWork);
                     await SendLeaveAsync("The application works for longer than max.poll.interval.ms.", stopping)

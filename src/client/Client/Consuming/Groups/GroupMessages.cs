@@ -42,9 +42,9 @@ internal static class GroupMessages
     public static MemberSubscription DecodeSubscription(
         string memberId, string? instanceId, ReadOnlyMemory<byte> subscription)
     {
-        // Some libraries claim a newer version and leave its fields out. Version 0 is a prefix of all others.
+        // Some clients declare a newer version but omit its fields. Fall back to version 0, a prefix of all others.
         if (!TryReadSubscription(subscription, ReadVersion(subscription), out var decoded)
-            && !TryReadSubscription(subscription, 0, out decoded))
+            && !TryReadSubscription(subscription, version: 0, out decoded))
         {
             throw new InvalidDataException("A member's subscription cannot be read.");
         }

@@ -5,6 +5,7 @@ namespace Milena.Client;
 /// <summary>A consumer's membership in its group, for either rebalance protocol.</summary>
 internal interface IGroupMember
 {
+    /// <summary>The current member id and generation (or member epoch).</summary>
     MemberGeneration Place { get; }
 
     /// <summary>Whether the member continues to read the partitions that it keeps during a rebalance.</summary>
@@ -17,7 +18,7 @@ internal interface IGroupMember
     bool IsLost { get; }
 
     /// <summary>Takes part in a rebalance, however long it takes.</summary>
-    /// <param name="owned">What this member still reads.</param>
+    /// <param name="owned">The partitions that this member still owns.</param>
     /// <returns>
     /// The new assignment. Null if the member was removed from the group meanwhile: it must then revoke all partitions
     /// before it joins again.
@@ -30,7 +31,8 @@ internal interface IGroupMember
     void Rejoin();
 
     /// <summary>Call it when the reader has applied the assignment from <see cref="JoinAsync"/>.</summary>
-    /// <param name="owned">What it reads now.</param>
+    /// <param name="owned">The partitions that the member now owns.</param>
+    /// <param name="hasGivenUp">Whether applying the assignment has revoked any partitions.</param>
     void Applied(IReadOnlyCollection<TopicPartition> owned, bool hasGivenUp);
 
     /// <summary>Leaves the group, so that other members take over at once. A static member stays registered.</summary>

@@ -3,9 +3,12 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>A consumer's group membership, and the join that is in progress.</summary>
-/// <remarks>Only the consumer's steps change it. Commits read it from any thread.</remarks>
+/// <remarks>
+/// It is modified only by the consumer's housekeeping (<see cref="ConsumerCore.StepAsync"/>). Commits read it from any
+/// thread.
+/// </remarks>
 /// <param name="coordinator">Null for a consumer without a group.</param>
-/// <param name="changed">Called when the member needs a step.</param>
+/// <param name="changed">Called when the member's state has changed, so that the housekeeping must run.</param>
 internal sealed class Membership(
     ClusterLink cluster, CoordinatorConnection? coordinator, ConsumerOptions options, PollTracker polls, Action changed)
 {
@@ -21,8 +24,8 @@ internal sealed class Membership(
     public bool IsJoining => _join is not null;
 
     /// <summary>
-    /// This consumer's identity in its group. A member that was removed from the group reports a generation that no
-    /// group has.
+    /// This consumer's identity in its group. A removed member reports the generation <see cref="int.MaxValue"/>, so
+    /// that the group rejects its transactional commits.
     /// </summary>
     /// <remarks>
     /// With generation -1, the group would accept the transaction's offsets unchecked, even for partitions that other
@@ -55,7 +58,7 @@ internal sealed class Membership(
     public MemberGeneration GetGenerationForCommit() => Member?.Place switch
     {
         null => MemberGeneration.None,
-        { Generation: >= 0 } place => place,
+        { Generation: >= 0 } generation => generation,
         _ => throw new CommitFailedException(
             ErrorCode.UnknownMemberId,
             $"Offsets of the group '{Group}' are not committed, because this consumer has lost its place in it."),
@@ -91,7 +94,8 @@ internal sealed class Membership(
     public Task StartJoin(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
     {
         _joinedTopics = topics;
-        // Publish the join before its request leaves, because a commit on another thread may be refused for it at once.
+        // Set _join before the request is sent. The join may immediately cause a commit on another thread to be
+        // rejected, and that commit must see that a join is in progress.
         var started = new TaskCompletionSource<Task<IReadOnlyCollection<TopicPartition>?>>();
         var join = started.Task.Unwrap();
         _join = join;
@@ -112,8 +116,7 @@ internal sealed class Membership(
     }
 
     /// <summary>
-    /// Waits for the join that is under way now. It may have begun while the group's rejection of a commit was on its
-    /// way.
+    /// Waits for the current join, if any. That join may have started while a rejected commit was in flight.
     /// </summary>
     public async Task AwaitJoinAsync(CancellationToken cancellation)
     {
@@ -127,8 +130,8 @@ internal sealed class Membership(
     }
 
     /// <summary>
-    /// Call it before the last commit. That commit may wait for a join under way, but must leave time to leave the
-    /// group.
+    /// Limits how long commits wait for a join in progress. Call it before the final commit, so that enough time
+    /// remains to leave the group.
     /// </summary>
     public void LimitJoinWait() => _join = _join?.WaitAsync(cluster.Options.RequestTimeout / 2, options.GivenUp);
 

@@ -13,16 +13,16 @@ internal sealed class OffsetCommitter(
     ConsumerOptions options,
     Func<MemberGeneration> getGeneration)
 {
-    /// <summary>From this version on a request may name several groups, and has another shape for it.</summary>
+    /// <summary>The first OffsetFetch version whose request layout supports several groups.</summary>
     private const short FirstVersionWithBatchedGroups = 8;
 
     /// <summary>The result of an offset fetch.</summary>
-    /// <param name="Offsets">Without partitions for which it has committed nothing.</param>
+    /// <param name="Offsets">The committed offsets. Partitions without a commit are omitted.</param>
     /// <param name="Topics">The topics whose offsets were requested. Topics that seemed deleted are left out.</param>
     public sealed record Found(Dictionary<TopicPartition, CommittedOffset> Offsets, IReadOnlyCollection<string> Topics)
     {
         /// <summary>
-        /// The partitions whose offset a <see cref="Replay"/> has chosen, and so is still to be committed.
+        /// The partitions whose offset was set by a <see cref="Replay"/>, and is therefore not committed yet.
         /// </summary>
         public HashSet<TopicPartition> Moved { get; } = [];
     }
@@ -51,7 +51,7 @@ internal sealed class OffsetCommitter(
     /// The offsets that were committed. Topics that were deleted, or deleted and created again, are left out.
     /// </returns>
     /// <param name="readFrom">
-    /// The id of the topic that each offset belongs to; empty for the topic that has the name now.
+    /// The id of the topic that each offset belongs to. An empty id means whichever topic currently has that name.
     /// </param>
     /// <param name="mayRetry">Whether to try again until <see cref="ClientOptions.CallTimeout"/>.</param>
     /// <exception cref="CommitFailedException">
@@ -109,8 +109,8 @@ internal sealed class OffsetCommitter(
     }
 
     /// <summary>
-    /// The partitions whose topic has another id now. The coordinator is asked, because another broker may not know it
-    /// yet.
+    /// Finds the partitions whose topic was recreated with a new id. Queries the coordinator's metadata, because other
+    /// brokers may not know the new id yet.
     /// </summary>
     /// <param name="readFrom">
     /// The id of the topic that each partition was read from; empty where it is not known.
@@ -147,7 +147,7 @@ internal sealed class OffsetCommitter(
         }
     }
 
-    /// <returns>Without topics that are deleted.</returns>
+    /// <returns>The topic ids by name. Deleted topics are omitted.</returns>
     private async Task<Dictionary<string, Guid>> ResolveTopicIdsAsync(
         IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
     {

@@ -6,8 +6,8 @@ namespace Milena.Client;
 
 /// <summary>Rewinds a group to a time, once for each partition.</summary>
 /// <remarks>
-/// Each offset that is committed afterwards names the time in its metadata. Offset and metadata are one write, so
-/// neither a crash nor a rebalance can separate them, and a partition with this metadata is not rewound again.
+/// After the rewind, every commit stores the replay time in its metadata, and a partition with that metadata is not
+/// rewound again. Offset and metadata are written atomically, so this also holds after a crash or a rebalance.
 /// </remarks>
 internal sealed partial class Replay(
     ClusterLink cluster, OffsetCommitter offsets, ConsumerOptions options, DateTimeOffset from)
@@ -27,7 +27,7 @@ internal sealed partial class Replay(
             .Where(partition => found.Offsets.GetValueOrDefault(partition).Metadata != Note)
             .ToList();
 
-        // Ask for the ends first. In the other order, a record that arrives between the two requests would be skipped.
+        // Query the end offsets first. In the reverse order, a record that arrives between the queries would be skipped.
         var ends = await QueryOffsetsAsync(OffsetQuery.End).ConfigureAwait(false);
         var offsetsAtTime = await QueryOffsetsAsync(Math.Max(0, from.ToUnixTimeMilliseconds())).ConfigureAwait(false);
         foreach (var (partition, first) in offsetsAtTime)

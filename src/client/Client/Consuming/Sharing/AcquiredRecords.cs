@@ -55,8 +55,8 @@ internal sealed class AcquiredRecords
     public bool IsExpired(TimeProvider time) => Session != _lane.Session || time.GetTimestamp() >= _expiresAt;
 
     /// <summary>
-    /// Whether this consumer has acquired a record, and its delivery count. Acknowledges skipped acquired offsets as
-    /// gaps.
+    /// Advances to a record's offset, and returns whether this consumer has acquired it. Acquired offsets that are
+    /// passed on the way have no record, and are acknowledged as gaps.
     /// </summary>
     public bool TryAdvanceToAcquired(long offset, out int deliveryCount)
     {

@@ -9,10 +9,10 @@ namespace Milena.Client;
 /// and is delivered again until it is accepted.
 /// </summary>
 /// <remarks>
-/// Only one caller may read records at a time; all other methods are thread-safe. Records count as accepted when the
-/// next ones are asked for, unless <see cref="Acknowledge"/> said otherwise, or
-/// <see cref="ShareConsumerOptions.AcceptsByItself"/> is off. A consumer that takes too long for a record loses it to
-/// another one.
+/// Only one caller may read records at a time; all other methods are thread-safe. Reading the next records implicitly
+/// accepts the previous ones, unless they were passed to <see cref="Acknowledge"/> or
+/// <see cref="ShareConsumerOptions.AcceptsByItself"/> is off. If a record's acquisition lock expires first, the record
+/// is redelivered to the group.
 /// </remarks>
 public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKey, TValue>>, IAsyncDisposable
 {
@@ -41,7 +41,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// <summary>The partitions that this consumer reads now. Others may read them too.</summary>
     public IReadOnlyCollection<TopicPartition> Assignment => _reader.Assignment;
 
-    /// <summary>Reads these topics from now on, in place of those before.</summary>
+    /// <summary>Replaces the subscription with these topics.</summary>
     public void Subscribe(IReadOnlyCollection<string> topics) => _reader.Subscribe(topics);
 
     /// <summary>The next record.</summary>
@@ -132,7 +132,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     }
 
     /// <summary>
-    /// Asks for more time for a record: the group's <c>share.record.lock.duration.ms</c>, from now on.
+    /// Renews a record's acquisition lock for the group's <c>share.record.lock.duration.ms</c>, counted from now.
     /// </summary>
     /// <exception cref="InvalidOperationException">The record was already acknowledged.</exception>
     /// <exception cref="ClientException">

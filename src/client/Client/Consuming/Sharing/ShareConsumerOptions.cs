@@ -3,12 +3,11 @@ namespace Milena.Client;
 /// <summary>How a share consumer acknowledges a record.</summary>
 public enum Acknowledgement
 {
-    /// <summary>It is processed: no consumer of the group gets it again.</summary>
+    /// <summary>The record was processed, and is not delivered again.</summary>
     Accept = 1,
 
     /// <summary>
-    /// It was not processed, and goes to any consumer of the group once more, unless it was delivered as often as the
-    /// group allows.
+    /// The record was not processed. It is redelivered to any consumer of the group, up to the group's delivery limit.
     /// </summary>
     Release = 2,
 
@@ -17,8 +16,8 @@ public enum Acknowledgement
 }
 
 /// <summary>
-/// How records are read in a share group. Names in parentheses are those of the Java client's settings, whose defaults
-/// these are.
+/// The options of a share consumer. Names in parentheses are the Java client's equivalent settings, with the same
+/// defaults.
 /// </summary>
 public sealed record ShareConsumerOptions
 {
@@ -27,14 +26,13 @@ public sealed record ShareConsumerOptions
     /// (<c>share.acknowledgement.mode</c>).
     /// </summary>
     /// <remarks>
-    /// Without it, each record has to be acknowledged with <see cref="ShareConsumer{TKey, TValue}.Acknowledge"/>, in
-    /// any order and from any thread:
-    /// several may be in progress at once.
+    /// If false, each record must be acknowledged with <see cref="ShareConsumer{TKey, TValue}.Acknowledge"/>. That can
+    /// be done in any order and from any thread, so several records can be processed concurrently.
     /// </remarks>
     public bool AcceptsByItself { get; init; } = true;
 
     /// <summary>
-    /// About how many records are fetched at once: a batch that a producer has sent is not divided
+    /// The number of records to fetch at once. This is a soft limit, because record batches are never split
     /// (<c>max.poll.records</c>).
     /// </summary>
     public int MaxBatchRecords { get; init; } = 500;
@@ -43,13 +41,13 @@ public sealed record ShareConsumerOptions
     public TimeSpan MaxWait { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The most that one response holds, except for a first batch that is larger (<c>fetch.max.bytes</c>).
+    /// The maximum size of a fetch response. The first batch may exceed it (<c>fetch.max.bytes</c>).
     /// </summary>
     public int MaxBytes { get; init; } = 50 << 20;
 
     /// <summary>This client's rack (<c>client.rack</c>).</summary>
     public string? Rack { get; init; }
 
-    /// <summary>Whether records are checked for damage on the way (<c>check.crcs</c>).</summary>
+    /// <summary>Whether to verify the CRC of each fetched batch (<c>check.crcs</c>).</summary>
     public bool CheckCrcs { get; init; } = true;
 }
