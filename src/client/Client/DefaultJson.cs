@@ -11,8 +11,8 @@ namespace Milena.Client;
 /// fields.
 /// </summary>
 /// <remarks>
-/// Fields of a type that has properties are omitted. Including them would change serialized keys, which would then miss
-/// their stored state.
+/// Fields of a type that has properties are omitted. Including them would change the bytes of serialized keys, so that
+/// state stored under the existing keys would no longer be found.
 /// </remarks>
 [RequiresUnreferencedCode("System.Text.Json reflects on the type.")]
 [RequiresDynamicCode("System.Text.Json reflects on the type.")]

@@ -28,7 +28,7 @@ public interface IRecordSerde<T> : ISerde<T>
     /// </exception>
     ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default);
 
-    /// <summary>Makes a value of its bytes, which are valid only during the call.</summary>
+    /// <summary>Deserializes a value. The bytes are valid only during the call.</summary>
     /// <exception cref="FormatException">
     /// The bytes are not a value of this type. Other exception types are allowed too.
     /// </exception>
@@ -48,7 +48,7 @@ public struct RecordPart(string topic, bool isKey, IReadOnlyList<KeyValuePair<st
     /// <summary>The record's topic.</summary>
     public string Topic { get; } = topic;
 
-    /// <summary>False for the value.</summary>
+    /// <summary>True if the key is being written or read; false for the value.</summary>
     public bool IsKey { get; } = isKey;
 
     /// <summary>The record's headers, in their order; empty if it has none.</summary>

@@ -5,10 +5,10 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// The Java client's settings that this client also has, each with the function that applies its text to the options.
+/// Maps the names of the supported Java client settings to functions that parse a value and apply it to the options.
 /// </summary>
 /// <remarks>
-/// Apply them in the order of their table, because some depend on earlier ones. A wrong text is a
+/// Apply the settings in table order, because some depend on earlier ones. An invalid value throws a
 /// <see cref="FormatException"/> or an <see cref="OverflowException"/>.
 /// </remarks>
 internal static class KafkaSettings
@@ -53,7 +53,7 @@ internal static class KafkaSettings
 
     public static readonly Dictionary<string, Func<ConsumerOptions, string, ConsumerOptions>> OfConsumer = new()
     {
-        // The group is no option. Callers read it themselves.
+        // The group id is not part of ConsumerOptions. Callers read this setting themselves.
         ["group.id"] = (options, _) => options,
         ["auto.offset.reset"] = (options, text) => options with { OffsetReset = ParseOffsetReset(text) },
         ["isolation.level"] = (options, text) =>
@@ -101,7 +101,8 @@ internal static class KafkaSettings
         int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
     /// <summary>
-    /// Configurations write Java's largest <c>long</c> for "never". It is cut to 24 days, which timers can count.
+    /// Parses milliseconds. Configurations use Java's largest <c>long</c> to mean "never", so the value is capped at
+    /// about 24 days, which timers support.
     /// </summary>
     private static TimeSpan ParseDuration(string text)
     {

@@ -8,8 +8,7 @@ using Milena.Wire;
 namespace Milena.Client;
 
 /// <summary>
-/// A client of a Milena cluster, or of any other that speaks Kafka's protocol. Safe for any number of threads; make one
-/// for an application.
+/// A client for Milena or any other Kafka-compatible cluster. It is thread-safe, so create one per application.
 /// </summary>
 public sealed class MilenaClient : IAsyncDisposable
 {
@@ -27,7 +26,7 @@ public sealed class MilenaClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// What <see cref="SendAsync{TKey, TValue}(string, TKey, TValue, CancellationToken)"/> sends with.
+    /// The shared producer, used by <see cref="SendAsync{TKey, TValue}(string, TKey, TValue, CancellationToken)"/>.
     /// </summary>
     public Producer Producer => _producer.Value;
 
@@ -46,7 +45,7 @@ public sealed class MilenaClient : IAsyncDisposable
     /// whose port is 9092 where it is left out, or <c>akka.tcp://milena@host:4053</c> for nodes of Milena over Akka
     /// remoting.
     /// </param>
-    /// <exception cref="FormatException">An address cannot be read, or they are of both kinds.</exception>
+    /// <exception cref="FormatException">An address is invalid, or Kafka and Akka addresses are mixed.</exception>
     public static MilenaClient Connect(string addresses, ClientOptions? options = null)
     {
         var allAddresses = SplitAddresses(addresses);
@@ -117,11 +116,11 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <inheritdoc cref="SendAsync{TKey, TValue}(string, TKey, TValue, IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"/>
     public ValueTask<RecordPosition> SendAsync<TKey, TValue>(
         string topic, TKey? key, TValue? value, CancellationToken cancellation) =>
-        SendAsync(topic, key, value, null, null, null, cancellation);
+        SendAsync(topic, key, value, headers: null, partition: null, timestamp: null, cancellation);
 
     /// <summary>
-    /// Sends one record without waiting until it is acknowledged; <see cref="Producer.FlushAsync"/> reports whether all
-    /// were. For many records in a row.
+    /// Sends one record without waiting for its acknowledgement. Use it to send many records in a row, and call
+    /// <see cref="Producer.FlushAsync"/> to learn whether any failed.
     /// </summary>
     /// <returns>Completes when there is space for the record.</returns>
     public ValueTask PostAsync<TKey, TValue>(
@@ -137,7 +136,7 @@ public sealed class MilenaClient : IAsyncDisposable
 
     /// <inheritdoc cref="PostAsync{TKey, TValue}(string, TKey, TValue, IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"/>
     public ValueTask PostAsync<TKey, TValue>(string topic, TKey? key, TValue? value, CancellationToken cancellation) =>
-        PostAsync(topic, key, value, null, null, null, cancellation);
+        PostAsync(topic, key, value, headers: null, partition: null, timestamp: null, cancellation);
 
     /// <summary>Sends one record, its value in a format of the caller's choice.</summary>
     /// <param name="values">Writes the value.</param>
@@ -204,7 +203,7 @@ public sealed class MilenaClient : IAsyncDisposable
         string topic, string id, CancellationToken cancellation = default) =>
         Producer.CancelScheduleByIdAsync(topic, id, cancellation);
 
-    /// <summary>Another producer, with a buffer and options of its own. To be disposed before this client.</summary>
+    /// <summary>Creates a producer with its own buffer and options. Dispose it before this client.</summary>
     public Producer CreateProducer(ProducerOptions options) => new(_cluster, options);
 
     /// <summary>
@@ -230,7 +229,7 @@ public sealed class MilenaClient : IAsyncDisposable
         ConsumeAsync(topic, group, new ConsumerOptions(), values, keys, onUnreadable: null, cancellation);
 
     /// <summary>
-    /// Reads a topic as a member of a group, and continues behind records whose key or value cannot be read.
+    /// Reads a topic as a member of a group, and skips records whose key or value cannot be deserialized.
     /// </summary>
     /// <param name="onUnreadable">
     /// Is called for such a record; the exception has the bytes. When it returns, the record counts as processed. When
@@ -239,7 +238,7 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <param name="values">
     /// Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
     /// </param>
-    /// <param name="keys">As <paramref name="values"/>.</param>
+    /// <param name="keys">Reads the keys. Null for the default format.</param>
     /// <exception cref="UnreadableRecordException">A batch is damaged.</exception>
     [OverloadResolutionPriority(-2)]
     public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
@@ -258,12 +257,12 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <param name="values">
     /// Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
     /// </param>
-    /// <param name="keys">As <paramref name="values"/>.</param>
+    /// <param name="keys">Reads the keys. Null for the default format.</param>
     /// <param name="onUnreadable">
     /// Is called for a record that cannot be read, which then counts as processed. Null ends the reading there.
     /// </param>
     /// <exception cref="UnreadableRecordException">
-    /// A batch is damaged, or a record cannot be read and no function takes it.
+    /// A batch is damaged, or a record cannot be read and <paramref name="onUnreadable"/> is null.
     /// </exception>
     [OverloadResolutionPriority(-3)]
     public async IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
@@ -308,7 +307,7 @@ public sealed class MilenaClient : IAsyncDisposable
     /// </summary>
     /// <param name="group">Null reads all partitions of the topics, and nothing is committed.</param>
     /// <param name="keys">Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
-    /// <param name="values">As <paramref name="keys"/>.</param>
+    /// <param name="values">Reads the values. Null for the default format.</param>
     public Consumer<TKey, TValue> CreateConsumer<TKey, TValue>(
         IReadOnlyCollection<string> topics,
         string? group,
@@ -337,7 +336,7 @@ public sealed class MilenaClient : IAsyncDisposable
     /// Milena, or Apache Kafka from 4.2 on.
     /// </summary>
     /// <param name="keys">Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
-    /// <param name="values">As <paramref name="keys"/>.</param>
+    /// <param name="values">Reads the values. Null for the default format.</param>
     public ShareConsumer<TKey, TValue> CreateShareConsumer<TKey, TValue>(
         IReadOnlyCollection<string> topics,
         string group,
@@ -363,12 +362,12 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <inheritdoc cref="Outages.OfAll"/>
     internal string? Outage => _cluster.Outages.OfAll;
 
-    /// <summary>The serde for calls that name none.</summary>
+    /// <summary>Returns the default serde, for calls that do not specify one.</summary>
     /// <exception cref="NotSupportedException">The type has no built-in serde, and the options give none.</exception>
     internal ISerde<T> SerdeOf<T>() => Serdes.For<T>(Options.DefaultSerdes);
 
     /// <summary>
-    /// Another client of the same cluster, with the same login and other options. To be disposed before this client.
+    /// Creates a client with the same cluster and credentials but different options. Dispose it before this client.
     /// </summary>
     internal MilenaClient With(ClientOptions options) => new(_cluster.WithOptions(options));
 

@@ -19,8 +19,8 @@ public sealed record RebalanceCallbacks
     public Func<IReadOnlyCollection<TopicPartition>, Task>? Revoked { get; init; }
 
     /// <summary>
-    /// Called with partitions that are gone already, after this member was silent or slow for too long. Nothing can be
-    /// committed. Without it, <see cref="Revoked"/> is called.
+    /// Called with partitions that this member has already lost, because it missed heartbeats or polled too late. Their
+    /// offsets cannot be committed. If this callback is null, <see cref="Revoked"/> is called instead.
     /// </summary>
     public Func<IReadOnlyCollection<TopicPartition>, Task>? Lost { get; init; }
 

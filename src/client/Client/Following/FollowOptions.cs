@@ -5,28 +5,28 @@ namespace Milena.Client;
 
 /// <summary>What a <see cref="TopicFollower{TKey}"/> reads, and what it does with records and errors.</summary>
 /// <param name="Apply">
-/// Gets each record in the order of its partition, on one thread at a time. If it throws, it gets the same record again
-/// after a pause, and all later records wait. To skip a record, it returns.
+/// Called for each record in partition order, never concurrently. If the callback throws, the same record is retried
+/// after a backoff, and all later records wait. To skip a record, return normally.
 /// </param>
 internal sealed record FollowOptions<TKey>(string Topic, Action<ConsumedRecord<TKey, byte[]>> Apply)
 {
     /// <summary>
-    /// Gets the next offset of each partition whenever one has moved, before waiting callers continue.
+    /// Called with the next offset of each partition whenever a position has changed, before waiting callers continue.
     /// </summary>
     public Action<IReadOnlyDictionary<TopicPartition, long>>? Moved { get; init; }
 
     /// <summary>
-    /// Logs an error, and the pause before the next try. If it is null, the first error ends the follower.
+    /// Called to log an error, with the delay before the retry. If null, the first error stops the follower.
     /// </summary>
     public Action<Exception, TimeSpan>? Failed { get; init; }
 
     /// <summary>
-    /// Called when the cluster has lost records that were applied; the follower then continues with those that took
-    /// their offsets. If it is null, the follower ends as for a replaced topic.
+    /// Called when the log was truncated below records that were already applied. The follower then continues with the
+    /// new records at those offsets. If null, the follower stops with a <see cref="TopicReplacedException"/>.
     /// </summary>
     public Action? Truncated { get; init; }
 
-    /// <summary>The pauses between tries double up to this one.</summary>
+    /// <summary>The upper limit of the exponential backoff between retries.</summary>
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Whether only partition 0 is read and written, because the records need a single order.</summary>

@@ -5,13 +5,16 @@ namespace Milena.Client;
 /// <summary>
 /// A topic that all nodes of a service follow and write to. It is created if it is missing. Thread-safe.
 /// </summary>
-/// <remarks>If another topic takes its name, all records of that one are applied on top of the earlier ones.</remarks>
+/// <remarks>If the topic is recreated, the new topic's records are applied on top of the existing state.</remarks>
 /// <param name="following">
 /// Must have <see cref="FollowOptions{TKey}.Failed"/> and <see cref="FollowOptions{TKey}.Truncated"/>: every error is
 /// logged and retried.
 /// </param>
-/// <param name="partitions">For a new topic, as are <paramref name="replicas"/> and <paramref name="configs"/>.</param>
-/// <param name="configs">Null for a compacted topic. An existing topic must then be compacted too.</param>
+/// <param name="partitions">The partition count, if the topic must be created.</param>
+/// <param name="replicas">The replication factor, if the topic must be created.</param>
+/// <param name="configs">
+/// The settings, if the topic must be created. Null means compacted, and an existing topic must then be compacted too.
+/// </param>
 internal sealed class SharedTopic(
     MilenaClient client,
     FollowOptions<string> following,
@@ -30,8 +33,8 @@ internal sealed class SharedTopic(
     /// Completes when the existing records are applied. Retries until the cluster responds. One call at a time.
     /// </summary>
     /// <remarks>
-    /// It does not wait for open transactions: a killed writer aborts its transaction on restart, which may wait for
-    /// this call.
+    /// Does not wait for open transactions, which could deadlock: a killed writer aborts its transaction only when it
+    /// restarts, and that restart may be waiting for this call.
     /// </remarks>
     public async Task OpenAsync(CancellationToken cancellation)
     {
@@ -49,8 +52,8 @@ internal sealed class SharedTopic(
     /// <summary>
     /// Writes a record. Records of one partition keep the order of the calls. A value of null deletes the key.
     /// </summary>
-    /// <returns>What to give to <see cref="WaitAsync"/>. The offset is -1 if the broker did not report it.</returns>
-    /// <exception cref="ClientException">The cluster does not take the record.</exception>
+    /// <returns>The record's position, for <see cref="WaitAsync"/>. The offset is -1 if it was not reported.</returns>
+    /// <exception cref="ClientException">The record could not be written.</exception>
     public async Task<RecordPosition> SendAsync(
         string key,
         byte[]? value,
@@ -69,13 +72,14 @@ internal sealed class SharedTopic(
         var isOffsetReused = position.Offset >= 0 && position.Offset < appliedOffset;
         if (isOffsetReused && await IsTopicUnchangedAsync(follower!, cancellation).ConfigureAwait(false))
         {
-            // The record has taken the offset of a lost one, which the follower may not have noticed yet.
+            // The new record got an offset that was already applied, so the log was truncated. Report that now,
+            // because the follower may not have noticed yet.
             following.Truncated!();
         }
         else if (position.Offset < appliedOffset)
         {
-            // The offset is unknown, or belongs to a new topic that the follower has not noticed yet. A wait for it
-            // would end too early.
+            // The offset is unknown, or belongs to a recreated topic that the follower has not noticed yet. WaitAsync
+            // would return before the record is applied, so catch up here.
             await CatchUpAsync(cancellation).ConfigureAwait(false);
         }
 
@@ -173,8 +177,8 @@ internal sealed class SharedTopic(
     }
 
     /// <summary>
-    /// Follows one topic. When that is replaced, the reason is thrown, so that it is logged and this method starts
-    /// again.
+    /// Follows the topic until it is deleted or replaced. Then throws the reason, so that the supervising loop logs it
+    /// and calls this method again.
     /// </summary>
     private async Task FollowCurrentTopicAsync()
     {

@@ -55,8 +55,8 @@ internal static class StateTopics
     }
 
     /// <param name="isReplacement">
-    /// Whether the topic replaces a deleted one. A client may then have auto-created it with the default policy, which
-    /// is corrected.
+    /// Whether the topic replaces a deleted one. A client may then have auto-created it with the default cleanup
+    /// policy, so the policy is corrected instead of being reported as an error.
     /// </param>
     /// <exception cref="ClientException">Retention would delete the topic's records.</exception>
     public static async Task RequireCompactedAsync(
@@ -82,7 +82,7 @@ internal static class StateTopics
     }
 
     /// <summary>
-    /// Asks about a topic that one broker has reported. Another broker may learn of a new topic a moment later.
+    /// Retries a request that fails with an unknown topic, because brokers learn of a new topic at different times.
     /// </summary>
     /// <exception cref="ClientException">The topic is still unknown after some seconds.</exception>
     public static async Task<T> RetryWhileTopicUnknownAsync<T>(Func<Task<T>> ask, CancellationToken cancellation)

@@ -7,9 +7,8 @@ namespace Milena.Client;
 /// Applies the committed records of one topic from its beginning on, and lets callers wait for offsets. Thread-safe.
 /// </summary>
 /// <remarks>
-/// It never applies records of two topics. When it finds another topic under the name, it ends with a
-/// <see cref="TopicReplacedException"/>. The error that has ended a follower is thrown to all callers that wait, and to
-/// later ones.
+/// A follower is bound to one topic id. If the topic is recreated, the follower stops with a
+/// <see cref="TopicReplacedException"/>. The error that stopped it is thrown to all current and future waiters.
 /// </remarks>
 internal sealed class TopicFollower<TKey> : IAsyncDisposable
 {
@@ -29,14 +28,14 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     private volatile int _partitionCount;
 
     /// <summary>
-    /// The records that are read and not all applied, and the consumer's positions after them. They outlive an error.
+    /// The batch that is being applied, and the consumer's positions after it. Kept after an error, for the retry.
     /// </summary>
     private (IReadOnlyList<ConsumedRecord<TKey, byte[]>> Records, Dictionary<TopicPartition, long> Positions)? _pendingBatch;
     private int _appliedRecordCount;
 
-    /// <param name="topicId">Empty in clusters without topic ids, where a new topic is not noticed.</param>
-    /// <param name="partitions">How many the topic has now. Partitions that are added later are read too.</param>
-    /// <param name="formerId">The deleted topic of this name, which brokers that lag behind may still report.</param>
+    /// <param name="topicId">Empty in clusters without topic ids, where a recreated topic cannot be detected.</param>
+    /// <param name="partitions">The current partition count. Partitions that are added later are read too.</param>
+    /// <param name="formerId">The id of a deleted topic of this name, which lagging brokers may still report.</param>
     public TopicFollower(
         MilenaClient client, FollowOptions<TKey> following, Guid topicId, int partitions, Guid? formerId = null)
     {
@@ -85,8 +84,8 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
 
     /// <summary>The end offsets that the partitions have now.</summary>
     /// <param name="pastOpenTransactions">
-    /// Whether they include records behind an open transaction. Those may be committed already, but a wait for them
-    /// lasts until it ends.
+    /// True for the high watermarks, false for the last stable offsets. Records after an open transaction may already
+    /// be committed, but they are not applied until that transaction ends.
     /// </param>
     /// <exception cref="ClientException">The cluster does not respond, or the topic is replaced.</exception>
     public Task<IReadOnlyDictionary<TopicPartition, long>> GetEndOffsetsAsync(
@@ -183,8 +182,8 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
             if (records.Count > 0
                 || positions.Any(position => _positions.GetValueOrDefault(position.Key, -1) != position.Value))
             {
-                // A consumer follows the name. Ids are never reused, so if the id still matches after the fetch, the
-                // records are of this topic.
+                // The consumer reads by topic name, so it would also return records of a recreated topic. Ids are never
+                // reused, so if the id still matches after the fetch, the records belong to the expected topic.
                 await VerifyTopicIdAsync(_ending.Token).ConfigureAwait(ServiceThreads.IsCurrent);
                 CheckTruncation(records, positions);
                 ApplyRecords(records);
@@ -214,7 +213,8 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     }
 
     /// <summary>
-    /// After a power cut or an unclean election, the consumer moves back to where the partition ends now.
+    /// Detects log truncation after a power failure or an unclean election. It shows as a consumer position that has
+    /// moved backwards.
     /// </summary>
     private void CheckTruncation(
         IReadOnlyList<ConsumedRecord<TKey, byte[]>> records, Dictionary<TopicPartition, long> positions)
@@ -248,7 +248,7 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
         }
         catch when (_appliedRecordCount > 0)
         {
-            // Callers that wait for the records before the failed one must not wait for its next try.
+            // Publish the progress so far, so that callers waiting for earlier records need not wait for the retry.
             var positions = new Dictionary<TopicPartition, long>(_positions);
             foreach (var record in records.Take(_appliedRecordCount))
             {
@@ -267,7 +267,8 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
         {
             if (!Ended.IsCompleted)
             {
-                // Set the positions first: a caller takes the signal before it reads them.
+                // Update the positions before replacing the signal. Waiters read them in the opposite order, and
+                // therefore cannot miss a change.
                 _positions = positions;
                 var moved = _positionsChanged;
                 _positionsChanged = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

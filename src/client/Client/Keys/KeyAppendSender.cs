@@ -7,19 +7,19 @@ namespace Milena.Client;
 /// <summary>Sends conditional appends to one broker. Those that arrive together share a request.</summary>
 internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThreadPoolWorkItem
 {
-    /// <summary>More would only make the requests smaller.</summary>
+    /// <summary>The limit of concurrent requests. A higher limit would only make each request smaller.</summary>
     private const int MaxInFlight = 4;
 
     /// <summary>
-    /// So many appends are sent without waiting for more, so that the broker works while the client prepares the next
-    /// ones.
+    /// The queue length at which appends are sent immediately, so that the broker can work while the client prepares
+    /// the next ones.
     /// </summary>
     private const int ImmediateSendThreshold = 16;
 
     private const int MaxAppends = KeyIndexes.MaxAppendsPerRequest;
     private const int MaxBytes = 1 << 20;
 
-    /// <summary>The broker's share of the request timeout. It times out first, so that its error arrives.</summary>
+    /// <summary>The broker's timeout as a fraction of the client's, so that its error arrives in time.</summary>
     private const double BrokerTimeoutFraction = 0.8;
 
     private readonly Lock _lock = new();
@@ -61,8 +61,8 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
     }
 
     /// <summary>
-    /// Uses the thread pool's global queue, which runs after the writers that a response has woken. So their next
-    /// appends share a request.
+    /// Schedules the send on the thread pool's global queue. It then runs after the continuations of the callers that
+    /// a response has just completed, so that their next appends share one request.
     /// </summary>
     private void ScheduleSending()
     {
@@ -89,8 +89,8 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
         }
         catch (Exception e)
         {
-            // The queued appends fail too. Otherwise each request of them would wait for its own timeout at a broker
-            // that is gone.
+            // Fail the queued appends too. Otherwise they would be sent to the unreachable broker in further requests,
+            // each of which would wait for its own timeout.
             lock (_lock)
             {
                 batch.AddRange(_queue);

@@ -14,7 +14,7 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
     private readonly ConcurrentDictionary<string, Guid>? _pinnedTopicIds = pinsTopics ? new() : null;
     private readonly ConcurrentDictionary<int, KeyAppendSender> _senders = new();
 
-    /// <param name="batch">Carries an append id, so that it may be sent again.</param>
+    /// <param name="batch">The record batch. It contains an append id, which makes retries idempotent.</param>
     public Task<long> AppendAsync(
         string topic, byte[] key, long expectedVersion, byte[] batch, bool isIdNew, CancellationToken cancellation) =>
             SendToLeaderWithRetriesAsync(
@@ -42,7 +42,7 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
             },
             cancellation);
 
-    /// <param name="request">Gets its topic id and partition here.</param>
+    /// <param name="request">The request. This method sets its topic id and partition.</param>
     public Task<Answer<ReadKeyResponse>> ReadAsync(
         string topic, ReadKeyRequest request, CancellationToken cancellation) => SendToLeaderWithRetriesAsync(
         topic,
@@ -116,8 +116,8 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
                     throw problem;
                 }
 
-                // A non-retriable error tells the caller that nothing was appended, but an earlier attempt may have
-                // succeeded. So that attempt's code is reported.
+                // A non-retriable code would tell the caller that nothing was appended, but an earlier attempt may have
+                // succeeded. Report that attempt's retriable code instead.
                 throw new ClientException(
                     ambiguousFailure.Code, $"{ambiguousFailure.Message} Then: {problem.Message}", problem);
             }

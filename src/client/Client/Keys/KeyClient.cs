@@ -24,7 +24,8 @@ public sealed class KeyClient
     private readonly KeyCalls _calls;
 
     /// <param name="pinsTopics">
-    /// Whether calls fail once a topic that was used is created again, where an old version could match by chance.
+    /// Whether calls fail after a topic in use was recreated. Otherwise a version from the old topic could match one in
+    /// the new topic by chance.
     /// </param>
     internal KeyClient(ClusterLink cluster, bool pinsTopics = false)
     {
@@ -44,7 +45,7 @@ public sealed class KeyClient
     /// </param>
     /// <param name="appendId">
     /// If the key has an append with this id already, nothing is appended and that append's version is returned. Null
-    /// for a random id, which covers the retries of this call.
+    /// for a random id, which deduplicates only the retries of this call.
     /// </param>
     /// <returns>
     /// The key's new version, once the records are committed. The records have consecutive versions that end there.
@@ -247,7 +248,8 @@ public sealed class KeyClient
         {
             var (value, headers, timestamp) = records[i];
             using var serialized = SerializedRecord.Serialize(topic, key, value, keys, values, ref headers);
-            // A record that was read, and is appended again, must not pass for a retry of its first append.
+            // Remove any old append id. Otherwise the broker would treat a record that was read and is appended again
+            // as a retry of its original append.
             var part = new RecordPart(topic, isKey: false, headers);
             part.RemoveHeader(KeyIndexes.AppendIdHeader);
             headers = part.Headers;
@@ -271,7 +273,7 @@ public sealed class KeyClient
         return builder.Build();
     }
 
-    /// <summary>96 random bits as text. An id has to differ only from the others of its key.</summary>
+    /// <summary>Creates 96 random bits as text. The id only needs to be unique among the appends of one key.</summary>
     private static byte[] CreateRandomAppendId()
     {
         Span<byte> random = stackalloc byte[12];

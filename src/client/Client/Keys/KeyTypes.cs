@@ -12,7 +12,7 @@ public sealed record KeyRecord<TValue>(
 /// Some records of one key. The <see cref="ConsumedRecord{TKey, TValue}.Offset"/> of a record is its version.
 /// </summary>
 /// <param name="Version">
-/// The key's version when it was read, to be expected by the next append: see <see cref="KeyVersion"/>.
+/// The key's version at the time of the read. Pass it to the next append: see <see cref="KeyVersion"/>.
 /// </param>
 /// <param name="NextVersion">Where the next page begins; null if no record was left out.</param>
 public sealed record KeyPage<TKey, TValue>(

@@ -16,7 +16,7 @@ internal readonly record struct BatchResult(
     bool HasResponse = true);
 
 /// <summary>Decides what becomes of a batch: it is acknowledged, split, retried or failed. Thread-safe.</summary>
-/// <param name="transactions">Null if the producer has none.</param>
+/// <param name="transactions">The transaction state; null if the producer is not transactional.</param>
 internal sealed partial class BatchCompleter(
     ClusterLink cluster,
     ProducerOptions options,
@@ -30,13 +30,13 @@ internal sealed partial class BatchCompleter(
     private volatile bool _isOutageLogged;
     private volatile bool _isClosed;
 
-    /// <summary>Whether what is not written yet is to be dropped, because its transaction ends without it.</summary>
+    /// <summary>Whether unwritten batches must be dropped, because their transaction is ending without them.</summary>
     public bool IsDropping => transactions is { IsDropping: true };
 
     public static ClientException CreateTransactionEndedError() =>
         new(ErrorCode.TransactionAbortable, "The record's transaction ended before the record was written.");
 
-    /// <summary>Returns and clears the first failure of a posted record.</summary>
+    /// <summary>Returns and clears the first failure of a posted record (one sent with <c>PostAsync</c>).</summary>
     public ClientException? TakePostFailure() => Interlocked.Exchange(ref _postFailure, null);
 
     /// <summary>Whether a posted record for the topic has ever failed.</summary>
@@ -109,7 +109,8 @@ internal sealed partial class BatchCompleter(
     public void Close() => _isClosed = true;
 
     /// <summary>
-    /// Call it after a batch may have been queued. Once the sender's loop has ended, the batch would wait forever.
+    /// Fails the queue's batches if the sender's loop has ended, because they would otherwise wait forever. Call it
+    /// after a batch may have been queued.
     /// </summary>
     public void FailIfClosed(PartitionQueue queue)
     {
@@ -199,7 +200,7 @@ internal sealed partial class BatchCompleter(
         ReportFailure(batch, batch.Records, reason);
         memory.Return(batch.Memory);
         batch.Fail(reason);
-        // Remove the batch last, so that a flush that no longer finds it already sees its failure.
+        // Remove the batch last. Otherwise a concurrent flush could find neither the batch nor its failure.
         queue.RemoveCompleted(batch, isWritten: false);
         batch.Dispose();
     }

@@ -3,10 +3,10 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// Refreshes a producer's partition leaders while it sends, so that an unresponsive broker does not delay the other
-/// brokers.
+/// Refreshes a producer's partition leaders in the background, so that an unresponsive broker does not delay sends to
+/// the other brokers.
 /// </summary>
-/// <remarks>Any thread may call <see cref="RequestRefresh"/>. The rest is for the sender's loop.</remarks>
+/// <remarks>Any thread may call <see cref="RequestRefresh"/>. Only the sender's loop calls the other methods.</remarks>
 internal sealed class LeaderRefresher(ClusterLink cluster, SenderSignal signal, CancellationToken stopping)
 {
     private volatile bool _isRequested;
@@ -24,7 +24,7 @@ internal sealed class LeaderRefresher(ClusterLink cluster, SenderSignal signal, 
     public void RequestRefresh() => _isRequested = true;
 
     /// <summary>
-    /// Returns a completed task. It carries the failure of a refresh that has ended since the last call.
+    /// Returns a completed task, which is faulted if a refresh has failed since the last call.
     /// </summary>
     public Task TakeResult()
     {
@@ -52,7 +52,7 @@ internal sealed class LeaderRefresher(ClusterLink cluster, SenderSignal signal, 
         var time = cluster.Options.Time;
         try
         {
-            // A response without a leader causes another refresh, so refreshes are at least one backoff apart.
+            // Keep refreshes one backoff apart, because each response without a leader triggers another refresh.
             var pause = TimeSpan.Zero;
             if (_refreshedAt is { } lastRefresh)
             {

@@ -11,7 +11,10 @@ internal sealed class MemoryBudget
     private readonly MemoryReservation? _shared;
     private long _freeBytes;
 
-    /// <param name="shared">Counts the bytes in a node's budget, and lowers the capacity while that is short.</param>
+    /// <param name="shared">
+    /// An optional reservation in a node's memory budget. The bytes are charged to it too, and callers wait while it
+    /// is full.
+    /// </param>
     public MemoryBudget(long capacity, MemoryReservation? shared)
     {
         _capacity = capacity;
@@ -19,7 +22,7 @@ internal sealed class MemoryBudget
         _shared = shared;
     }
 
-    /// <returns>False when there is no space, or others wait for it.</returns>
+    /// <returns>False if there is no space, or other callers are already waiting.</returns>
     public bool TryTake(long wanted)
     {
         lock (_lock)
@@ -55,12 +58,12 @@ internal sealed class MemoryBudget
         return new ValueTask(WaitForSpaceAsync(waiter, cancellation));
     }
 
-    public void Return(long given)
+    public void Return(long bytes)
     {
         lock (_lock)
         {
-            _freeBytes += Math.Min(given, _capacity);
-            _shared?.Shrink(given);
+            _freeBytes += Math.Min(bytes, _capacity);
+            _shared?.Shrink(bytes);
             while (_waiters.TryPeek(out var next))
             {
                 if (!HasSpaceFor(next.Bytes) && !next.Waiter.Task.IsCanceled)

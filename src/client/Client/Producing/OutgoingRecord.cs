@@ -51,7 +51,7 @@ internal readonly ref struct OutgoingRecord
 
     public long TimestampMs { get; }
 
-    /// <summary>Whether the caller does not wait until it is acknowledged.</summary>
+    /// <summary>Whether the record came from <c>PostAsync</c>, so that no caller awaits its acknowledgement.</summary>
     public bool IsPosted { get; }
 
     /// <summary>The size that the record reserves in the producer's buffer.</summary>

@@ -23,8 +23,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     private bool _needsSequences = options.Idempotent;
 
     /// <summary>
-    /// Whether the broker has accepted a batch of the current sequence. Until then it accepts any sequence number, even
-    /// the second batch without the first.
+    /// Whether the broker has accepted a batch since the sequences restarted. Until then the broker accepts any
+    /// sequence number and could write the second batch without the first, so only one batch may be in flight.
     /// </summary>
     private bool _isSequenceEstablished = !options.Idempotent;
     private long _pausedUntil = long.MinValue;
@@ -35,7 +35,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     /// <summary>Whether this queue is in the sender's active list. Used only by the sender.</summary>
     public bool IsActive { get; set; }
 
-    /// <summary>The producer id and epoch that its sequences belong to. For the sender.</summary>
+    /// <summary>The producer id and epoch of the current sequence numbers. Used only by the sender.</summary>
     public (long Id, short Epoch) Producer { get; private set; } = (RecordBatchHeader.None, RecordBatchHeader.None);
 
     /// <summary>
@@ -64,7 +64,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Whether a batch collects records.</summary>
+    /// <summary>Whether there is a batch that still accepts records.</summary>
     public bool IsCollecting => Volatile.Read(ref _openBatch) is not null;
 
     /// <summary>The number of batches that wait to be sent.</summary>
@@ -110,7 +110,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     /// <summary>Adds all records to the same batch, which is then written or failed as a whole.</summary>
-    /// <returns>The place of the last record.</returns>
+    /// <returns>The batch and index of the last record.</returns>
     public Appended AppendRun(List<OwnedRecord> run, int bytes)
     {
         lock (_lock)
@@ -134,7 +134,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     /// <summary>
-    /// A new leader ends the pause before a retry, because the failure was another broker's. Used only by the sender.
+    /// Sets the leader. A change cancels the retry backoff, which applied to the old leader. Used only by the sender.
     /// </summary>
     public void SetLeader(int leader)
     {
@@ -221,7 +221,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     /// <summary>Call it when a batch has its final result.</summary>
-    /// <param name="isWritten">Whether the broker has it.</param>
+    /// <param name="isWritten">Whether the broker has written the batch.</param>
     public void RemoveCompleted(ProducerBatch batch, bool isWritten)
     {
         lock (_lock)
@@ -233,8 +233,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
 
     /// <summary>Queues a batch for a retry, in sequence order.</summary>
     /// <param name="isOutOfOrder">
-    /// The broker rejected the batch's sequence. If no earlier batch is pending, either one was given up or the broker
-    /// has lost the producer's state, so the sequences must restart.
+    /// Whether the broker rejected the batch's sequence. If no earlier batch is pending, then an earlier batch has
+    /// failed permanently or the broker has lost the producer's state. In both cases the sequences must restart.
     /// </param>
     public void QueueRetry(ProducerBatch batch, TimeSpan pause, bool isOutOfOrder = false)
     {
@@ -401,8 +401,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
 
         if (batch.Place < 0)
         {
-            // A retried batch keeps its place: it may have been written before the later batches, and the broker's
-            // duplicate window counts from there.
+            // Number a batch only on its first send. That attempt may have been written before the later batches, so
+            // the broker's duplicate detection window must still be counted from it during a retry.
             batch.Place = _sentBatchCount++;
         }
 

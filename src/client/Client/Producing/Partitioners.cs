@@ -6,26 +6,26 @@ namespace Milena.Client;
 /// <summary>Chooses the partition of a record.</summary>
 /// <param name="key">Empty if the record has none.</param>
 /// <param name="hasKey">False for a key that is null.</param>
-/// <param name="partitions">How many the topic has.</param>
+/// <param name="partitions">The topic's partition count.</param>
 /// <returns>
-/// A number from 0 on, or null for any partition: the producer then fills one batch after the other, and prefers
-/// partitions with short queues.
+/// The zero-based partition index, or null to let the producer choose. The producer then fills one batch at a time,
+/// and prefers partitions with short queues.
 /// </returns>
 public delegate int? Partitioner(string topic, ReadOnlySpan<byte> key, bool hasKey, int partitions);
 
 /// <summary>
-/// The partitioners of other Kafka clients. Producers of one topic that use the same one agree on where a key lies.
+/// The partitioners of other Kafka clients. Producers with the same partitioner send a key to the same partition.
 /// </summary>
 /// <remarks>
-/// The names are librdkafka's. Those that end in Random give keys that are null any partition, the others treat them as
-/// empty keys.
+/// The names follow librdkafka. Partitioners whose name ends in Random send null keys to any partition. The others
+/// treat a null key as an empty key.
 /// </remarks>
 public static class Partitioners
 {
     private const uint Fnv1aOffsetBasis = 0x811C9DC5;
     private const uint Fnv1aPrime = 0x01000193;
 
-    /// <summary>The Java client's, and the default here.</summary>
+    /// <summary>The default partitioner of the Java client and of this client.</summary>
     public static Partitioner Murmur2Random { get; } =
         static (_, key, hasKey, partitions) => hasKey ? Murmur2Hash.PartitionOf(key, partitions) : null;
 

@@ -23,8 +23,8 @@ internal sealed class ProduceDispatcher(
     private readonly ConcurrentDictionary<int, int> _inFlight = new();
 
     /// <summary>
-    /// The number of requests that wait for a connection, by broker. A later request could overtake them, so none is
-    /// sent.
+    /// The number of requests that wait for a connection, by broker. No further request is sent to such a broker,
+    /// because it could overtake them.
     /// </summary>
     private readonly ConcurrentDictionary<int, int> _connecting = new();
 

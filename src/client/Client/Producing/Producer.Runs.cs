@@ -9,7 +9,8 @@ internal sealed record RunRecord(
 public sealed partial class Producer
 {
     /// <summary>
-    /// Writes the first records of a key in one batch, all or none, so that none overtakes a rejected one.
+    /// Writes a run: consecutive records of one key that go into a single batch and succeed or fail together. No
+    /// record can therefore overtake a rejected one.
     /// </summary>
     /// <remarks>
     /// A rejection fails the whole batch, which may also hold other runs. Use a producer that sends only runs.

@@ -11,15 +11,16 @@ public sealed partial class Producer
     /// </summary>
     /// <param name="topic">A topic with the setting <c>milena.schedule.target</c>.</param>
     /// <param name="keys">
-    /// Writes the key. Like <paramref name="values"/>, it is called with the name of the target.
+    /// Writes the key. Both serdes are called with the name of the target topic.
     /// </param>
     /// <param name="deliverAt">
-    /// At most 366 days ahead. A time that has passed delivers the record at once. It replaces a time in the headers.
+    /// The delivery time, at most 366 days ahead. A past time delivers the record immediately. It overrides any
+    /// delivery time in the headers.
     /// </param>
-    /// <param name="id">Names the schedule; null for the key. A schedule replaces the waiting one of its name.</param>
-    /// <returns>Completes with the record's place in the schedule topic when it is acknowledged.</returns>
+    /// <param name="id">The schedule's id; null to use the key. A pending schedule with this id is replaced.</param>
+    /// <returns>The record's position in the schedule topic, once it is acknowledged.</returns>
     /// <exception cref="ClientException">
-    /// The topic is no schedule topic, or the cluster refused the record or did not respond in time.
+    /// The topic is not a schedule topic, or the cluster refused the record or did not respond in time.
     /// </exception>
     public ValueTask<RecordPosition> ScheduleAsync<TKey, TValue>(
         string topic,
@@ -41,7 +42,7 @@ public sealed partial class Producer
         var dueMs = Math.Max(Schedules.ToDueMs(deliverAt), Schedules.MinEpochMs);
         headers =
         [
-            // A forwarded record may have a time already, and the broker rejects a schedule with two.
+            // A forwarded record may already have a delivery time header, and the broker rejects a record with two.
             .. headers?.Where(header => header.Key is not (Schedules.AtHeader or Schedules.AfterHeader)) ?? [],
             new(Schedules.AtHeader, Encoding.ASCII.GetBytes(dueMs.ToString(CultureInfo.InvariantCulture))),
         ];
@@ -102,7 +103,7 @@ public sealed partial class Producer
                 };
             }
 
-            // The broker accepts no other partition, whatever this producer's partitioner is.
+            // The broker requires the key's Murmur2 partition, regardless of this producer's partitioner.
             return record with { Partition = Murmur2Hash.PartitionOf(record.Key, partitions) };
         }
     }

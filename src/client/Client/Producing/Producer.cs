@@ -52,8 +52,7 @@ public sealed partial class Producer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Begins a transaction: what this producer sends until its end is seen by readers of committed records as a whole,
-    /// or not at all.
+    /// Begins a transaction. Read-committed consumers see either all records that are sent in it, or none.
     /// </summary>
     /// <exception cref="InvalidOperationException">
     /// The producer has no <see cref="ProducerOptions.TransactionalId"/>, or its last transaction is still open.
@@ -82,7 +81,7 @@ public sealed partial class Producer : IAsyncDisposable
     /// Null: chosen by <see cref="ProducerOptions.Partitioner"/>. A partition that the topic does not have yet is
     /// waited for, up to <see cref="ProducerOptions.UnknownPartitionTimeout"/>.
     /// </param>
-    /// <param name="timestamp">Null: now.</param>
+    /// <param name="timestamp">The record's timestamp; null for the current time.</param>
     /// <param name="cancellation">Cancels the wait. A record that is already in a batch is still sent.</param>
     /// <returns>Completes when the record is acknowledged.</returns>
     /// <exception cref="ClientException">
@@ -103,8 +102,8 @@ public sealed partial class Producer : IAsyncDisposable
             cancellation);
 
     /// <summary>
-    /// Sends one record without waiting until it is acknowledged; <see cref="FlushAsync"/> reports whether all were.
-    /// For many records in a row.
+    /// Sends one record without waiting for its acknowledgement. Use it to send many records in a row, and call
+    /// <see cref="FlushAsync"/> to learn whether any failed.
     /// </summary>
     /// <returns>
     /// Completes when the buffer has space for the record. Awaiting it slows the caller down to the speed of the
@@ -138,8 +137,8 @@ public sealed partial class Producer : IAsyncDisposable
         (await _cluster.GetTopicAsync(topic, cancellation).ConfigureAwait(false)).Partitions.Length;
 
     /// <summary>
-    /// Sends what is collected without waiting for more, and completes when each record before this call is
-    /// acknowledged or has failed.
+    /// Sends all buffered records immediately. Completes when every record sent before this call is acknowledged or
+    /// has failed.
     /// </summary>
     /// <exception cref="ClientException">
     /// A record of
@@ -159,8 +158,8 @@ public sealed partial class Producer : IAsyncDisposable
     internal bool HasFailedToPost(string topic) => _sender.Completer.HasFailedToPost(topic);
 
     /// <summary>
-    /// Waits for all records, and throws no failure. The caller learns of those from its transaction, or topic by
-    /// topic.
+    /// Like <see cref="FlushAsync"/>, but does not throw for failed records. The caller detects failures through its
+    /// transaction or with <see cref="HasFailedToPost"/>.
     /// </summary>
     internal async Task WriteAllAsync(CancellationToken cancellation)
     {
@@ -282,7 +281,7 @@ public sealed partial class Producer : IAsyncDisposable
             topic, bytes.AsOutgoing(headers, partition, ResolveTimestampMs(timestamp), isPosted: true), cancellation);
     }
 
-    /// <returns>Null when the record can be written at once, as almost all can.</returns>
+    /// <returns>Null if the record can be serialized immediately, which is the common case.</returns>
     private static Task? PrepareSerdes<TKey, TValue>(
         string topic,
         TKey? key,

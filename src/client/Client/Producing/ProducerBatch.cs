@@ -45,14 +45,14 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
 
     public TopicPartition Partition => _partition;
 
-    /// <summary>A timestamp of the client's clock.</summary>
+    /// <summary>When the batch was created, as a <see cref="TimeProvider"/> timestamp.</summary>
     public long CreatedAt { get; }
 
     public int Records => _builder.RecordCount;
 
     public int UncompressedBytes { get; private set; } = RecordBatchHeader.Size;
 
-    /// <summary>What its records took of the producer's buffer.</summary>
+    /// <summary>The bytes that the batch's records have reserved in the producer's buffer.</summary>
     public long Memory { get; private set; }
 
     /// <summary>
@@ -114,7 +114,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         }
     }
 
-    /// <summary>The batch as it is sent. No record is added any more.</summary>
+    /// <summary>Seals the batch and returns its wire bytes. No record can be added afterwards.</summary>
     public ReadOnlyMemory<byte> GetBytesToSend(long producerId, short producerEpoch)
     {
         lock (_lock)
@@ -135,7 +135,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         }
     }
 
-    /// <summary>An attempt to send it has ended.</summary>
+    /// <summary>Records that a send attempt has ended.</summary>
     /// <param name="hasResponse">
     /// Without a response, a node in this process may still be writing these bytes, so they must not be changed or
     /// reused.
@@ -177,7 +177,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         return remaining;
     }
 
-    /// <param name="baseOffset">-1 where the broker does not say.</param>
+    /// <param name="baseOffset">-1 if the broker did not report it.</param>
     public void Complete(long baseOffset) => CompletePart(new BatchPart(First: 0, Records, baseOffset, Failure: null));
 
     public void Fail(ClientException reason) => CompletePart(new BatchPart(First: 0, Records, BaseOffset: -1, reason));
@@ -210,7 +210,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         var part = FindPartOfRecord(token);
         if (part.Failure is { } failure)
         {
-            // Each caller gets an exception of its own: a stack trace is written into it where it is thrown.
+            // Create a new exception for each caller, because throwing an exception overwrites its stack trace.
             throw new ClientException(failure.Code, failure.Message, failure.InnerException);
         }
 
@@ -250,8 +250,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
             {
                 subBatch.Add(
                     new OutgoingRecord(
-                        record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.CopyFrom(record), null,
-                        firstTimestamp + record.TimestampDelta, HasPosted));
+                        record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.CopyFrom(record),
+                        partition: null, firstTimestamp + record.TimestampDelta, HasPosted));
                 parentIndexes.Add(index);
             }
         }
@@ -331,7 +331,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
 /// The result for a range of a batch's records. It covers the whole batch, unless the batch was split.
 /// </summary>
 /// <param name="First">The index of the first record in the batch.</param>
-/// <param name="BaseOffset">The offset of the first one; -1 where the broker does not say.</param>
+/// <param name="BaseOffset">The offset of the range's first record; -1 if the broker did not report it.</param>
 internal readonly record struct BatchPart(int First, int Records, long BaseOffset, ClientException? Failure)
 {
     /// <summary>The offset of the record with this index in the batch; -1 if unknown.</summary>

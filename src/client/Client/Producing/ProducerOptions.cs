@@ -39,11 +39,10 @@ public sealed record ProducerOptions
     public TimeSpan DeliveryTimeout { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// How long a record waits for a partition that it names and that its topic does not have yet; null for
+    /// How long a record waits for its explicitly given partition to exist; null for
     /// <see cref="ClientOptions.CallTimeout"/>. Later records for the topic wait behind it. With zero, the metadata is
-    /// still refreshed once.
-    /// If set, buffered records also fail when their partition has been deleted for this long, and for at least a
-    /// second.
+    /// still refreshed once. If this option is set, buffered records also fail after their partition has been missing
+    /// for this long (at least one second).
     /// </summary>
     public TimeSpan? UnknownPartitionTimeout { get; init; }
 
@@ -77,8 +76,7 @@ public sealed record ProducerOptions
     public int MaxInFlight { get; init; } = 5;
 
     /// <summary>
-    /// These options for a producer whose records are safe once they count as sent: all acks, idempotence, and no
-    /// transactions.
+    /// Returns a copy under which an acknowledged record is durable: acks=all, idempotence, and no transactions.
     /// </summary>
     internal ProducerOptions WithAllAcks() =>
         this with

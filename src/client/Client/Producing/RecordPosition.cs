@@ -1,5 +1,5 @@
 namespace Milena.Client;
 
 /// <summary>Where a sent record was written.</summary>
-/// <param name="Offset">-1 where the broker did not say: with acks=0, and when it had the record already.</param>
+/// <param name="Offset">-1 if the broker did not report it: with acks=0, or for a deduplicated retry.</param>
 public readonly record struct RecordPosition(string Topic, int Partition, long Offset);

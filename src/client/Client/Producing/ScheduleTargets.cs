@@ -9,7 +9,7 @@ namespace Milena.Client;
 /// </summary>
 internal sealed class ScheduleTargets(ClusterLink cluster)
 {
-    /// <summary>A topic keeps its target for life, so only a new id needs a new request.</summary>
+    /// <summary>A topic's target never changes, so an entry is valid until the topic id changes.</summary>
     private readonly ConcurrentDictionary<string, (Guid TopicId, Task<string> Target)> _targetsByTopic = new();
 
     /// <exception cref="ClientException">The topic is no schedule topic, or the cluster does not respond.</exception>
@@ -17,7 +17,7 @@ internal sealed class ScheduleTargets(ClusterLink cluster)
     {
         if (!cluster.View.Topics.ContainsKey(topic))
         {
-            // Ask first: looking for the partitions of a missing topic would create it as an ordinary one.
+            // Check the target first, because a metadata request would auto-create a missing topic as an ordinary one.
             await GetOrRequestTargetAsync(topic, Guid.Empty).WaitAsync(cancellation).ConfigureAwait(false);
         }
 

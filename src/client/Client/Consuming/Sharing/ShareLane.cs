@@ -9,7 +9,8 @@ namespace Milena.Client;
 /// A share consumer's session with one broker: fetches records and sends acknowledgements. At most one request is in
 /// flight.
 /// </summary>
-/// <param name="take">Gets what was fetched.</param>
+/// <param name="lane">The id of the consumer's set of connections, from <see cref="ClusterLink.OpenLane"/>.</param>
+/// <param name="take">Called with the records that a fetch has acquired in one partition.</param>
 /// <param name="moved">Called when a partition's leader may have changed.</param>
 /// <param name="failed">Called on a permanent error.</param>
 /// <param name="partitionFailed">
@@ -28,6 +29,7 @@ internal sealed partial class ShareLane(
     Action<ClientException> partitionFailed,
     CancellationToken stopping)
 {
+    /// <summary>The acknowledgement type for acquired offsets that have no record.</summary>
     public const sbyte Gap = 0;
 
     private const sbyte Renew = 4;
@@ -36,7 +38,7 @@ internal sealed partial class ShareLane(
 
     /// <summary>
     /// The next response is fetched while the application reads one. More are not prefetched, because their acquisition
-    /// locks would run meanwhile.
+    /// locks could expire while they wait.
     /// </summary>
     private const int MaxBufferedFetches = 2;
 
@@ -53,8 +55,8 @@ internal sealed partial class ShareLane(
     private Task _running = Task.CompletedTask;
 
     /// <summary>
-    /// Why the first acknowledgement since the last commit was lost. Acknowledgements also leave, and fail, while no
-    /// commit waits.
+    /// The first acknowledgement error since the last commit. It is kept for the next commit, because acknowledgements
+    /// are also sent in the background, where no caller sees the failure.
     /// </summary>
     private ErrorCode _unreportedError;
 
@@ -63,13 +65,13 @@ internal sealed partial class ShareLane(
     {
         public Dictionary<SharePartitionKey, SortedDictionary<long, (long Last, sbyte Type)>> Ranges { get; } = [];
 
-        /// <summary>The first error, or none.</summary>
+        /// <summary>Completes with the request's first error, or with <see cref="ErrorCode.None"/>.</summary>
         public TaskCompletionSource<ErrorCode> Completion { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public bool HasRenewals { get; set; }
 
-        /// <summary>Whether a record is accepted, released or rejected.</summary>
+        /// <summary>Whether the batch accepts, releases or rejects a record, as opposed to gaps and renewals.</summary>
         public bool HasOutcomes { get; set; }
     }
 
@@ -147,7 +149,7 @@ internal sealed partial class ShareLane(
         return Task.WhenAll(sent, next);
     }
 
-    /// <summary>Why the first acknowledgement since the last call was lost; None if none was.</summary>
+    /// <summary>Returns and clears the first acknowledgement error; None if there was no error.</summary>
     public ErrorCode TakeError()
     {
         lock (_gate)
@@ -297,7 +299,7 @@ internal sealed partial class ShareLane(
             AdvanceSessionEpoch();
             if (!HandleFetchResponse(response, acks))
             {
-                // The broker responds at once while the error lasts.
+                // Back off to avoid a busy loop, because the broker responds immediately while the error persists.
                 await Task.Delay(cluster.Backoff.GetDelay(1), cluster.Options.Time, stopping)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }

@@ -83,7 +83,7 @@ internal sealed partial class ShareMember(
     private async Task SendHeartbeatsAsync()
     {
         var stopping = _leaving.Token;
-        IReadOnlyCollection<string>? reported = null;
+        IReadOnlyCollection<string>? lastSentTopics = null;
         var attempt = 0;
         while (!stopping.IsCancellationRequested)
         {
@@ -92,7 +92,7 @@ internal sealed partial class ShareMember(
             {
                 var topics = _topics;
                 _mayBeRegistered = true;
-                var request = CreateHeartbeatRequest(topics, haveTopicsChanged: !ReferenceEquals(reported, topics));
+                var request = CreateHeartbeatRequest(topics, haveTopicsChanged: !ReferenceEquals(lastSentTopics, topics));
                 using var result =
                     await coordinator.RequestAsync(ConnectionUse.Group, request, stopping).ConfigureAwait(false);
                 var response = result.Message;
@@ -110,13 +110,13 @@ internal sealed partial class ShareMember(
                 }
 
                 _epoch = response.MemberEpoch;
-                reported = topics;
+                lastSentTopics = topics;
                 attempt = 0;
                 interval = TimeSpan.FromMilliseconds(response.HeartbeatIntervalMs);
                 if (response.Assignment is { } assignment
                     && !await TryAcceptAssignmentAsync(assignment, stopping).ConfigureAwait(false))
                 {
-                    // Join again, because the coordinator then sends the full assignment.
+                    // The assignment has an unknown topic. Join again, so that the coordinator resends the assignment.
                     _epoch = JoinEpoch;
                     interval = cluster.Options.RetryBackoffMax;
                 }
@@ -127,7 +127,7 @@ internal sealed partial class ShareMember(
                 Retried(_logger, coordinator.Group, e.Message);
                 attempt++;
                 interval = cluster.Backoff.GetDelay(attempt);
-                reported = null;
+                lastSentTopics = null;
             }
 
             await ((Task)_heartbeatSignal.WaitAsync(interval, stopping))
@@ -167,6 +167,7 @@ internal sealed partial class ShareMember(
     private async Task<bool> TryAcceptAssignmentAsync(
         ShareGroupHeartbeatResponse.AssignmentStruct assignment, CancellationToken stopping)
     {
+        // Try the cached metadata first, and then once more after a refresh.
         for (var attempt = 0; attempt < 2; attempt++)
         {
             var names = cluster.View.Topics.Values.Where(topic => topic.Id != Guid.Empty)

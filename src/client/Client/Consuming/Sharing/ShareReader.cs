@@ -4,8 +4,8 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// What a share consumer does besides reading records: it is a member of its group, and fetches from the leaders of its
-/// partitions.
+/// Runs the background work of a share consumer: its group membership, and one <see cref="ShareLane"/> (share session)
+/// for each partition leader.
 /// </summary>
 internal sealed class ShareReader : IAsyncDisposable
 {
@@ -64,7 +64,7 @@ internal sealed class ShareReader : IAsyncDisposable
         _member.Subscribe([.. topics]);
     }
 
-    /// <summary>The next records that are still this consumer's; null if there are none now.</summary>
+    /// <summary>Takes the next fetched records whose acquisition locks are valid; null if there are none.</summary>
     public AcquiredRecords? Take()
     {
         while (_ready.TryDequeue(out var records))
