@@ -16,7 +16,7 @@ public interface ISerde<T>
     /// <summary>Appends the value's bytes.</summary>
     void Write(T value, IBufferWriter<byte> destination);
 
-    /// <summary>Makes a value of its bytes, which are valid only during the call.</summary>
+    /// <summary>Deserializes a value. The bytes are valid only during the call.</summary>
     /// <exception cref="FormatException">
     /// The bytes are not a value of this type. Other exception types are allowed too.
     /// </exception>
@@ -79,7 +79,7 @@ public static class Serdes
     /// Plain JSON in UTF-8, without a schema or a registry. Reading other bytes throws a <see cref="JsonException"/>.
     /// </summary>
     /// <param name="options">
-    /// Null for the default of Milena.Streams: <see cref="JsonSerializerOptions.Web"/>, and tuples with their items.
+    /// Null for the default of Milena.Streams: <see cref="JsonSerializerOptions.Web"/>, with support for tuples.
     /// </param>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
@@ -97,23 +97,23 @@ public static class Serdes
     }
 
     /// <summary>
-    /// The built-in serde, or else the source's. <c>int?</c> gets neither, because its bytes would differ from an
-    /// int's.
+    /// Returns the built-in serde for the type, or else the fallback's. Throws for the nullable form of a built-in type,
+    /// such as <c>int?</c>, because the fallback would encode it differently from <c>int</c>.
     /// </summary>
-    internal static ISerde<T> For<T>(ISerdeSource? others)
+    internal static ISerde<T> For<T>(ISerdeSource? fallback)
     {
-        if (others is null)
+        if (fallback is null)
         {
             return For<T>();
         }
 
         var type = Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T);
-        return BuiltInSerdes.ContainsKey(type) ? For<T>() : others.For<T>();
+        return BuiltInSerdes.ContainsKey(type) ? For<T>() : fallback.For<T>();
     }
 
     /// <summary>
-    /// Reads a key or value as consumers do, with whatever has to be fetched before. For code that got its bytes in
-    /// another way.
+    /// Deserializes a key or value as a consumer does, first fetching whatever the serde needs, such as a schema. Use
+    /// it for bytes that were not read by a typed consumer.
     /// </summary>
     /// <exception cref="FormatException">
     /// The bytes are not a value of this type. The serde may also throw other exception types.

@@ -1,8 +1,8 @@
 namespace Milena.Remoting;
 
 /// <summary>
-/// The receiving side of one direction of a session. Checks that no piece is missing, and decides when to report the
-/// consumed bytes to the sender.
+/// The receiving side of a session's flow control. Checks that no <see cref="Piece"/> (chunk of the byte stream) is
+/// missing, and decides when to report the consumed bytes, which lets the sender send more.
 /// </summary>
 public sealed class IncomingCredit(int window)
 {

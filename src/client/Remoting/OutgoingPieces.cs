@@ -1,8 +1,8 @@
 namespace Milena.Remoting;
 
 /// <summary>
-/// The sending side of one direction of a session. Collects bytes into pieces, and waits while the receiver's window is
-/// full.
+/// The sending side of a session's flow control. Splits the byte stream into chunks (<see cref="Piece"/>), and waits
+/// while the receiver's window is full.
 /// </summary>
 /// <remarks>One writer at a time; <see cref="Taken"/> and <see cref="End"/> may come from any thread.</remarks>
 /// <param name="send">Gives a piece to the transport. Must be quick.</param>
@@ -17,7 +17,7 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
     private Exception? _endReason;
     private TaskCompletionSource? _creditSignal;
 
-    /// <summary>Space for the next bytes, at least one; to be followed by <see cref="AdvanceAsync"/>.</summary>
+    /// <summary>The free buffer space, at least one byte. Write to it, then call <see cref="AdvanceAsync"/>.</summary>
     public Memory<byte> Free
     {
         get
@@ -53,7 +53,7 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
         }
     }
 
-    /// <summary>Sends what has been gathered.</summary>
+    /// <summary>Sends the buffered bytes as one piece.</summary>
     /// <exception cref="IOException">The session has ended.</exception>
     public async ValueTask FlushAsync()
     {
@@ -114,7 +114,7 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
                 throw new IOException(_endReason.Message, _endReason);
             }
 
-            // One piece may always go, however small the window is.
+            // Always allow one piece when nothing is outstanding, even if the piece is larger than the window.
             if (_sentBytes == _consumedBytes || _sentBytes + bytes - _consumedBytes <= window)
             {
                 _sentBytes += bytes;

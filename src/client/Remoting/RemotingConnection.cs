@@ -8,8 +8,8 @@ using Milena.Wire;
 namespace Milena.Remoting;
 
 /// <summary>
-/// A client's connection to one node over Akka remoting. Any number of requests may be in progress, and each is served
-/// when its response is ready.
+/// A client's connection to one node over Akka remoting. Any number of requests may be in flight, and responses may
+/// arrive out of order.
 /// </summary>
 /// <remarks>
 /// Its <see cref="SessionActor"/> transfers the bytes. A request that times out or is cancelled does not affect the
@@ -119,7 +119,7 @@ internal sealed class RemotingConnection : IBrokerConnection
         }
     }
 
-    /// <summary>The next bytes from the node. One caller at a time.</summary>
+    /// <summary>Processes the next bytes from the node. Not thread-safe.</summary>
     /// <exception cref="InvalidDataException">The bytes are not valid response frames.</exception>
     public void OnBytesReceived(ReadOnlySpan<byte> bytes) => _responses.Add(bytes);
 

@@ -8,7 +8,7 @@ namespace Milena.Remoting;
 
 /// <summary>
 /// Reaches the nodes of a Milena cluster over Akka remoting. All requests to a node share one connection, since
-/// responses come when they are ready.
+/// responses may arrive out of order and no request blocks another.
 /// </summary>
 /// <remarks>
 /// Nodes open their own connection to the client, so the client's address must be reachable from them: in the same
@@ -29,7 +29,7 @@ public sealed class RemotingTransport : ITransport
     private bool _isDisposed;
 
     /// <summary>
-    /// Works with an actor system of its own, which is made with the first connection and ends with the transport.
+    /// Creates a transport with its own actor system, which starts with the first connection and stops on disposal.
     /// </summary>
     /// <param name="systemName">The name of the nodes' actor system.</param>
     public RemotingTransport(string systemName = DefaultSystemName, SessionSettings? settings = null)
@@ -91,7 +91,7 @@ public sealed class RemotingTransport : ITransport
             .ConfigureAwait(false);
     }
 
-    /// <summary>Ends the transport's own actor system. Connections are disposed before.</summary>
+    /// <summary>Terminates the transport's own actor systems. Dispose all connections first.</summary>
     public async ValueTask DisposeAsync()
     {
         Task<ActorSystem>[] ownedSystems;
@@ -152,8 +152,8 @@ public sealed class RemotingTransport : ITransport
     }
 
     /// <summary>
-    /// The actor system for a local address, because nodes connect back to the address that a system was created with.
-    /// There is nearly always only one.
+    /// Returns the actor system for a local address. Each local address needs its own system, because nodes connect
+    /// back to the address that the system was created with. Usually there is only one.
     /// </summary>
     private Task<ActorSystem> GetOrCreateSystemAsync(IPAddress local)
     {

@@ -4,7 +4,8 @@ using Akka.Remote;
 namespace Milena.Remoting;
 
 /// <summary>
-/// The client's end of one session: finds the node's gateway, passes on what comes, and notices when the node is gone.
+/// The client's end of one session: connects to the node's gateway actor, forwards received bytes to the
+/// <see cref="RemotingConnection"/>, and detects when the node becomes unreachable.
 /// </summary>
 /// <remarks>
 /// It watches the association and the node's heartbeats instead of using Akka's death watch. Death watch takes 10 s and
@@ -12,7 +13,7 @@ namespace Milena.Remoting;
 /// </remarks>
 internal sealed class SessionActor : ReceiveActor, IWithTimers
 {
-    /// <summary>How often a node is asked under one name before the next one is tried.</summary>
+    /// <summary>The number of attempts for one candidate address before the next address is tried.</summary>
     private const int AttemptsPerNode = 4;
 
     private readonly RemotingConnection _connection;
@@ -32,7 +33,7 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         Become(Opening);
     }
 
-    /// <summary>The client needs the session no more.</summary>
+    /// <summary>Tells the actor to close the session.</summary>
     public sealed class Close
     {
         public static Close Instance { get; } = new();

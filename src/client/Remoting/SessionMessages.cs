@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Milena.Remoting;
 
 /// <summary>
-/// What a client and a node's gateway send each other. <see cref="SessionSerializer"/> has the form in bytes.
+/// A message between a client and a node's gateway. <see cref="SessionSerializer"/> defines the wire format.
 /// </summary>
 public interface ISessionMessage;
 
@@ -18,11 +18,12 @@ public sealed record OpenSession(short MinVersion, short MaxVersion, int Window)
 
 /// <summary>The gateway has opened a session. The client sends its pieces to the sender of this message.</summary>
 /// <param name="Version">The newest version that both understand.</param>
-/// <param name="Window">As in <see cref="OpenSession"/>, for the gateway.</param>
+/// <param name="Window">How many bytes the client may send before the gateway must report them as consumed.</param>
 public sealed record SessionOpened(short Version, int Window) : ISessionMessage;
 
 /// <summary>
-/// There is no session, or there is none any more. Either side may say so, also instead of <see cref="SessionOpened"/>.
+/// Ends a session; either side may send it. The gateway also sends it instead of <see cref="SessionOpened"/> to reject
+/// a session.
 /// </summary>
 /// <param name="Reason">A sentence for the log of the other side, without a full stop.</param>
 public sealed record SessionEnded(string Reason) : ISessionMessage;
@@ -37,7 +38,7 @@ public sealed record BytesTaken(long Bytes) : ISessionMessage;
 public sealed record UnknownMessage(string Manifest) : ISessionMessage;
 
 /// <summary>
-/// The next bytes of one direction of a session, in which Kafka's frames follow each other as on a TCP connection.
+/// A chunk of a session's byte stream in one direction. The stream contains Kafka frames, as on a TCP connection.
 /// </summary>
 /// <remarks>
 /// The header is in the same array as the body, so that the array goes to the transport unchanged.
@@ -52,8 +53,8 @@ public sealed record UnknownMessage(string Manifest) : ISessionMessage;
 public sealed class Piece : ISessionMessage
 {
     /// <summary>
-    /// The largest piece, including its header. Heartbeats between nodes wait for at most one piece, and arrays of this
-    /// size are cheap for the garbage collector.
+    /// The maximum size of a piece, including its header. It is small because a heartbeat between nodes may have to
+    /// wait behind one piece, and because arrays of this size are cheap for the garbage collector.
     /// </summary>
     public const int MaxBytes = 64 * 1024;
 
@@ -64,15 +65,15 @@ public sealed class Piece : ISessionMessage
 
     private Piece(byte[] bytes) => _bytes = bytes;
 
-    /// <summary>How many bytes of this direction came before.</summary>
+    /// <summary>The offset of the body in the byte stream.</summary>
     public long Position => BinaryPrimitives.ReadInt64BigEndian(_bytes.AsSpan(1));
 
     /// <summary>The bytes behind the header.</summary>
     public ReadOnlyMemory<byte> Body => _bytes.AsMemory(_bytes[0]);
 
-    /// <summary>Makes a piece of the bytes, without a copy.</summary>
+    /// <summary>Wraps an array in a piece without copying it.</summary>
     /// <param name="bytes">
-    /// Belongs to the piece from now on. Its first <see cref="HeaderBytes"/> bytes are written here.
+    /// The piece takes ownership of this array, and overwrites its first <see cref="HeaderBytes"/> bytes.
     /// </param>
     public static Piece Of(long position, byte[] bytes)
     {

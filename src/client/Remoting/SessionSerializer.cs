@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Remoting;
 
-/// <summary>The form in which the messages of a session travel: Kafka's primitive types, one after the other.</summary>
+/// <summary>Serializes session messages as a sequence of Kafka's primitive types.</summary>
 /// <remarks>
 /// Clients and nodes may have different versions. Extra fields of a later version are skipped. An unknown message
 /// becomes an <see cref="UnknownMessage"/>, because an exception here would be logged for each one.

@@ -21,7 +21,7 @@ public sealed record SessionSettings
     /// </summary>
     public int Window { get; init; } = 2 * 1024 * 1024;
 
-    /// <summary>How often each side says that it is alive.</summary>
+    /// <summary>The interval at which each side sends a heartbeat.</summary>
     public TimeSpan SignOfLife { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>

@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Testing;
 
-/// <summary>What a test broker waits for, and makes, before a test gets it.</summary>
+/// <summary>The startup steps of a test broker: waiting for its nodes, and creating its topics.</summary>
 internal static class ClusterSetup
 {
     private const int MaxReplicas = 3;
@@ -37,7 +37,7 @@ internal static class ClusterSetup
         cancellation);
 
     /// <summary>
-    /// Completes when the metadata that a node knows is as wanted. The node may restart by itself meanwhile.
+    /// Completes when a node's metadata meets a condition. The node may restart by itself meanwhile.
     /// </summary>
     private static async Task WaitForMetadataAsync(
         TestNode node, Predicate<MetadataImage> condition, CancellationToken cancellation)
@@ -59,7 +59,7 @@ internal static class ClusterSetup
         }
     }
 
-    /// <exception cref="ArgumentException">One of them cannot be created.</exception>
+    /// <exception cref="ArgumentException">A topic cannot be created.</exception>
     public static async Task CreateTopicsAsync(
         IReadOnlyList<TestNode> nodes, IReadOnlyList<TestTopic> topics, CancellationToken cancellation)
     {
@@ -86,8 +86,8 @@ internal static class ClusterSetup
             using var response = await connection.AskAsync<CreateTopicsResponse>(
                 ApiKey.CreateTopics, request, RequestTimeout, cancellation).ConfigureAwait(false);
             var results = response.Message.Topics;
-            // The cluster is new. A topic that exists is a node's own, such as the audit topic, or comes from the
-            // request before.
+            // Tolerate TopicAlreadyExists. The cluster is new, so such a topic was created either by a node (such as
+            // the audit topic) or by the previous attempt.
             var rejected = results.Find(topic =>
                 topic.ErrorCode is not (ErrorCode.None or ErrorCode.NotController or ErrorCode.TopicAlreadyExists));
             if (rejected is not null)

@@ -12,9 +12,9 @@ internal static class FreePorts
 
     private static int _next = Random.Shared.Next(Lowest, Highest);
 
-    /// <summary>The first of two free ports in a row: a node's quorum listens one port above its cluster's.</summary>
+    /// <summary>Returns the first of two consecutive free ports: a node's cluster port and its quorum port.</summary>
     /// <remarks>
-    /// Another process may still take one before the node does. Its start fails then, and is tried again with others.
+    /// Another process may take a port before the node binds it. The startup then fails and is retried with new ports.
     /// </remarks>
     public static int FindPair()
     {

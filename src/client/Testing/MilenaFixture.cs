@@ -12,12 +12,12 @@ namespace Milena.Testing;
 ///     public async Task An_order_is_billed() => await milena.Broker.Client.SendAsync("orders", "alice", "2 apples");
 /// }
 /// </code>
-/// Options are given by a class of the test's own: <c>public sealed class Cluster() : MilenaFixture(new
-/// TestBrokerOptions { Nodes = 3 });</c>
+/// To set options, derive a class:
+/// <c>public sealed class Cluster() : MilenaFixture(new TestBrokerOptions { Nodes = 3 });</c>
 /// </example>
 /// <remarks>
-/// The two versions of xunit have different interfaces for fixtures that start asynchronously, so this one starts in
-/// its constructor, which both understand, on threads of its own.
+/// xunit 2 and 3 have different interfaces for asynchronous fixture startup. To work with both, the constructor starts
+/// the broker on the thread pool and blocks until it runs.
 /// </remarks>
 public class MilenaFixture : IDisposable, IAsyncDisposable
 {

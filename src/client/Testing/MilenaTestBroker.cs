@@ -19,7 +19,7 @@ namespace Milena.Testing;
 /// <remarks>Safe for several threads. Any Kafka client may connect to <see cref="BootstrapServers"/>.</remarks>
 public sealed class MilenaTestBroker : IAsyncDisposable
 {
-    /// <summary>Another process may take a port between its choice and the node's start.</summary>
+    /// <summary>Startup is retried, because another process may take a chosen port before the node binds it.</summary>
     private const int StartAttempts = 3;
 
     private readonly TestFolder _folder;
@@ -29,7 +29,7 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     private MilenaTestBroker(TestBrokerOptions options)
     {
         _folder = new TestFolder();
-        // A sole node needs no address that others know before it runs, and takes whatever port the system gives it.
+        // A single node uses port 0 (any free port), because no other node needs to know its address in advance.
         int[] initialVoters = options.Nodes == 1
             ? [0]
             : [.. Enumerable.Range(0, options.Nodes).Select(_ => FreePorts.FindPair())];
@@ -40,12 +40,12 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     }
 
     /// <summary>
-    /// The <c>host:port</c> of all nodes, also of those that do not run, separated by commas: for any Kafka client.
+    /// The comma-separated <c>host:port</c> of all nodes, including stopped ones, for use with any Kafka client.
     /// </summary>
     public string BootstrapServers => string.Join(',', _nodes.Select(node => $"127.0.0.1:{node.Port}"));
 
     /// <summary>
-    /// Where <see cref="MilenaClient.Connect(string, ClientOptions?)"/> finds the nodes that run over Akka remoting.
+    /// The Akka remoting addresses of the running nodes, for <see cref="MilenaClient.Connect(string, ClientOptions?)"/>.
     /// </summary>
     public string AkkaAddresses =>
         string.Join(
@@ -80,10 +80,10 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     public TestClock Clock { get; } = new();
 
     /// <summary>
-    /// Starts a broker and waits until it takes clients and all nodes know each other and the topics.
+    /// Starts a broker, and waits until it accepts clients and all nodes know each other and the topics.
     /// </summary>
     /// <param name="options">Null for one node without topics.</param>
-    /// <param name="cancellation">Ends the start, and what it has begun.</param>
+    /// <param name="cancellation">Cancels the startup, and stops any nodes that have started.</param>
     /// <exception cref="ArgumentException">
     /// A setting is unknown or its value does not fit, or a topic cannot be created.
     /// </exception>
@@ -130,7 +130,7 @@ public sealed class MilenaTestBroker : IAsyncDisposable
 
     /// <summary>
     /// Completes at the cluster's next change: a node has applied metadata, a group, its offsets or a transaction have
-    /// changed, or a node has started or ended. Records that producers write are no such change.
+    /// changed, or a node has started or stopped. Producing records does not count as a change.
     /// </summary>
     /// <remarks>
     /// To wait for a state without polling, take this task, check the state, and await the task if the state is not
@@ -163,8 +163,8 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     }
 
     /// <summary>
-    /// Ends a node as <c>kill -9</c> would: the others find out by themselves, and its logs are checked at its next
-    /// start.
+    /// Stops a node as <c>kill -9</c> would. The other nodes must detect the failure, and the node checks its logs at
+    /// its next start.
     /// </summary>
     /// <param name="node">Its id, 1 or more.</param>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
@@ -238,8 +238,8 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     internal object? SystemOf(int node) => GetNode(node).Running?.System;
 
     /// <summary>
-    /// What a node knows of its cluster; null while it does not run. A Kafka client would not say which node it has
-    /// asked.
+    /// One node's view of the cluster metadata; null while the node is stopped. A Kafka client cannot provide this,
+    /// because it does not reveal which node responded.
     /// </summary>
     internal MetadataImage? MetadataOf(int node) => GetNode(node).Running?.Metadata.Current;
 

@@ -8,15 +8,15 @@ namespace Milena.Testing;
 /// address.
 /// </summary>
 /// <remarks>
-/// On Linux, a socket that is bound and does not listen takes its port out of the ephemeral ones. The node can still
-/// listen there, and connections are refused while it does not. Other systems have other rules for sharing a port, so
-/// nothing is reserved there.
+/// On Linux, binding a socket without listening removes its port from the ephemeral port pool. The node can still
+/// listen on that port, and connections are refused while the node is down. Other operating systems have different
+/// rules for sharing ports, so nothing is reserved on them.
 /// </remarks>
 internal sealed class ReservedPorts : IDisposable
 {
     private readonly List<Socket> _sockets = [];
 
-    /// <returns>A free loopback port; 0, for any port, where none can be reserved.</returns>
+    /// <returns>A reserved loopback port, or 0 (any free port) if the operating system is not Linux.</returns>
     public int Reserve()
     {
         if (!OperatingSystem.IsLinux())

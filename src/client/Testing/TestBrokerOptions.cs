@@ -33,11 +33,11 @@ public sealed record TestBrokerOptions
     public bool Rest { get; init; }
 
     /// <summary>
-    /// Gets a line for each event that the nodes log, such as <c>output.WriteLine</c> of a test; null for none.
+    /// Receives the nodes' log lines; null for no logging. Pass, for example, a test's <c>output.WriteLine</c>.
     /// </summary>
     public Action<string>? Log { get; init; }
 
-    /// <summary>The least level that <see cref="Log"/> gets.</summary>
+    /// <summary>The minimum level of the events that are passed to <see cref="Log"/>.</summary>
     public LogLevel LogLevel { get; init; } = LogLevel.Information;
 }
 

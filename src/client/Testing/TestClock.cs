@@ -65,7 +65,7 @@ public sealed class TestClock : TimeProvider
         return timer;
     }
 
-    /// <summary>A timer of the machine that is set again whenever the clock is moved.</summary>
+    /// <summary>Wraps a system timer, and reschedules it whenever the test clock is advanced.</summary>
     private sealed class ClockTimer : ITimer
     {
         private readonly TestClock _clock;
@@ -73,7 +73,7 @@ public sealed class TestClock : TimeProvider
         private readonly Lock _lock = new();
         private TimeSpan _period;
 
-        /// <summary>A timestamp of the clock; null while it is not set.</summary>
+        /// <summary>The test clock's timestamp at which the timer is due; null while it is not scheduled.</summary>
         private long? _dueAt;
 
         public ClockTimer(TestClock clock, TimerCallback callback, object? state)
@@ -114,7 +114,7 @@ public sealed class TestClock : TimeProvider
         {
             lock (_lock)
             {
-                Reschedule(null);
+                Reschedule(dueAt: null);
                 _timer.Dispose();
             }
         }
@@ -163,8 +163,8 @@ public sealed class TestClock : TimeProvider
                 return _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
             }
 
-            // Rounded up: the machine's timers count whole milliseconds, and one that came too early would come again
-            // and again.
+            // Round up, because system timers have millisecond resolution. A timer that fired too early would be
+            // rescheduled in a tight loop until it is due.
             var remainingMs = Math.Ceiling(new TimeSpan(dueAt.Value - _clock.GetTimestamp()).TotalMilliseconds);
             return _timer.Change(
                 TimeSpan.FromMilliseconds(Math.Clamp(remainingMs, 0, int.MaxValue)), Timeout.InfiniteTimeSpan);

@@ -89,8 +89,7 @@ internal sealed class TestFolder : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // A node that still runs, because its process ends without stopping it, may just have made another
-                // file.
+                // Retry, because at process exit a node may still be running and may just have created another file.
                 if (attempt == attempts)
                 {
                     return;

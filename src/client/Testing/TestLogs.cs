@@ -2,9 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Testing;
 
-/// <summary>Hands what nodes log to a test, a line for each event.</summary>
+/// <summary>A logger factory that forwards a node's log events to a test, one line per event.</summary>
 /// <param name="node">The id of the node that logs.</param>
-internal sealed class TestLogs(Action<string> write, LogLevel least, int node) : ILoggerFactory
+internal sealed class TestLogs(Action<string> write, LogLevel minLevel, int node) : ILoggerFactory
 {
     public ILogger CreateLogger(string categoryName) => new Lines(this, categoryName);
 
@@ -50,7 +50,7 @@ internal sealed class TestLogs(Action<string> write, LogLevel least, int node) :
         }
     }
 
-    private LogLevel MinLevel { get; } = least;
+    private LogLevel MinLevel { get; } = minLevel;
 
     private int Node { get; } = node;
 }

@@ -40,10 +40,10 @@ internal sealed class TestNode(
 
     public int Id { get; } = id;
 
-    /// <summary>Its way to the other nodes.</summary>
+    /// <summary>The node's network link to the other nodes, which a test can cut.</summary>
     public NodeLink Link { get; } = new();
 
-    /// <summary>Where clients reach it; 0 before its first start.</summary>
+    /// <summary>The port for Kafka clients; 0 before the node's first start.</summary>
     public int Port { get; private set; }
 
     /// <summary>The port of its schema registry; 0 before its first start, or if it has none.</summary>
@@ -52,13 +52,13 @@ internal sealed class TestNode(
     /// <summary>The port of its REST proxy; 0 before its first start, or if it has none.</summary>
     public int RestPort { get; private set; }
 
-    /// <summary>Null while it does not run.</summary>
+    /// <summary>The running node; null while it is stopped.</summary>
     public MilenaNode? Running => _node;
 
-    /// <summary>Why it has ended by itself and does not restart; null if it has not.</summary>
+    /// <summary>The reason if the node has exited by itself and will not restart; otherwise null.</summary>
     public string? EndReason => _endReason;
 
-    /// <summary>Null while it takes no clients.</summary>
+    /// <summary>The listener for in-process clients; null while the node does not accept clients.</summary>
     public InProcessListener? InProcess => _node is { Bound.Count: > 0 } node ? node.InProcess : null;
 
     /// <exception cref="InvalidOperationException">The node is already running.</exception>
@@ -80,7 +80,7 @@ internal sealed class TestNode(
     /// <summary>Ends the node as <c>kill -9</c> would. Does nothing if it is not running.</summary>
     public Task KillAsync() => EndAsync(node => node.KillAsync());
 
-    /// <summary>Completes when the node has started or ended, or at its own next change.</summary>
+    /// <summary>Completes when the node starts or stops, or when the running node reports a change.</summary>
     public Task NextChange()
     {
         var startedOrEnded = _startedOrEnded.Next();
@@ -150,7 +150,7 @@ internal sealed class TestNode(
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Nobody awaits this start, so those who wait for the node get its error.</summary>
+    /// <summary>Restarts the node. No caller awaits this, so errors are reported in <see cref="EndReason"/>.</summary>
     private async Task RestartAsync()
     {
         try

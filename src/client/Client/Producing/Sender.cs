@@ -9,7 +9,7 @@ namespace Milena.Client;
 
 /// <summary>The producer's background loop. Decides which batches are due, and for which broker.</summary>
 /// <remarks>
-/// A record's way: <see cref="TopicAccumulator"/> appends it to a batch, this loop takes the batch from its
+/// <see cref="TopicAccumulator"/> appends a record to a batch, this loop takes the batch from its
 /// <see cref="PartitionQueue"/>, <see cref="ProduceDispatcher"/> sends it, and <see cref="BatchCompleter"/> completes
 /// it or queues it again.
 /// </remarks>
@@ -18,8 +18,8 @@ internal sealed partial class Sender : IAsyncDisposable
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// While a node's memory is short, a service stops writing after a few records. A longer wait for more would only
-    /// stall it.
+    /// The maximum linger time while the hosting node is low on memory. Writers then block after a few records, so
+    /// waiting longer for a full batch would only stall them.
     /// </summary>
     private static readonly TimeSpan LowMemoryLinger = TimeSpan.FromMilliseconds(5);
 
@@ -41,7 +41,7 @@ internal sealed partial class Sender : IAsyncDisposable
     private ClusterView? _checkedView;
     private Dictionary<PartitionQueue, long> _missingSince = [];
 
-    /// <param name="transactions">Null if the producer has none.</param>
+    /// <param name="transactions">The transaction state; null if the producer is not transactional.</param>
     public Sender(ClusterLink cluster, ProducerOptions options, MemoryBudget memory, TransactionalId? transactions)
     {
         var logger = cluster.Options.Logs.CreateLogger("Milena.Client.Producer");
@@ -66,7 +66,7 @@ internal sealed partial class Sender : IAsyncDisposable
     {
         _wokenQueues.Enqueue(queue);
         _signal.Set();
-        // The record may have come while the producer was disposed.
+        // The producer may have been disposed while the record was being appended.
         Completer.FailIfClosed(queue);
     }
 
@@ -126,7 +126,8 @@ internal sealed partial class Sender : IAsyncDisposable
     }
 
     /// <summary>
-    /// Fails the batches of partitions that stay missing. Only new metadata counts, so an outage fails nothing.
+    /// Fails the batches of partitions that have been missing for too long. The check runs only when new metadata has
+    /// arrived, so a cluster outage does not trigger it.
     /// </summary>
     private void FailBatchesOfDeletedPartitions()
     {
@@ -171,7 +172,7 @@ internal sealed partial class Sender : IAsyncDisposable
         return view.Problems.GetValueOrDefault(partition.Topic) == ErrorCode.UnknownTopicOrPartition;
     }
 
-    /// <summary>Looks after what sending needs: the partition leaders, and a producer id.</summary>
+    /// <summary>Refreshes the partition leaders and obtains a producer id, if necessary.</summary>
     /// <returns>False when nothing can be sent yet.</returns>
     private async Task<bool> TryPrepareSendingAsync()
     {
@@ -200,13 +201,13 @@ internal sealed partial class Sender : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gives sequences to the partitions that need new ones, with a producer id that these have not seen. The others
-    /// keep theirs.
+    /// Restarts the sequence numbers of the partitions that need it, with a producer id or epoch that they have not
+    /// used yet. All other partitions keep their producer id and sequences.
     /// </summary>
     private async Task BeginSequencesAsync()
     {
-        // A queue whose records have failed needs nothing. A later record would get the error of a request from before
-        // it.
+        // Skip queues that are empty because their records have failed. Otherwise a record that is added later could
+        // fail with the error of a producer id request that was sent before the record existed.
         var waiting = _activeQueues.FindAll(queue => queue.NeedsSequences && !queue.IsEmpty);
         if (waiting.Count == 0)
         {
@@ -267,7 +268,7 @@ internal sealed partial class Sender : IAsyncDisposable
         return _producerId.Value;
     }
 
-    /// <returns>How long nothing more is due, if no signal comes.</returns>
+    /// <returns>How long the loop may sleep unless it is signalled.</returns>
     private TimeSpan SendDueBatches()
     {
         var byLeader = new Dictionary<int, List<ReadyBatch>>();
@@ -278,7 +279,7 @@ internal sealed partial class Sender : IAsyncDisposable
         }
         finally
         {
-            // Send even after an exception: a batch that was taken counts as in flight, and only a response ends that.
+            // Send even after an exception. A taken batch counts as in flight, and would otherwise never complete.
             foreach (var (leader, batches) in byLeader)
             {
                 _dispatcher.Send(leader, batches);
@@ -339,7 +340,7 @@ internal sealed partial class Sender : IAsyncDisposable
     private static partial void Failed(ILogger logger, Exception error, TimeSpan pause);
 }
 
-/// <summary>Wakes the sender's loop. Any number of signals between two rounds cause one round.</summary>
+/// <summary>Wakes the sender's loop. Several signals between two iterations are coalesced into one.</summary>
 internal sealed class SenderSignal
 {
     private readonly SemaphoreSlim _semaphore = new(0);
@@ -353,10 +354,10 @@ internal sealed class SenderSignal
         }
     }
 
-    /// <summary>Call it before a round looks for work, so that an event during the round causes another.</summary>
+    /// <summary>Call it at the start of each iteration, so that a signal during the iteration causes another.</summary>
     /// <remarks>
-    /// A full fence: the round's reads could overtake a volatile write, and miss work whose <see cref="Set"/> found the
-    /// flag set.
+    /// This needs a full fence. With only a volatile write, the loop's reads could be reordered before the write, and
+    /// miss work for which <see cref="Set"/> did not signal because the flag was still set.
     /// </remarks>
     public void Reset() => Interlocked.Exchange(ref _isSet, 0);
 

@@ -1,8 +1,8 @@
 namespace Milena.Client;
 
 /// <summary>
-/// The partition that records without a key go to: the same one until a batch is full, so that batches are large, then
-/// another.
+/// Chooses the partition for records without a key. To produce large batches, it keeps one partition until that
+/// partition's batch is full, and then switches.
 /// </summary>
 /// <remarks>Not thread-safe.</remarks>
 internal sealed class StickyPartition

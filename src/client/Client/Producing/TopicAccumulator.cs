@@ -18,8 +18,8 @@ internal sealed class TopicAccumulator(
     private Task _lastAppend = Task.CompletedTask;
 
     /// <summary>
-    /// When the last successful refresh for an unknown partition began. Only waiting records use it, one after the
-    /// other.
+    /// When the last successful refresh for an unknown partition began. It needs no lock, because only waiting appends
+    /// use it, and they run one at a time.
     /// </summary>
     private long _refreshedAt = long.MinValue;
 
@@ -74,9 +74,9 @@ internal sealed class TopicAccumulator(
     }
 
     /// <summary>
-    /// Adds records of one key to one batch. They are not ordered with those of other calls that still wait.
+    /// Adds records of one key to a single batch. They may overtake records of earlier calls that are still waiting.
     /// </summary>
-    /// <returns>The place of the last record.</returns>
+    /// <returns>The batch and index of the last record.</returns>
     public async Task<Appended> AppendRunAsync(List<OwnedRecord> run, CancellationToken cancellation)
     {
         var view =
@@ -159,7 +159,7 @@ internal sealed class TopicAccumulator(
             time.GetElapsedTime(calledAt) >= (options.UnknownPartitionTimeout ?? cluster.Options.CallTimeout);
         if (_refreshedAt > calledAt && IsOverdue())
         {
-            // An earlier record has refreshed the metadata since this one was sent.
+            // Another refresh is unnecessary: an earlier record has triggered one since this record was submitted.
             throw CreateUnknownPartitionError(view, partition);
         }
 

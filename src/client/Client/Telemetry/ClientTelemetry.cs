@@ -27,14 +27,14 @@ public static class ClientTelemetry
     private const string GroupTag = "messaging.consumer.group.name";
     private const string Kafka = "kafka";
 
-    /// <summary>The consumers, with the attributes that tell them apart.</summary>
+    /// <summary>The fetchers of all consumers, each with the tags for its lag metric.</summary>
     private static readonly ConditionalWeakTable<Fetcher, KeyValuePair<string, object?>[]> Consumers = [];
     private static readonly ActivitySource Source = new(Name);
     internal static readonly Meter Meter = CreateMeter();
 
     /// <summary>
-    /// The buckets of the semantic conventions. The default ones are for milliseconds, so nearly all calls would share
-    /// the first.
+    /// The histogram buckets that the semantic conventions recommend for seconds. The default buckets are meant for
+    /// milliseconds, so nearly all measurements would fall into the first one.
     /// </summary>
     internal static readonly InstrumentAdvice<double> Seconds =
         new()
@@ -111,7 +111,7 @@ public static class ClientTelemetry
             .SetTag(OperationTag, "send")
             .SetTag(DestinationTag, topic);
 
-    /// <summary>The headers with the context of the current trace, unless the application has put one there.</summary>
+    /// <summary>Returns the headers with the current trace context added, unless they already have one.</summary>
     internal static IReadOnlyList<KeyValuePair<string, byte[]?>>? WithTrace(
         IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
@@ -127,7 +127,7 @@ public static class ClientTelemetry
         return tracedHeaders;
     }
 
-    internal static void RecordSent(TopicPartition partition, int records, TimeSpan took)
+    internal static void RecordSent(TopicPartition partition, int records, TimeSpan duration)
     {
         if (Sent.Enabled || Duration.Enabled)
         {
@@ -138,7 +138,7 @@ public static class ClientTelemetry
                 { DestinationTag, partition.Topic },
             };
             Sent.Add(records, tags);
-            Duration.Record(took.TotalSeconds, tags);
+            Duration.Record(duration.TotalSeconds, tags);
         }
     }
 
@@ -161,7 +161,7 @@ public static class ClientTelemetry
             new TagList { { SystemTag, Kafka }, { OperationTag, "poll" }, { DestinationTag, partition.Topic } });
 
     /// <param name="error">Null if the commit has succeeded.</param>
-    internal static void RecordCommit(string group, TimeSpan took, Exception? error)
+    internal static void RecordCommit(string group, TimeSpan duration, Exception? error)
     {
         var tags = new TagList { { SystemTag, Kafka }, { OperationTag, "commit" }, { GroupTag, group } };
         if (error is not null)
@@ -172,7 +172,7 @@ public static class ClientTelemetry
             tags.Add("error.type", errorType);
         }
 
-        Duration.Record(took.TotalSeconds, tags);
+        Duration.Record(duration.TotalSeconds, tags);
     }
 
     /// <summary>Reports the lag of a consumer for as long as its fetcher has partitions.</summary>

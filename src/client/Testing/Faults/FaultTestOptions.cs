@@ -20,15 +20,15 @@ public enum Fault
     /// </summary>
     KilledAfterCommit,
 
-    /// <summary>An instance reaches no broker until it has lost its place in its groups. It keeps running.</summary>
+    /// <summary>An instance is disconnected from all brokers until its groups remove it. It keeps running.</summary>
     InstanceCutOff,
 
     /// <summary>A node is killed, and started again with its data.</summary>
     NodeKilled,
 
     /// <summary>
-    /// A node reaches no other node until they have given it up. Clients still reach it. Left out with fewer than three
-    /// nodes.
+    /// A node is disconnected from the other nodes until they fence it. Clients still reach it. This fault is skipped
+    /// in clusters with fewer than three nodes.
     /// </summary>
     NodeCutOff,
 
@@ -50,16 +50,16 @@ public sealed record FaultTestOptions
     public required Func<MilenaClient, int, CancellationToken, Task> Send { get; init; }
 
     /// <summary>
-    /// Runs one instance of the application with the given client, until the token is cancelled. The token means that
+    /// Runs one instance of the application with the given client, until the token is cancelled. Cancellation means that
     /// the process is dead: the client reaches no broker any more, and the code should have no further effect. An
     /// instance that ends by itself or throws is started again.
     /// </summary>
     public required Func<MilenaClient, CancellationToken, Task> Run { get; init; }
 
     /// <summary>
-    /// Gets a client and the number of inputs that were sent, and throws unless the application's results are right. It
-    /// is called after the last fault, while the instances run, again and again until it returns or
-    /// <see cref="CheckTimeout"/> is over. The token is cancelled then.
+    /// Verifies the application's results, and throws if they are wrong. Receives a client and the number of inputs
+    /// sent. After the last fault, while the instances still run, it is retried until it succeeds or
+    /// <see cref="CheckTimeout"/> elapses, which cancels the token.
     /// </summary>
     public required Func<MilenaClient, int, CancellationToken, Task> Check { get; init; }
 
@@ -83,7 +83,7 @@ public sealed record FaultTestOptions
     /// <summary>The faults of one round, in any order; by default one of each kind.</summary>
     public IReadOnlyList<Fault> Faults { get; init; } = Enum.GetValues<Fault>();
 
-    /// <summary>How often each of <see cref="Faults"/> comes; 1 or more.</summary>
+    /// <summary>How many times each of <see cref="Faults"/> is injected; 1 or more.</summary>
     public int Rounds { get; init; } = 1;
 
     /// <summary>
@@ -92,7 +92,7 @@ public sealed record FaultTestOptions
     public TimeSpan CheckTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Gets the seed, and a line for each fault and each instance that fails, such as a test's <c>output.WriteLine</c>.
+    /// Logs the seed, each fault and each instance failure. Pass, for example, a test's <c>output.WriteLine</c>.
     /// </summary>
     public Action<string>? Log { get; init; }
 }
@@ -106,6 +106,6 @@ public sealed class FaultTestException : Exception
         : base($"Seed = {seed} has broken the application: {reason.Message}\n{string.Join('\n', events)}", reason) =>
             Seed = seed;
 
-    /// <summary>As <see cref="FaultTestOptions.Seed"/>, it plans the same faults again.</summary>
+    /// <summary>The seed of the failed run. Set it as <see cref="FaultTestOptions.Seed"/> to repeat the faults.</summary>
     public int Seed { get; }
 }

@@ -2,11 +2,11 @@ using Milena.Client;
 
 namespace Milena.Testing;
 
-/// <summary>One instance of an application from its start to its death.</summary>
+/// <summary>One run of an application instance, from its start until it is killed or exits.</summary>
 /// <remarks>
-/// Threads cannot be killed. So a kill first cuts the link, which keeps the instance from committing and from leaving
-/// its groups, and then cancels its token. The timers of its client then race ahead, so that what it still tries on its
-/// way out fails at once.
+/// Threads cannot be killed, so a kill is simulated. First the instance is disconnected, so that it can neither commit
+/// nor leave its groups. Then its token is cancelled. Finally its client's clock is fast-forwarded, so that any calls
+/// made during shutdown time out immediately.
 /// </remarks>
 internal sealed class InstanceLifecycle
 {
@@ -74,7 +74,7 @@ internal sealed class InstanceLifecycle
 
         async Task EndAsync()
         {
-            // A dead process throws nothing, so errors on the way out do not count.
+            // Ignore errors during shutdown, because a process that was really killed would report none.
             await Task.WhenAll(killSignal.CancelAsync(), running)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await client.DisposeAsync().ConfigureAwait(false);

@@ -5,11 +5,11 @@ using Milena.Wire;
 namespace Milena.Testing;
 
 /// <summary>
-/// The network of one life of an instance. It can be cut, and reports the instance's fetches and commits.
+/// The transport of one run of an application instance. It can be disconnected, and reports fetches and commits.
 /// </summary>
 /// <param name="link">While it is cut, no request leaves and no response arrives.</param>
 /// <param name="atCommit">
-/// Is called before a commit leaves, and again when the broker has taken it. It may cut the link.
+/// Called before a commit is sent, and again after the broker has accepted it. The callback may cut the link.
 /// </param>
 internal sealed class InstanceTransport(ITransport transport, NodeLink link, Action<Fault> atCommit, Action gotRecords)
     : ITransport

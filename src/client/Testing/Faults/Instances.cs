@@ -7,7 +7,7 @@ namespace Milena.Testing;
 /// </summary>
 internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions options, Action<string> note)
 {
-    /// <summary>Longer than the default sessions of groups, and the default timeout of transactions.</summary>
+    /// <summary>Advancing the clock by this much expires group sessions and transactions with default timeouts.</summary>
     public static readonly TimeSpan Session = TimeSpan.FromSeconds(61);
 
     private static readonly TimeSpan RestartAfter = TimeSpan.FromMilliseconds(100);
@@ -27,7 +27,7 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
     /// <summary>How many instances were started again.</summary>
     public long Restarts => Volatile.Read(ref _restarts);
 
-    /// <summary>The present life of an instance, whose number begins at 1.</summary>
+    /// <summary>The current run of an instance. Instances are numbered from 1.</summary>
     public InstanceLifecycle this[int number] => Volatile.Read(ref _lifecycles[number - 1]);
 
     /// <returns>Completes when all instances have ended after <paramref name="stopping"/>.</returns>
@@ -36,9 +36,10 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
             .Select(number => SupervisedLoop.Ends(fail).Start(() => KeepRunningAsync(number, stopping), stopping)));
 
     /// <summary>
-    /// Kills the first instance that comes to a point of a commit, or the given one if none does in time.
+    /// Kills the first instance that reaches the given point (just before or just after a commit). If no instance
+    /// commits in time, kills the fallback instance.
     /// </summary>
-    public async Task KillAtAsync(Fault point, int otherwise, CancellationToken cancellation)
+    public async Task KillAtAsync(Fault point, int fallbackInstance, CancellationToken cancellation)
     {
         var trap = new Trap(point, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         Volatile.Write(ref _trap, trap);
@@ -46,8 +47,8 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (Interlocked.Exchange(ref _trap, null) is not null)
         {
-            note($"  No instance has committed within {CommitWithin.TotalSeconds} s, so instance {otherwise} is killed now.");
-            this[otherwise].Kill();
+            note($"  No instance has committed within {CommitWithin.TotalSeconds} s, so instance {fallbackInstance} is killed now.");
+            this[fallbackInstance].Kill();
         }
     }
 
@@ -68,7 +69,7 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
             }
 
             await Task.Delay(RestartAfter, stopping).ConfigureAwait(false);
-            // The groups would wait for the dead member until its session expires.
+            // Expire the dead member's session now, so that its groups do not wait for it.
             broker.Clock.Advance(Session);
             Volatile.Write(ref _lifecycles[number - 1], new InstanceLifecycle());
             Interlocked.Increment(ref _restarts);
@@ -91,5 +92,6 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
         }
     }
 
+    /// <summary>A pending request to kill an instance at a commit. Sprung completes when one was killed.</summary>
     private sealed record Trap(Fault Point, TaskCompletionSource Sprung);
 }

@@ -5,8 +5,8 @@ using Milena.Platform;
 namespace Milena.Testing;
 
 /// <summary>
-/// Runs an application's consumers and streams through kills, cuts of the network and jumps of the clock, planned by a
-/// seed.
+/// Tests an application's consumers and streams by injecting kills, network partitions and clock jumps. A seed
+/// determines the sequence of faults.
 /// </summary>
 public sealed class MilenaFaultTest
 {
@@ -101,7 +101,7 @@ public sealed class MilenaFaultTest
 
         await ending.CancelAsync().ConfigureAwait(false);
         await running.ConfigureAwait(false);
-        // A record that a broken cluster has not taken would hold up the client's end.
+        // Time out any record that a broken cluster has not acknowledged, because it would block the client's disposal.
         timers.Advance(2 * endless);
         return failure;
 
@@ -178,7 +178,7 @@ public sealed class MilenaFaultTest
             }
             catch (Exception e)
             {
-                // What an earlier call has found says more than the cancellation of the last one.
+                // Keep the previous attempt's error, which is more informative than the cancellation of the last one.
                 var isTimeout = e is OperationCanceledException && timeout.IsCancellationRequested;
                 if (!isTimeout)
                 {
@@ -194,7 +194,7 @@ public sealed class MilenaFaultTest
             ?? new TimeoutException($"Check has not returned within the CheckTimeout of {_options.CheckTimeout}.");
     }
 
-    /// <summary>A fault that comes while the application still recovers would find nothing in progress.</summary>
+    /// <summary>Waits until an instance fetches records again, so that the next fault interrupts real work.</summary>
     private Task WaitUntilReadingAsync(CancellationToken ending)
     {
         var before = _instances.Fetches;

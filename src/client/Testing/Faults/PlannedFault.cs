@@ -1,11 +1,13 @@
 namespace Milena.Testing;
 
-/// <summary>One fault with all that the seed decides about it. Each kind uses the parts that it needs.</summary>
+/// <summary>One fault with its randomly chosen parameters. Each kind of fault uses only some of them.</summary>
 /// <param name="Peace">How long the application works undisturbed before the fault.</param>
+/// <param name="Length">How long the fault lasts.</param>
+/// <param name="Jump">How far the clock advances in a <see cref="Fault.ClockJump"/>.</param>
 internal sealed record PlannedFault(Fault Kind, int Instance, int Node, TimeSpan Peace, TimeSpan Length, TimeSpan Jump)
 {
     /// <summary>
-    /// Draws all faults before the first one runs, so that nothing that happens in a run changes what the seed gives.
+    /// Plans all faults up front, so that a seed always produces the same plan regardless of what happens in the run.
     /// </summary>
     public static List<PlannedFault> CreatePlan(FaultTestOptions options, int seed)
     {

@@ -9,7 +9,7 @@ namespace Milena.Testing;
 /// <summary>
 /// Wraps Akka's TCP transport so that a node can be cut off. Its connections are then closed, and new ones are refused.
 /// </summary>
-/// <remarks>Akka makes it by name, from the node's settings (<see cref="SettingsFor"/>).</remarks>
+/// <remarks>Akka creates it by reflection from the node's settings (<see cref="SettingsFor"/>).</remarks>
 internal sealed class AkkaLink : Transport
 {
     private const string Section = "akka.remote.dot-netty.tcp";
@@ -41,7 +41,7 @@ internal sealed class AkkaLink : Transport
     /// <inheritdoc/>
     public override long MaximumPayloadBytes => _inner.MaximumPayloadBytes;
 
-    /// <summary>The settings by which a node's Akka takes this transport.</summary>
+    /// <summary>Registers a node's link, and returns the settings that make its Akka system use this transport.</summary>
     internal static IEnumerable<string> SettingsFor(string name, NodeLink link)
     {
         Links[name] = link;

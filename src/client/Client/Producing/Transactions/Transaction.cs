@@ -4,11 +4,11 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// Records in any topics, and offsets of groups, that readers of committed records see together or not at all.
+/// A set of records and group offsets that become visible to read-committed consumers atomically.
 /// </summary>
 /// <remarks>
-/// Everything that its producer sends until the end belongs to it. Disposed without <see cref="CommitAsync"/>, it is
-/// aborted.
+/// Every record that the producer sends while the transaction is open belongs to it. Disposing the transaction without
+/// calling <see cref="CommitAsync"/> aborts it.
 /// </remarks>
 public sealed class Transaction : IAsyncDisposable
 {
@@ -88,8 +88,7 @@ public sealed class Transaction : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until all records are written, and makes them visible. From this call on the transaction takes no more of
-    /// them.
+    /// Waits until all records are written, then commits. No records can be added after this call.
     /// </summary>
     /// <remarks>
     /// A call that is cancelled or gets no response may have committed. Call it again, or <see cref="AbortAsync"/>, to
@@ -107,12 +106,12 @@ public sealed class Transaction : IAsyncDisposable
         await _id.EndAsync(this, commit: true, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Ends the transaction without a trace for readers of committed records.</summary>
+    /// <summary>Aborts the transaction. Read-committed consumers never see its records.</summary>
     /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
     /// <exception cref="ClientException">
-    /// The coordinator did not respond in time, or another producer has taken over the transactional id. With
-    /// <see cref="ErrorCode.InvalidTxnState"/> after a commit that got no response: that commit has had its effect, and
-    /// the producer can begin the next transaction.
+    /// The coordinator did not respond in time, or another producer has taken over the transactional id. After a commit
+    /// that got no response, <see cref="ErrorCode.InvalidTxnState"/> means that the commit succeeded. The producer can
+    /// then begin the next transaction.
     /// </exception>
     public async Task AbortAsync(CancellationToken cancellation = default)
     {

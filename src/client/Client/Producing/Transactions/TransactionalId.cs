@@ -44,7 +44,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     private volatile bool _isDropping;
 
     /// <summary>
-    /// Whether what is not written yet is to be dropped: its transaction is being aborted, or has ended.
+    /// Whether unwritten records must be dropped, because their transaction is being aborted or has ended.
     /// </summary>
     public bool IsDropping => _isDropping;
 
@@ -72,7 +72,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
     }
 
-    /// <summary>Opens a transaction. The first one takes the id over from any producer that had it before.</summary>
+    /// <summary>Opens a transaction. The first call fences any earlier producer with this transactional id.</summary>
     public async Task<Transaction> BeginAsync(Producer producer, CancellationToken cancellation)
     {
         await _mutex.WaitAsync(cancellation).ConfigureAwait(false);
@@ -98,8 +98,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 }
             }
 
-            // A call that overlapped with the end of the last transaction may have left a record, which is no part of
-            // this one.
+            // A send that raced with the end of the previous transaction may have left a record in the buffer. Drop
+            // it, so that it does not become part of the new transaction.
             _isDropping = true;
             await producer.DropAllAsync(cancellation).ConfigureAwait(false);
             // Restart the sequences before anything can be sent, because brokers reject batches with the previous
@@ -122,9 +122,9 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
     }
 
-    /// <summary>Takes a record into the open transaction.</summary>
-    /// <exception cref="InvalidOperationException">There is none.</exception>
-    /// <exception cref="ClientException">It can only be aborted.</exception>
+    /// <summary>Checks that the open transaction accepts a write, and marks the transaction as non-empty.</summary>
+    /// <exception cref="InvalidOperationException">No transaction is open, or it is ending.</exception>
+    /// <exception cref="ClientException">The transaction has failed and can only be aborted.</exception>
     public void EnlistWrite()
     {
         lock (_lock)
@@ -234,21 +234,21 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     /// <summary>
     /// Sends offsets for the transaction. A rejection by the group does not mark the transaction as failed.
     /// </summary>
-    /// <param name="place">Returns the member's group metadata. Called each time a request is sent.</param>
+    /// <param name="getGroup">Returns the member's group metadata. Called each time a request is sent.</param>
     public async Task SendOffsetsAsync(
         Transaction transaction,
-        Func<ConsumerGroupMetadata> place,
+        Func<ConsumerGroupMetadata> getGroup,
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
         CancellationToken cancellation)
     {
         ThrowIfEnded(transaction);
         EnlistWrite();
         var identity = Identity ?? throw new InvalidOperationException(TransactionEndedMessage);
-        var coordinator = new CoordinatorConnection(cluster, place().Group, lane: 0);
+        var coordinator = new CoordinatorConnection(cluster, getGroup().Group, lane: 0);
         await coordinator.RetryAsync(
             async () =>
             {
-                var request = CreateOffsetCommitRequest(place(), identity, offsets);
+                var request = CreateOffsetCommitRequest(getGroup(), identity, offsets);
                 using var response =
                     await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
                 var rejected = response.Message.Topics.SelectMany(topic => topic.Partitions)
@@ -417,8 +417,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
         catch (ClientException e) when (IsFatalError(e.Code) && _requestedOutcomes.Contains(!commit))
         {
-            // The coordinator gives the same error if it has executed the earlier request with the opposite outcome.
-            // Repeating that request then succeeds.
+            // An earlier request for the opposite outcome may have taken effect, which causes the same errors as being
+            // fenced. Repeat that request to find out: it succeeds if the coordinator has executed it.
             var next = await SendEndTxnAsync(identity, !commit, cancellation).ConfigureAwait(false);
             return (next, IsCommitted: !commit);
         }
