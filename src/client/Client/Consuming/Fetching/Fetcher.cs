@@ -43,18 +43,18 @@ internal sealed partial class Fetcher : IAsyncDisposable
     private bool _isFull;
     private long _nextRetryAt = long.MaxValue;
 
-    /// <param name="fetchOffsets">Fetches the group's committed offsets; null without a group.</param>
-    /// <param name="wakeReader">Called when <see cref="Take"/> may have records or an error.</param>
+    /// <param name="committed">Fetches the group's committed offsets; null without a group.</param>
+    /// <param name="news">Called when <see cref="Take"/> may have records or an error.</param>
     public Fetcher(
         ClusterLink cluster,
         ConsumerOptions options,
         int lane,
-        Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? fetchOffsets,
-        Action wakeReader)
+        Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? committed,
+        Action news)
     {
         _cluster = cluster;
         _options = options;
-        _wakeReader = wakeReader;
+        _wakeReader = news;
         _stopping = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
         _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
         if (cluster.Options.Memory is { } budget)
@@ -63,7 +63,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
             _stopping.Token.Register(Memory.Dispose);
         }
 
-        _fetch = new PartitionFetch(cluster, options, lane, this, fetchOffsets, _stopping.Token);
+        _fetch = new PartitionFetch(cluster, options, lane, this, committed, _stopping.Token);
     }
 
     /// <summary>
